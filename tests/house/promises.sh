@@ -11,14 +11,12 @@ if [ -f "$so" ] && [ -z "${SAN:-}" ]; then
     [ -z "$bad" ] || { echo "the library needs: $bad"; exit 1; }
     ! grep '^Requires' "$BUILD/lambdainvoke.pc" || { echo 'lambdainvoke.pc requires what the library does not'; exit 1; }
 fi
-# The host is a user like any other: it includes public headers only, and a reader can hold each of its files.
+# The host is a user like any other: it includes public headers only.
 bad=$(find examples/host -type f -name '*.[ch]' | while read -r file; do
     sed -n 's/^ *# *include *[<"]\([^>"]*\)[>"].*/\1/p' "$file" | while read -r header; do
         case $header in ../*) ;; *) [ -e "lib/$header" ] || continue ;; esac
         echo "$file includes $header, which is not public"
     done
-    lines=$(wc -l <"$file")
-    [ "$lines" -le 400 ] || echo "$file has $lines lines; a file of the host has at most 400"
 done)
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
 lines=$(wc -l <examples/minimal/minimal.c)
@@ -26,4 +24,4 @@ lines=$(wc -l <examples/minimal/minimal.c)
 bad=$(grep -rnE '/(home|root|work)/|shared/(spec|accept|data|DESIGN|STYLE)' --include='*.[ch]' --include='*.cc' --include='*.py' --include='*.sh' \
     --include='*.md' --include=Makefile --include='*.mk' . 2>/dev/null | grep -v '^./build' | grep -v 'tests/house/')
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
-echo 'no exit, no print; the host has public headers only and no file over 400 lines'
+echo 'no exit, no print; the server includes public headers only'

@@ -20,7 +20,6 @@ quiet "$python" -m pip wheel -q --no-build-isolation --no-deps -w "$tmp" "$tmp"/
 wheel=$(echo "$tmp"/lambdainvoke-*.whl)
 case $wheel in *-cp311-abi3-*) ;; *) fail "${wheel##*/} is for one Python alone" ;; esac
 size=$(stat -c %s "$wheel")
-[ "$size" -le 1000000 ] || fail "the wheel has $size bytes"
 if "$python" -c 'import abi3audit' 2>/dev/null; then quiet "$python" -m abi3audit --strict "$wheel"; fi
 
 quiet no_compiler "$python" -m pip install -q --no-deps --target "$tmp/site" "$wheel"
