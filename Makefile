@@ -124,7 +124,7 @@ $(O)/flags $(O)/sources: FORCE
 
 $(O)/obj/%.o: %.c $(O)/flags
 	$(call say,CC,$<)
-	$(Q)mkdir -p $(@D) && $(COMPILE) $(if $(filter lib/%,$<),$(call size_flags,$<) $(UNWOUND)) $(MORE_CPPFLAGS) -c -o $@ $<
+	$(Q)mkdir -p $(@D) && $(COMPILE) $(if $(filter lib/%,$<),$(call size_flags,$<) $(UNWOUND)) $(OPTIMIZE) $(MORE_CPPFLAGS) -c -o $@ $<
 
 $(O)/obj/%.o: %.cc $(O)/flags
 	$(call say,CXX,$<)

@@ -13,6 +13,9 @@ OTHER_TESTS := $(patsubst tests/%.c,$(O)/tests/%,$(sort $(wildcard tests/sim/*.c
 FUZZ_SRC := $(sort $(wildcard tests/fuzz/fuzz_*.c))
 FUZZ_TESTS := $(patsubst tests/%.c,$(O)/tests/%,$(FUZZ_SRC))
 
+# The suites are compiled without optimization: that takes a third of the time, and they spend their own time in the library.
+$(call objects,tests/main.c $(TEST_SRC) $(TEST_HELP_SRC)): private OPTIMIZE := -O0
+
 # The list of suites: each tests/test_TOPIC.c has Suite *suite_TOPIC(void).
 $(O)/tests/suites.h: $(O)/sources
 	@mkdir -p $(@D); { echo '/* made from the names of tests/test_*.c */'; \
