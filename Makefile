@@ -31,16 +31,20 @@ GODIR := $(BUILD)/go
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-.PHONY: deps test-deps
+DEPS := deps test-deps all-deps
+.PHONY: $(DEPS)
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
 
-test-deps: ## deps, and what the whole test suite needs
-	@PYTHON='$(PYTHON)' VENV='$(VENV)' GODIR='$(GODIR)' sh .ci/needs.sh test
+test-deps: ## deps, and what `make check` needs
+	@sh .ci/needs.sh test
+
+all-deps: ## test-deps, and the clients, servers and tools that check-all, the linters and the benchmarks need
+	@PYTHON='$(PYTHON)' VENV='$(VENV)' GODIR='$(GODIR)' sh .ci/needs.sh all
 
 # What is installed is looked at when make starts: goals that follow `deps` get a make of their own.
-FIRST := $(filter deps test-deps,$(MAKECMDGOALS))
-REST := $(filter-out deps test-deps,$(MAKECMDGOALS))
+FIRST := $(filter $(DEPS),$(MAKECMDGOALS))
+REST := $(filter-out $(DEPS),$(MAKECMDGOALS))
 ifneq ($(and $(FIRST),$(REST)),)
 
 .NOTPARALLEL:
@@ -119,8 +123,8 @@ FLAGS_NOW = $(COMPILE) $(COMPILE_CXX) $(SMALL) $(DENSE) $(UNWOUND) with $(PARTS_
 SOURCES_NOW = $(CORE_SRC) $(PARTS_SRC) $(TEST_SRC) $(TEST_HELP_SRC) $(HOST_SRC) $(CLI_SRC) $(MODULES_SRC) $(LDFLAGS)
 .PHONY: FORCE
 $(O)/flags $(O)/sources: FORCE
-	@mkdir -p $(@D); printf '%s\n' '$(if $(filter %/flags,$@),$(FLAGS_NOW),$(SOURCES_NOW))' > $@.new; \
-	cmp -s $@.new $@ && rm $@.new || mv $@.new $@
+	@mkdir -p $(@D); printf '%s\n' '$(if $(filter %/flags,$@),$(FLAGS_NOW),$(SOURCES_NOW))' > $@.$$$$; \
+	cmp -s $@.$$$$ $@ && rm $@.$$$$ || mv $@.$$$$ $@
 
 $(O)/obj/%.o: %.c $(O)/flags
 	$(call say,CC,$<)
@@ -239,7 +243,7 @@ dist: ## a reproducible archive of the committed sources
 	$(Q)gzip -9nf $(BUILD)/lambdainvoke-$(VERSION).tar
 	@echo $(BUILD)/lambdainvoke-$(VERSION).tar.gz
 
-clean: ## remove what was built (what test-deps fetched stays)
+clean: ## remove what was built (what all-deps fetched stays)
 	$(Q)[ ! -d $(BUILD) ] || find $(BUILD) -mindepth 1 -maxdepth 1 ! -name venv ! -name go -exec rm -rf {} +
 
 help: ## this list

@@ -2,7 +2,7 @@
 # lint.sh [FILE...] - look for mistakes in code that is new: clang-tidy on C and C++, ruff on Python, mypy on Python packages.
 #
 # New is what was written after the commit below, and what is not committed yet; a file that was moved is not (new_files.py).
-# Older files are not looked at unless they are named. `make test-deps` brings the tools; VENV has ruff and mypy. Exit 77: skipped.
+# Older files are not looked at unless they are named. `make all-deps` brings the tools; VENV has ruff and mypy. Exit 77: skipped.
 set -eu
 cd "$(dirname "$0")/.."
 since=f471a694e3d45164b3d184edbf7d8eb4e3af6b37
@@ -16,7 +16,7 @@ clang-analyzer-*,-clang-analyzer-security.insecureAPI.*,\
 cert-con*,cert-err52-cpp,cert-exp42-c,cert-fio38-c,cert-flp*,cert-mem57-cpp,cert-oop57-cpp,cert-pos*,cert-sig30-c,cert-str34-c"
 
 for tool in clang-tidy "$VENV/bin/ruff" "$VENV/bin/mypy"; do
-    command -v "$tool" >/dev/null || { echo "$tool is missing: make test-deps" >&2; exit 1; }
+    command -v "$tool" >/dev/null || { echo "$tool is missing: make all-deps" >&2; exit 1; }
 done
 if [ $# = 0 ]; then
     git cat-file -e "$since^{commit}" 2>/dev/null || {

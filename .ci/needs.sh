@@ -1,9 +1,9 @@
 #!/bin/sh
-# needs.sh build|test - install what building and running needs, or the whole test suite: as root or through sudo, from
-# Debian's packages; otherwise say what to install. What is there already is left alone.
+# needs.sh build|test|all - install what `make`, `make check` or every other test needs. Debian's packages are installed as root or
+# through sudo; without either, the script prints the command. Anything that is already there is left alone.
 #
-# `test` also fetches what Debian does not have: Python packages into $VENV, the SAM CLI, an S3 server and MongoDB of conda-forge beside them if
-# micromamba is there, and a Go module with its cache into $GODIR.
+# `all` also fetches what Debian does not have: Python and Node packages, the SAM CLI and the servers of conda-forge (if micromamba
+# is installed) into $VENV, and Go modules into $GODIR.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -26,24 +26,27 @@ librabbitmq-dev     pkg-config --exists librabbitmq
 libqpid-proton11-dev  pkg-config --exists libqpid-proton
 libmongoc-dev       pkg-config --exists libmongoc-1.0
 '
-clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
-test_needs="
+test_needs='
 check               pkg-config --exists check
+tzdata              test -f /usr/share/zoneinfo/Europe/Berlin
+mandoc              command -v mandoc
+groff               command -v groff
+curl                command -v curl
+openssl             command -v openssl
+python3             command -v python3
+libuv1-dev          pkg-config --exists libuv
+'
+clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
+all_needs="
 postgresql          ls /usr/lib/postgresql/*/bin/postgres
 pgbouncer           test -x /usr/sbin/pgbouncer
-tzdata              test -f /usr/share/zoneinfo/Europe/Berlin
 valgrind            command -v valgrind
 clang               command -v clang
 clang-tidy          command -v clang-tidy
 ${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
-mandoc              command -v mandoc
-groff               command -v groff
-curl                command -v curl
 awscli              aws --version
 golang-go           command -v go
-python3             command -v python3
 python3-venv        python3 -c 'import ensurepip'
-libuv1-dev          pkg-config --exists libuv
 libevent-dev        pkg-config --exists libevent
 wrk                 command -v wrk
 redis-tools         command -v redis-check-rdb
@@ -188,7 +191,8 @@ compiled_functions() # in Java and Rust, with AWS's clients: a test is skipped w
 
 case ${1:-} in
     build) packages "$build_needs" ;;
-    test) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs"; python_packages; durable_package
+    test) packages "$build_needs$test_needs" ;;
+    all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$all_needs"; python_packages; durable_package
         conda_program s3 minio "$s3_server"
         conda_program mongodb mongod "$mongo_server" &
         python_program ministack "$aws_server"

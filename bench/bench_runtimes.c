@@ -291,7 +291,7 @@ static void new_row(const language *l, int rounds)
 
     snprintf(what, sizeof what, "first answer of a new function in %s", l->name);
     if (time_alone(l) <= 0) {    /* its files are warm now */
-        bench_absent("RT", what, "AWS's runtime client: make test-deps");
+        bench_absent("RT", what, "AWS's runtime client: make all-deps");
         return;
     }
     write_template(l, rounds);

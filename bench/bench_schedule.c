@@ -1,5 +1,5 @@
 /* bench_schedule.c - the next time of a schedule: as most are, as bad as they get, and when there is none; beside croniter,
- * which is asked through Python when it is there (make test-deps). */
+ * which is asked through Python when it is there (make all-deps). */
 #include <string.h>
 
 #include <lambdainvoke/lambdainvoke.h>
@@ -143,7 +143,7 @@ static void bench_typical(void)
             snprintf(theirs, sizeof theirs, "croniter %s %.0f ns", version, peer[i]);
             bench_row("S1", what, ours, theirs, peer[i] / bench_median(&cases[i], rounds), -100);
         } else {
-            printf("S1 | %s | %s | croniter is not there: make test-deps | - | >= 100 | -\n", what, ours);
+            printf("S1 | %s | %s | croniter is not there: make all-deps | - | >= 100 | -\n", what, ours);
         }
         li_schedule_free(a[i].schedule);
     }

@@ -187,7 +187,7 @@ def main():
     missing = [name for name in ("boto3", "aws_durable_execution_sdk_python", "aws_durable_execution_sdk_python_testing") if not importlib.util.find_spec(name)]
     if missing or not os.path.exists(sys.argv[1]):
         for name, what in ROWS:
-            print(f"{name} | {what} | {'there is no ' + missing[0] + ': make test-deps' if missing else 'lambdainvoked is left out'} | - | - | - | absent")
+            print(f"{name} | {what} | {'there is no ' + missing[0] + ': make all-deps' if missing else 'lambdainvoked is left out'} | - | - | - | absent")
         return
     import boto3
 

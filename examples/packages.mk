@@ -50,7 +50,7 @@ DEB_DATE = $(shell date -R -u -d '@$(or $(SOURCE_DATE_EPOCH),$(shell git log -1 
 
 .PHONY: deb
 deb: all ## packages for Debian, in build/
-	@command -v dh chrpath dpkg-buildpackage >/dev/null || { echo 'debhelper, chrpath or dpkg-dev is missing: make test-deps'; exit 1; }
+	@command -v dh chrpath dpkg-buildpackage >/dev/null || { echo 'debhelper, chrpath or dpkg-dev is missing: make all-deps'; exit 1; }
 	$(Q)rm -rf $(BUILD)/deb && mkdir -p $(DEB_DIR) && cp -Rp Makefile LICENSE README.md CHANGELOG.md lambdainvoke.pc.in include lib man examples tests bench .ci $(DEB_DIR)
 	$(Q)cp -Rp examples/debian $(DEB_DIR)/debian && cd $(DEB_DIR)/debian && \
 	    sed -e 's|@VERSION@|$(VERSION)|' -e 's|@DATE@|$(DEB_DATE)|' changelog.in > changelog && \

@@ -400,7 +400,7 @@ Suite *suite_mongo(void)
     TCase *t = tcase_create("streams");
 
     if (!mongod_find(&there) || !can_make_certificates()) {
-        printf("skipped: mongo: %s is missing: make test-deps, with micromamba\n", can_make_certificates() ? "mongod" : "openssl");
+        printf("skipped: mongo: %s is missing: make all-deps, with micromamba\n", can_make_certificates() ? "mongod" : "openssl");
         return s;
     }
     tcase_add_unchecked_fixture(t, begin, end);

@@ -464,7 +464,7 @@ Suite *suite_postgres(void)
     TCase *tcase = tcase_create("contract"), *two = tcase_create("two servers"), *pooled = tcase_create("pooler");
 
     if (!pg_find(&server)) {
-        printf("skipped: postgres: no PostgreSQL server is installed: make test-deps\n");
+        printf("skipped: postgres: no PostgreSQL server is installed: make all-deps\n");
         return suite;
     }
     tcase_add_unchecked_fixture(tcase, begin, end);
@@ -484,7 +484,7 @@ Suite *suite_postgres(void)
     tcase_add_test(two, test_rel_20_postgres_store_keeps_the_contract);
     suite_add_tcase(suite, two);
     if (access(PG_POOLER, X_OK) != 0) {
-        printf("skipped: postgres: pgbouncer is not installed: make test-deps\n");
+        printf("skipped: postgres: pgbouncer is not installed: make all-deps\n");
         return suite;
     }
     tcase_add_unchecked_fixture(pooled, begin_pooled, end);

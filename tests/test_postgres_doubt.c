@@ -211,7 +211,7 @@ Suite *suite_postgres_doubt(void)
     TCase *c = tcase_create("relay");
 
     if (!pg_find(&server)) {
-        printf("skipped: postgres_doubt: no PostgreSQL server is installed: make test-deps\n");
+        printf("skipped: postgres_doubt: no PostgreSQL server is installed: make all-deps\n");
         return s;
     }
     tcase_add_unchecked_fixture(c, begin, end);

@@ -490,7 +490,7 @@ Suite *suite_postgres_executions(void)
     TCase *tcase = tcase_create("two hosts");
 
     if (!pg_find(&server)) {
-        printf("skipped: postgres_executions: no PostgreSQL server is installed: make test-deps\n");
+        printf("skipped: postgres_executions: no PostgreSQL server is installed: make all-deps\n");
         return suite;
     }
     tcase_add_unchecked_fixture(tcase, begin, end);

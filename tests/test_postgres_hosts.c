@@ -122,7 +122,7 @@ Suite *suite_postgres_hosts(void)
     TCase *tcase = tcase_create("one server");
 
     if (!pg_find(&server)) {
-        printf("skipped: postgres_hosts: no PostgreSQL server is installed: make test-deps\n");
+        printf("skipped: postgres_hosts: no PostgreSQL server is installed: make all-deps\n");
         return suite;
     }
     tcase_add_unchecked_fixture(tcase, begin, end);

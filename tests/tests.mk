@@ -67,7 +67,7 @@ check-tsan: ## the checks under ThreadSanitizer
 	+@$(MAKE) --no-print-directory SAN=thread check
 
 check-valgrind: $(TEST_PROG) ## the Check suites under valgrind
-	@command -v valgrind >/dev/null || { echo 'valgrind is missing: make test-deps'; exit 1; }
+	@command -v valgrind >/dev/null || { echo 'valgrind is missing: make all-deps'; exit 1; }
 	CK_DEFAULT_TIMEOUT=240 valgrind -q --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite $(TEST_PROG) $(T)
 
 # ---- what takes longer than a check may
@@ -104,7 +104,7 @@ $(O)/tests/crash/crash: $(O)/obj/tests/crash/crash.o $(CORE_A)
 
 # Clang counts NULL + 0 as an overflow of a pointer; gcc, by which the suites are checked, and the next C do not.
 fuzz-smoke: ## every fuzzer for a while under sanitizers, with clang's engine; SECS=20, F=pattern runs one
-	@command -v clang >/dev/null || { echo 'clang is missing: make test-deps'; exit 1; }
+	@command -v clang >/dev/null || { echo 'clang is missing: make all-deps'; exit 1; }
 	+@$(MAKE) --no-print-directory CC=clang SAN=address,undefined,fuzzer-no-link CFLAGS='$(CFLAGS) -fno-sanitize=pointer-overflow' SECS='$(SECS)' F='$(F)' fuzz-run
 
 FUZZERS := $(patsubst tests/fuzz/%.c,$(O)/fuzz/%,$(FUZZ_SRC))

@@ -1,6 +1,6 @@
 #!/bin/sh
 # make.sh - makes what a folder here keeps of a release, once, from the commit of that release in this repository's history.
-# It needs what `make deps test-deps` installs:
+# It needs what `make all-deps` installs:
 #
 #   sh tests/compat/make.sh f471a69 0.1
 #

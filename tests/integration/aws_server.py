@@ -14,7 +14,7 @@ try:
     import boto3
     from botocore.config import Config
 except ImportError:
-    skip("boto3 is missing: make test-deps")
+    skip("boto3 is missing: make all-deps")
 
 VENV = os.environ.get("VENV") or os.path.dirname(os.path.dirname(sys.executable))
 MINISTACK = os.environ.get("MINISTACK", os.path.join(VENV, "ministack", "bin", "ministack"))
@@ -89,7 +89,7 @@ class Services(Server):
     def start(self):
         """Unless told, it listens on every address, opens ports for other services and looks for containers."""
         if not os.path.exists(MINISTACK):
-            skip("ministack is missing: make test-deps")
+            skip("ministack is missing: make all-deps")
         state = os.path.join(self.folder, "state")
         os.makedirs(state, exist_ok=True)
         self.run([MINISTACK], {
@@ -104,7 +104,7 @@ class Kinesis(Server):
 
     def start(self):
         if not os.path.exists(KINESIS):
-            skip("kinesis-local is missing: make test-deps")
+            skip("kinesis-local is missing: make all-deps")
         preload = os.path.join(self.folder, "loopback.js")
         with open(preload, "w", encoding="utf-8") as file:
             file.write(LOOPBACK)

@@ -14,7 +14,7 @@ try:
     from botocore.awsrequest import AWSRequest
     from botocore.credentials import Credentials
 except ImportError:
-    skip("boto3 is missing: make test-deps")
+    skip("boto3 is missing: make all-deps")
 
 SECRET = "wJalr+/EXAMPLE"
 ACCOUNT = "us-east-1:000000000000:"

@@ -6,7 +6,7 @@ aws=
 for candidate in /usr/bin/aws $(command -v aws 2>/dev/null); do
     if "$candidate" --version >/dev/null 2>&1; then aws=$candidate; break; fi
 done
-[ -n "$aws" ] || { echo 'the AWS CLI is missing: make test-deps'; exit 77; }
+[ -n "$aws" ] || { echo 'the AWS CLI is missing: make all-deps'; exit 77; }
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 tmp=$(mktemp -d)
 printf '[default]\naws_access_key_id=x\naws_secret_access_key=y\n' >"$tmp/keys"

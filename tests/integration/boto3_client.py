@@ -9,7 +9,7 @@ try:
     from botocore.config import Config
     from botocore.exceptions import ClientError
 except ImportError:
-    skip("boto3 is missing: make test-deps")
+    skip("boto3 is missing: make all-deps")
 
 
 def connect(host):

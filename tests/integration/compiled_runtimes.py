@@ -35,7 +35,7 @@ def test_inv_401_inv_403_a_compiled_function_answers_fails_and_answers_again(hos
 def main():
     java, rust = os.path.join(FOLDER, "java"), os.path.join(FOLDER, "rust", "bootstrap")
     if not os.path.exists(java + "/Echo.class") and not os.path.exists(rust):
-        skip("functions in Java and Rust are not built: make test-deps, where there are javac and mvn, or cargo")
+        skip("functions in Java and Rust are not built: make all-deps, where there are javac and mvn, or cargo")
     command = f'exec java -XX:TieredStopAtLevel=1 -cp "$LAMBDA_TASK_ROOT:{java}/lib/*" com.amazonaws.services.lambda.runtime.api.client.AWSLambda "$_HANDLER"'
     with serve("--allow-code", "--runtime", f"java*={command}", clock="real") as host:
         if os.path.exists(java + "/Echo.class"):

@@ -69,7 +69,7 @@ class Database:
 def database(*options):
     found = sorted(glob.glob(os.environ.get("PG_BIN", "/usr/lib/postgresql/*/bin")))
     if not found or not os.path.exists(os.path.join(found[-1], "postgres")):
-        skip("no PostgreSQL server is installed: make test-deps")
+        skip("no PostgreSQL server is installed: make all-deps")
     user = pwd.getpwnam("postgres") if os.geteuid() == 0 else None
     with tempfile.TemporaryDirectory(prefix="li-pg-") as folder:
         if user:

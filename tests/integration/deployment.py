@@ -268,7 +268,7 @@ with serve() as one:
     bad_zips(one)
     wrong_members(one)
     if "PauseDurableExecution" not in judged(one).meta.service_model.operation_names:
-        print("the rest passed, but this boto3 is older than some operations: make test-deps")
+        print("the rest passed, but this boto3 is older than some operations: make all-deps")
         sys.exit(77)
 each_operation_of_executions(ROLE, package(**{"app.py": "1"}))
 assert len(there) >= 55 and there <= answered, f"no answer was judged of {sorted(there - answered)} (of {len(there)})"

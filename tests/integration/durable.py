@@ -118,7 +118,7 @@ def judge(clock, cases, wanted, has_callers=False):
 
 def main():
     if not PACKAGE.is_dir():
-        skip("AWS's requirements of durable functions are missing: make test-deps")
+        skip("AWS's requirements of durable functions are missing: make all-deps")
     sys.path.insert(0, str(PACKAGE))
     os.environ.update(AWS_ACCESS_KEY_ID="x", AWS_SECRET_ACCESS_KEY="x", AWS_DEFAULT_REGION="us-east-1", AWS_EC2_METADATA_DISABLED="true",
                       AWS_CONFIG_FILE="/dev/null", AWS_SHARED_CREDENTIALS_FILE="/dev/null")

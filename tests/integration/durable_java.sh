@@ -1,4 +1,4 @@
-# a durable function by AWS's SDK for Java, which test-deps leaves to those who use it
+# a durable function by AWS's SDK for Java, which all-deps leaves to those who use it
 from=$(cd "$(dirname "$0")" && pwd)/runtimes/durable to=${VENV:-}/runtimes/durable
 command -v javac >/dev/null || { echo 'javac is missing'; exit 77; }
 ls "$to"/lib/aws-durable-execution-sdk-java-*.jar >/dev/null 2>&1 ||

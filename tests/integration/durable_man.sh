@@ -5,7 +5,7 @@ case $BUILD in /*) ;; *) BUILD=$root/$BUILD ;; esac
 [ -x "$BUILD/lambdainvoked" ] && [ -x "$BUILD/lambdainvoke" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 [ -z "${VENV:-}" ] || PATH=$(cd "$root" && cd "$VENV" && pwd)/bin:$PATH
 command -v curl >/dev/null || { echo 'curl is missing'; exit 77; }
-python3 -c 'import awslambdaric, aws_durable_execution_sdk_python' 2>/dev/null || { echo "AWS's SDK for durable functions is missing: make test-deps"; exit 77; }
+python3 -c 'import awslambdaric, aws_durable_execution_sdk_python' 2>/dev/null || { echo "AWS's SDK for durable functions is missing: make all-deps"; exit 77; }
 tmp=$(mktemp -d) host=
 trap '[ -z "$host" ] || kill $host; wait; rm -rf "$tmp"' EXIT
 sed -n '/^\.Sh DURABLE FUNCTIONS/,/^\.Ed/p' "$root/man/lambdainvoked.8" | sed '1,/^\.Bd/d; /^\.Ed/d; s/\\e$/\\/' |

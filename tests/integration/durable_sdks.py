@@ -103,7 +103,7 @@ def need_sdks():
     """Both, where functions find them."""
     packages = os.path.join(os.environ.get("VENV", ""), "node", "node_modules")
     if not importlib.util.find_spec("aws_durable_execution_sdk_python_testing") or not os.path.isdir(packages + "/@aws/durable-execution-sdk-js"):
-        skip("AWS's SDKs for durable functions are missing: make test-deps, where there is npm")
+        skip("AWS's SDKs for durable functions are missing: make all-deps, where there is npm")
     os.environ.update(AWS_ACCESS_KEY_ID="x", AWS_SECRET_ACCESS_KEY="x", AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE="/dev/null",
                       AWS_SHARED_CREDENTIALS_FILE="/dev/null", NODE_PATH=packages, PATH=os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"])
 

@@ -350,7 +350,7 @@ def main():
     full()
     nothing_is_left()
     if left:
-        skip("the rest passed, but without " + ", ".join(left) + ": make test-deps")
+        skip("the rest passed, but without " + ", ".join(left) + ": make all-deps")
     print("functions in Python, Node, Go and shell")
 
 

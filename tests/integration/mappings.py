@@ -12,7 +12,7 @@ try:
     from botocore.config import Config
     from botocore.exceptions import ClientError
 except ImportError:
-    skip("boto3 is missing: make test-deps")
+    skip("boto3 is missing: make all-deps")
 
 QUEUE = "arn:aws:sqs:us-east-1:000000000000:"
 

@@ -8,7 +8,7 @@ try:
     import boto3
     from botocore.config import Config
 except ImportError:
-    skip("boto3 is missing: make test-deps")
+    skip("boto3 is missing: make all-deps")
 
 TYPES = {"string": str, "integer": int, "long": int, "double": (int, float), "float": (int, float), "boolean": bool,
          "timestamp": (int, float, str), "blob": str, "list": list, "map": dict, "structure": dict}

@@ -56,7 +56,7 @@ def use():
     chromium = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
     packages = os.path.join(os.environ.get("VENV", ""), "node", "node_modules")
     if not chromium or not os.path.isdir(os.path.join(packages, "puppeteer-core")):
-        skip("chromium or puppeteer-core is missing: make test-deps, where there is npm")
+        skip("chromium or puppeteer-core is missing: make all-deps, where there is npm")
     demo = os.path.join(BUILD, "examples", "demo.so")
     with tempfile.TemporaryDirectory() as folder:
         keys = os.path.join(folder, "credentials")

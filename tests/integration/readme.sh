@@ -4,8 +4,8 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 case $BUILD in /*) ;; *) BUILD=$root/$BUILD ;; esac
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 [ -z "${VENV:-}" ] || PATH=$(cd "$root" && cd "$VENV" && pwd)/bin:$PATH
-command -v aws >/dev/null || { echo 'the AWS CLI is missing: make test-deps'; exit 77; }
-python3 -c 'import awslambdaric' 2>/dev/null || { echo 'awslambdaric is missing: make test-deps'; exit 77; }
+command -v aws >/dev/null || { echo 'the AWS CLI is missing: make all-deps'; exit 77; }
+python3 -c 'import awslambdaric' 2>/dev/null || { echo 'awslambdaric is missing: make all-deps'; exit 77; }
 tmp=$(mktemp -d)
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --admin --allow-code >"$tmp/log" 2>&1 &
 host=$!

@@ -126,7 +126,7 @@ def asked_by_a_handler():
 
 def main():
     if not importlib.util.find_spec("awslambdaric"):
-        skip("awslambdaric is missing: make test-deps")
+        skip("awslambdaric is missing: make all-deps")
     took = retries()
     deep_stack()
     asked_by_a_handler()

@@ -2,8 +2,8 @@
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 minio=$(command -v minio) || minio=$VENV/s3/bin/minio
-[ -x "$minio" ] || { echo 'MinIO is missing: make test-deps, with micromamba'; exit 77; }
-command -v aws >/dev/null || { echo 'the AWS CLI is missing: make test-deps'; exit 77; }
+[ -x "$minio" ] || { echo 'MinIO is missing: make all-deps, with micromamba'; exit 77; }
+command -v aws >/dev/null || { echo 'the AWS CLI is missing: make all-deps'; exit 77; }
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 tmp=$(mktemp -d)
 host='' server=''

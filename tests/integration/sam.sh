@@ -7,7 +7,7 @@ trap '[ -z "$host" ] || { kill $host; wait $host; }; rm -rf "$tmp"' EXIT
 export HOME="$tmp" SAM_CLI_TELEMETRY=0 AWS_ACCESS_KEY_ID=x AWS_SECRET_ACCESS_KEY=y AWS_DEFAULT_REGION=us-east-1
 case $VENV in /*) ;; *) VENV=$PWD/$VENV ;; esac
 PATH=$VENV/sam/bin:$PATH
-sam --version >/dev/null 2>&1 || { echo 'the SAM CLI is missing: make test-deps'; exit 77; }
+sam --version >/dev/null 2>&1 || { echo 'the SAM CLI is missing: make all-deps'; exit 77; }
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --handlers "$BUILD/examples/handlers.so" >"$tmp/log" 2>&1 &
 host=$!

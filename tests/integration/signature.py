@@ -17,7 +17,7 @@ try:
     from botocore.credentials import Credentials
     from botocore.exceptions import ClientError
 except ImportError:
-    skip("boto3 is missing: make test-deps")
+    skip("boto3 is missing: make all-deps")
 
 KEYS = "[default]\naws_access_key_id = AKIDEXAMPLE\naws_secret_access_key = wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY\n\n[two]\r\n" \
        "aws_secret_access_key=second/+\r\naws_access_key_id=AKIDTWO\r\n"

@@ -1,6 +1,6 @@
 # Debian's packages: lintian finds no errors, the library needs the C library alone, and a program is compiled with what they unpack.
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
-command -v dh chrpath lintian >/dev/null || { echo 'debhelper, chrpath or lintian is missing: make test-deps'; exit 77; }
+command -v dh chrpath lintian >/dev/null || { echo 'debhelper, chrpath or lintian is missing: make all-deps'; exit 77; }
 for part in sqlite postgres aws kafka amqp activemq mongo api; do [ -e "$BUILD/liblambdainvoke-$part.so" ] || { echo "the part $part is left out"; exit 77; }; done
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT

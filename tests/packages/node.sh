@@ -3,7 +3,7 @@
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 command -v npm >/dev/null || { echo 'npm is missing'; exit 77; }
 modules=$VENV/node/node_modules
-[ -d "$modules/node-api-headers" ] || { echo 'node-api-headers is missing: make test-deps'; exit 77; }
+[ -d "$modules/node-api-headers" ] || { echo 'node-api-headers is missing: make all-deps'; exit 77; }
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 fail() { echo "$@"; exit 1; }

@@ -2,7 +2,7 @@
 # Python from 3.11 on, and is small. pip installs the same from a git URL.
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 python=${PYTHON:-python3}
-"$python" -c 'import build, cffi, pytest, setuptools' 2>/dev/null || { echo 'build, cffi, pytest or setuptools is missing: make test-deps'; exit 77; }
+"$python" -c 'import build, cffi, pytest, setuptools' 2>/dev/null || { echo 'build, cffi, pytest or setuptools is missing: make all-deps'; exit 77; }
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 repository=$PWD

@@ -23,7 +23,7 @@ typedef struct mongod {
     mongoc_client_t *client;           /* a test's own, or that of who starts it */
 } mongod;
 
-/* Debian has none: it is on the PATH, or `make test-deps` has brought it. */
+/* Debian has none: it is on the PATH, or `make all-deps` has brought it. */
 static inline int mongod_find(mongod *m)
 {
     const char *venv = getenv("VENV");

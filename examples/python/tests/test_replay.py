@@ -8,7 +8,7 @@ import pytest
 
 from lambdainvoke import Error
 
-sdk = pytest.importorskip("aws_durable_execution_sdk_python", reason="AWS's SDK for durable functions is missing: make test-deps")
+sdk = pytest.importorskip("aws_durable_execution_sdk_python", reason="AWS's SDK for durable functions is missing: make all-deps")
 from aws_durable_execution_sdk_python.config import CompletionConfig, Duration, MapConfig, NestingType, ParallelConfig, StepConfig  # noqa: E402
 from aws_durable_execution_sdk_python.retries import RetryDecision  # noqa: E402
 from aws_durable_execution_sdk_python.serdes import SerDes  # noqa: E402
