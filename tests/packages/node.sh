@@ -12,18 +12,26 @@ quiet() { "$@" >"$tmp/log" 2>&1 || { tail -n 60 "$tmp/log"; fail "failed: $*"; }
 quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" VENV="$VENV" node
 packed=$BUILD/lambdainvoke-$VERSION.tgz
 size=$(stat -c %s "$packed")
-cp examples/node/tests/* "$tmp"
-sed -n '/^```js$/,/^```$/{//!p}' examples/node/README.md >"$tmp/readme.test.js"   # it runs as it stands
-cd "$tmp" || exit 1
-echo '{"private": true}' >package.json
-CC=false quiet npm install --offline --ignore-scripts --no-audit --no-fund "$packed"
-quiet node --test
-said=$(sed -n 's/^[#ℹ] pass \([0-9]*\)$/\1 tests pass/p' log)
-if [ -x "$modules/.bin/tsc" ] && [ -d "$modules/@types/node" ]; then
-    mkdir -p node_modules/@types
-    ln -s "$modules/@types/node" node_modules/@types/node
-    ln -s "$modules/undici-types" node_modules/undici-types
-    quiet "$modules/.bin/tsc" --strict --noEmit --module nodenext --target es2022 --types node types.ts
-    said="$said, tsc"
-fi
-echo "$said; $((size / 1000)) KB"
+
+run_tests() # the folder of a package: its tests and the examples of its README pass in a project that has installed the packed file
+(
+    project=$(mktemp -d "$tmp/project.XXXXXX")
+    cp -R "$1"/tests/. "$project"
+    sed -n '/^```js$/,/^```$/{//!p}' "$1/README.md" >"$project/readme.test.js"
+    cd "$project" || exit 1
+    echo '{"private": true}' >package.json
+    CC=false quiet npm install --offline --ignore-scripts --no-audit --no-fund "$packed"
+    quiet node --test
+    said=$(sed -n 's/^[#ℹ] pass \([0-9]*\)$/\1 tests pass/p' "$tmp/log")
+    if [ -x "$modules/.bin/tsc" ] && [ -d "$modules/@types/node" ]; then
+        mkdir -p node_modules/@types
+        ln -s "$modules/@types/node" node_modules/@types/node
+        ln -s "$modules/undici-types" node_modules/undici-types
+        quiet "$modules/.bin/tsc" --strict --noEmit --module nodenext --target es2022 --types node types.ts
+        said="$said, tsc"
+    fi
+    echo "$said"
+)
+today=$(run_tests examples/node) || fail "$today"
+released=$(run_tests tests/compat/0.2/source/examples/node) || fail "$released"
+echo "$today; $((size / 1000)) KB; of release 0.2: $released"

@@ -1,5 +1,5 @@
-# The Python package: its wheel, made from its source archive, has what the tests ask for on a machine without a compiler, fits each
-# Python from 3.11 on, and is small. pip installs the same from a git URL.
+# The Python package: its wheel, made from its source archive, has what the tests ask for on a machine without a compiler, and fits
+# each Python from 3.11 on. pip installs the same from a git URL.
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 python=${PYTHON:-python3}
 "$python" -c 'import build, cffi, pytest, setuptools' 2>/dev/null || { echo 'build, cffi, pytest or setuptools is missing: make all-deps'; exit 77; }
@@ -23,11 +23,17 @@ size=$(stat -c %s "$wheel")
 if "$python" -c 'import abi3audit' 2>/dev/null; then quiet "$python" -m abi3audit --strict "$wheel"; fi
 
 quiet no_compiler "$python" -m pip install -q --no-deps --target "$tmp/site" "$wheel"
-sed -n '/^```python$/,/^```$/{//!p}' examples/python/README.md >"$tmp/test_readme.py"   # it runs as it stands
-(cd examples/python/tests && PYTHONPATH=$tmp/site no_compiler "$python" -m pytest -q -p no:cacheprovider . "$tmp/test_readme.py") >"$tmp/tests" 2>&1 ||
-    { cat "$tmp/tests"; fail 'the tests fail'; }
-
+run_tests() # the folder of a package: its tests and the examples of its README pass with the installed wheel
+{
+    sed -n '/^```python$/,/^```$/{//!p}' "$1/README.md" >"$tmp/test_readme.py"
+    (cd "$1/tests" && PYTHONPATH=$tmp/site no_compiler "$python" -m pytest -q -p no:cacheprovider . "$tmp/test_readme.py") >"$tmp/tests" 2>&1 ||
+        { cat "$tmp/tests"; fail "the tests in $1 fail"; }
+}
+run_tests examples/python
 said="$(tail -n 1 "$tmp/tests"); $((size / 1000)) KB"
+run_tests tests/compat/0.2/source/examples/python
+said="$said; of release 0.2: $(tail -n 1 "$tmp/tests")"
+
 if [ "$(git rev-parse --show-toplevel 2>/dev/null)" = "$(pwd -P)" ]; then
     CFLAGS=-O0 quiet env -u MAKEFLAGS "$python" -m pip install -q --no-build-isolation --no-deps --target "$tmp/git" "git+file://$repository#subdirectory=examples/python"
     (cd examples/python/tests && PYTHONPATH=$tmp/git quiet "$python" -m pytest -q -p no:cacheprovider test_orders.py) || exit 1

@@ -1,0 +1,61 @@
+"""Handlers written with AWS Powertools: its batch processor, its event classes and its logger."""
+
+import pytest
+
+pytest.importorskip("aws_lambda_powertools")
+
+from aws_lambda_powertools import Logger  # noqa: E402
+from aws_lambda_powertools.utilities.batch import BatchProcessor, EventType, process_partial_response  # noqa: E402
+from aws_lambda_powertools.utilities.data_classes import S3Event, SQSEvent, event_source  # noqa: E402
+
+logger = Logger(service="orders")
+processor = BatchProcessor(event_type=EventType.SQS)
+
+
+def test_the_batch_processor_keeps_what_fails(lambda_engine):
+    charged = []
+
+    def charge(record):
+        order = record.json_body
+        if order["n"] == 2:
+            raise ValueError("no such card")
+        charged.append(order["n"])
+
+    def handler(event, context):
+        return process_partial_response(event=event, record_handler=charge, processor=processor, context=context)
+
+    dead = lambda_engine.queue("dead")
+    inbox = lambda_engine.queue("inbox", max_receives=2, dead_letter=dead)
+    lambda_engine.function("orders", handler).on_queue(inbox)
+    inbox.send({"n": 1}, {"n": 2}, {"n": 3})
+    lambda_engine.advance(minutes=10)
+    assert charged == [1, 3] and dead.messages == [{"n": 2}] and inbox.messages == []
+
+
+def test_its_event_classes_read_our_events(lambda_engine):
+    seen = []
+
+    @event_source(data_class=SQSEvent)
+    def of_queue(event, context):
+        seen.extend(record.json_body for record in event.records)
+
+    @event_source(data_class=S3Event)
+    def of_bucket(event, context):
+        seen.append((event.bucket_name, event.object_key))
+
+    inbox = lambda_engine.queue("inbox")
+    lambda_engine.function("a", of_queue).on_queue(inbox)
+    lambda_engine.function("b", of_bucket).on("s3", bucket="uploads")
+    inbox.send({"n": 1})
+    lambda_engine.occur("s3", bucket="uploads", key="a cat.jpg", size=7)
+    lambda_engine.advance(minutes=1)
+    assert sorted(seen, key=str) == [("uploads", "a cat.jpg"), {"n": 1}]
+
+
+def test_its_logger_takes_our_context(lambda_engine):
+    @logger.inject_lambda_context
+    def handler(event, context):
+        return [logger.get_current_keys()["function_request_id"], context.aws_request_id]
+
+    first, second = lambda_engine.function("orders", handler).invoke()
+    assert first == second

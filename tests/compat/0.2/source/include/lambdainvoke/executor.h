@@ -1,0 +1,56 @@
+/* executor.h - run handlers elsewhere than as C functions in this process: in an interpreter, a process, on another machine.
+ *
+ * An executor runs one environment. The engine's pool decides when an environment is made, used again and retired; the executor
+ * only does it. It belongs to one function (li_function_spec.executor), or to all that are bound to a scheme (li_executor_register). */
+#ifndef LAMBDAINVOKE_EXECUTOR_H
+#define LAMBDAINVOKE_EXECUTOR_H
+
+#include <lambdainvoke/status.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum { LI_DONE = 0, LI_PENDING = 1, LI_FAILED = 2 }; /* what a handler or run answers */
+enum { LI_GONE = 3 }; /* run alone: the environment has ended while nobody used it. It is retired, and initialised again */
+
+/* The thread that answers a pending invocation may tell its caller: no lock of yours is held then that a caller takes. It saves a worker's
+ * turn where the engine has workers. Since 0.2. */
+enum { LI_EXECUTOR_TELLS = 1 };
+
+/* One environment is used by one thread at a time; different environments by many. None may be called under a lock of
+ * yours that a callback of the engine takes. self stays yours: published versions run on after a function has changed, so it
+ * has to live until the engine is freed, or until release of the function's spec is called. */
+typedef struct li_executor_ops {
+    size_t size;
+    uint32_t version; /* 1 */
+    uint32_t caps;    /* LI_EXECUTOR_* */
+    const char *name;
+    int32_t (*init)(void *self, li_init *init, void **environment);                 /* required; LI_DONE, …PENDING, …FAILED */
+    int32_t (*run)(void *self, li_invocation *invocation, void *environment);       /* required; LI_DONE, …PENDING, …FAILED */
+    void (*cancel)(void *self, li_invocation *invocation, void *environment);       /* deadline passed; NULL: flag only */
+    void (*retire)(void *self, void *environment, int32_t reason);                  /* required; LI_RETIRE_* */
+    /* For those whose init answers LI_PENDING: its limit has passed, or there is no memory to wait. Once this returns, init is gone
+     * and li_init_complete must not be called; environment is what init gave, and yours to end. Since 0.2. */
+    void (*cancel_init)(void *self, li_init *init, void *environment);
+} li_executor_ops;
+
+enum { LI_RETIRE_SPINDOWN = 1, LI_RETIRE_TIMEOUT = 2, LI_RETIRE_FAILURE = 3, LI_RETIRE_UPDATED = 4 };
+
+typedef struct li_executor {
+    const li_executor_ops *ops; /* static; NULL: C functions in this process */
+    void *self;
+} li_executor;
+
+/* Have all functions that are bound to "SCHEME:…" run by an executor: those that a store brought back, that are made over the API, and
+ * that are registered from now on.
+ *   scheme    2 to 32 characters, no colon, not "poll"
+ *   executor  copied; its self lives as long as the engine
+ * Errors: LI_E_INVALID scheme, or a method is missing; LI_E_CONFLICT it has one already; LI_E_NOMEM. Threads: any. Since 0.2. */
+LI_API li_status li_executor_register(li_engine *engine, const char *scheme, size_t scheme_len, const li_executor *executor,
+                                      li_error *err);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,226 @@
+/* lambdainvoke.hpp - the engine for C++17: an owner that can be moved, any callable as a handler, exceptions instead of statuses.
+ *
+ *     lambdainvoke::engine engine;
+ *     engine.function("double", [](std::string_view n) { return std::to_string(2 * std::stol(std::string(n))); });
+ *     engine.invoke("double", "21");                  // "42"
+ *     auto event = engine.send("double", "21");       // queued; its attempts are made as time passes
+ *     engine.advance(std::chrono::minutes(3));
+ *
+ * Headers only. engine.get() is the li_engine, for all that is not here. */
+#ifndef LAMBDAINVOKE_LAMBDAINVOKE_HPP
+#define LAMBDAINVOKE_LAMBDAINVOKE_HPP
+
+#include <lambdainvoke/lambdainvoke.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <exception>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <typeinfo>
+#include <utility>
+
+#include <cxxabi.h>
+
+namespace lambdainvoke {
+
+/* A call was refused: status() is a LI_E_…, what() says why. */
+class error : public std::runtime_error {
+public:
+    explicit error(li_status status, const li_error *detail = nullptr)
+        : std::runtime_error(detail && detail->text[0] ? detail->text : li_strerror(status)), status_(status),
+          detail_(detail ? detail->detail : 0)
+    {
+    }
+    li_status status() const noexcept { return status_; }
+    int32_t detail() const noexcept { return detail_; }   /* LI_DETAIL_… */
+
+private:
+    li_status status_;
+    int32_t detail_;
+};
+
+/* The handler failed: what() is the error document that its caller gets. */
+class function_error : public std::runtime_error {
+public:
+    using std::runtime_error::runtime_error;
+};
+
+inline void check(li_status status, const li_error *detail = nullptr)
+{
+    if (status != LI_OK)
+        throw error(status, detail);
+}
+
+/* What a handler may ask for as its second parameter. It lives as long as the handler runs. */
+class context {
+public:
+    explicit context(li_invocation *invocation) noexcept : invocation_(invocation) {}
+    std::string_view request_id() const { return li_invocation_get_request_id(invocation_); }
+    uint32_t attempt() const { return li_invocation_get_attempt(invocation_); }
+    std::chrono::milliseconds remaining() const { return std::chrono::milliseconds(li_invocation_remaining_ms(invocation_)); }
+    void log(std::string_view line) const { check(li_invocation_log(invocation_, line.data(), line.size())); }
+    /* On a virtual clock the invocation takes so much longer. */
+    void simulate(std::chrono::nanoseconds time) const { li_invocation_simulate(invocation_, static_cast<uint64_t>(time.count())); }
+    li_invocation *get() const noexcept { return invocation_; }
+
+private:
+    li_invocation *invocation_;
+};
+
+namespace internal {
+
+struct clock_end {
+    void operator()(li_clock *clock) const noexcept { li_clock_free(clock); }
+};
+
+struct engine_end {
+    void operator()(li_engine *engine) const noexcept
+    {
+        if (li_engine_free(engine) == LI_E_BUSY) {
+            li_engine_stop(engine, UINT64_MAX, nullptr, nullptr);
+            li_engine_free(engine);
+        }
+    }
+};
+
+template <class Handler> auto call(Handler &handler, std::string_view payload, context &around)
+{
+    if constexpr (std::is_invocable_v<Handler &, std::string_view, context &>)
+        return handler(payload, around);
+    else
+        return handler(payload);
+}
+
+template <class Handler> int32_t run(li_invocation *invocation, void *, void *user) noexcept
+{
+    try {
+        auto &handler = *static_cast<Handler *>(user);
+        size_t len = 0;
+        const char *payload = li_invocation_get_payload(invocation, &len);
+        context around(invocation);
+        if constexpr (std::is_void_v<decltype(call(handler, {}, around))>) {
+            call(handler, { payload, len }, around);
+            return LI_DONE;
+        } else {
+            const auto &result = call(handler, { payload, len }, around);
+            const std::string_view answer(result);
+            return li_invocation_respond(invocation, answer.data(), answer.size()) == LI_OK ? LI_DONE : LI_FAILED;
+        }
+    } catch (const std::exception &failure) {
+        int status = 0;
+        std::unique_ptr<char, decltype(&std::free)> name(abi::__cxa_demangle(typeid(failure).name(), nullptr, nullptr, &status), &std::free);
+        li_invocation_fail(invocation, name ? name.get() : "std::exception", failure.what());
+    } catch (...) {
+        li_invocation_fail(invocation, "exception", "something that is no std::exception was thrown");
+    }
+    return LI_FAILED;
+}
+
+} // namespace internal
+
+class engine {
+public:
+    /* On a virtual clock, which stands still until advance(). */
+    engine()
+    {
+        li_clock *clock = nullptr;
+        check(li_clock_virtual_new(nullptr, nullptr, &clock));
+        make(clock);
+    }
+
+    /* In real time: so many handlers run at once, on threads of the engine. */
+    explicit engine(uint32_t workers)
+    {
+        li_error detail = LI_ERROR_INIT;
+        li_clock *clock = nullptr;
+        check(li_clock_real_new(nullptr, &clock));
+        make(clock);
+        check(li_engine_start(get(), workers, &detail), &detail);
+    }
+
+    engine(engine &&) = default;
+    engine &operator=(engine &&other) noexcept
+    {
+        engine_.swap(other.engine_);   /* an engine ends before its clock */
+        clock_.swap(other.clock_);
+        return *this;
+    }
+
+    /* Have a function run by a callable: of the payload, or of the payload and a context &. What it returns is the answer, JSON; what it
+     * throws is a function error. spec has further settings. */
+    template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec = LI_FUNCTION_SPEC_INIT)
+    {
+        static_assert(std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
+                      "a handler takes (std::string_view payload), or (std::string_view payload, lambdainvoke::context &)");
+        li_error detail = LI_ERROR_INIT;
+        spec.name = { name.data(), name.size() };
+        spec.handler = &internal::run<Handler>;
+        spec.user = new Handler(std::move(handler));
+        spec.release = [](void *user) { delete static_cast<Handler *>(user); };
+        check(li_function_register(get(), &spec, nullptr, &detail), &detail);
+    }
+
+    /* The answer; throws function_error when the handler fails. */
+    std::string invoke(std::string_view name, std::string_view payload = "{}")
+    {
+        struct result : li_invoke_result {
+            result() : li_invoke_result(LI_INVOKE_RESULT_INIT) {}
+            result(const result &) = delete;
+            result &operator=(const result &) = delete;
+            ~result() { li_invoke_result_fini(this); }
+        } answer;
+        li_error detail = LI_ERROR_INIT;
+        check(li_invoke(get(), name.data(), name.size(), payload.data(), payload.size(), nullptr, &answer, &detail), &detail);
+        std::string text(answer.payload ? answer.payload : "", answer.payload_len);
+        if (answer.function_error != LI_FUNCTION_ERROR_NONE)
+            throw function_error(text);
+        return text;
+    }
+
+    /* Queue an event. */
+    li_id send(std::string_view name, std::string_view payload = "{}")
+    {
+        li_error detail = LI_ERROR_INIT;
+        li_id id;
+        check(li_invoke_event(get(), name.data(), name.size(), payload.data(), payload.size(), nullptr, &id, &detail), &detail);
+        return id;
+    }
+
+    /* What has become of an event, without its record. */
+    li_outcome outcome(const li_id &id) const
+    {
+        li_outcome outcome = LI_OUTCOME_INIT;
+        check(li_event_outcome(get(), &id, &outcome));
+        li_outcome_fini(&outcome);
+        return outcome;
+    }
+
+    /* Let virtual time pass: what is due on the way happens, at its time. */
+    void advance(std::chrono::nanoseconds time) { check(li_clock_advance(clock_.get(), static_cast<uint64_t>(time.count()), nullptr)); }
+
+    li_engine *get() const noexcept { return engine_.get(); }
+    li_clock *clock() const noexcept { return clock_.get(); }
+
+private:
+    void make(li_clock *clock)
+    {
+        li_error detail = LI_ERROR_INIT;
+        li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+        li_engine *made = nullptr;
+        clock_.reset(clock);
+        options.clock = clock;
+        check(li_engine_new(&made, &options, &detail), &detail);
+        engine_.reset(made);
+    }
+
+    std::unique_ptr<li_clock, internal::clock_end> clock_;     /* ends after the engine */
+    std::unique_ptr<li_engine, internal::engine_end> engine_;
+};
+
+} // namespace lambdainvoke
+
+#endif

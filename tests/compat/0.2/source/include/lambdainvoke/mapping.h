@@ -1,0 +1,118 @@
+/* mapping.h - poll a queue or another source, and hand its records to a function in batches. AWS calls this an event
+ * source mapping.
+ *
+ * Mappings are kept in the engine's store, with the positions of their sources. Those of a durable one poll again after a
+ * restart, from the engine's first step on. What only the program has, a source of its own or the reader of filters, it gives
+ * by making the mapping again: until then that one is listed and fetches nothing. */
+#ifndef LAMBDAINVOKE_MAPPING_H
+#define LAMBDAINVOKE_MAPPING_H
+
+#include <lambdainvoke/source.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum { LI_MAPPING_REPORT_BATCH_ITEM_FAILURES = 1 }; /* response_types */
+
+typedef struct li_mapping_spec {
+    size_t size;
+    li_slice source_arn;          /* ARN of a local queue; or any ARN together with source */
+    li_slice function;            /* any form of INV-120, qualifier included */
+    li_source source;             /* taken, also on failure; ops NULL: the local queue of source_arn */
+    li_slice filters;             /* JSON array of patterns, objects or strings that hold one; any suffices; {NULL, 0}, []: all */
+    li_slice on_failure;          /* streams only: ARN of a queue, a topic, a bucket, or any target of li_destination_add */
+    uint64_t window_ms;           /* MaximumBatchingWindowInSeconds; 0..300000 */
+    uint32_t batch_size;          /* 1..10000; default 10; more than 10 of an SQS queue needs a window of 1 s or more */
+    uint32_t max_concurrency;     /* ScalingConfig.MaximumConcurrency 2..1000; 0: none */
+    uint32_t response_types;      /* LI_MAPPING_* */
+    int32_t is_disabled;          /* 1: made disabled */
+    const li_filter_ops *filtering; /* who reads filters: li_pattern_filter_ops(); NULL: nobody. Static */
+    /* Streams and logs only; since 0.2. */
+    uint64_t max_age_ms;          /* MaximumRecordAgeInSeconds 60000..604800000; 0: none */
+    uint64_t position_ms;         /* StartingPositionTimestamp, with LI_POSITION_TIME */
+    int32_t position;             /* StartingPosition: LI_POSITION_LATEST, _TRIM_HORIZON or _TIME; 0: not given */
+    uint32_t max_attempts;        /* MaximumRetryAttempts + 1: 1..10001; 0: no limit */
+    uint32_t parallel;            /* ParallelizationFactor 1..10; 0: 1 */
+    int32_t is_halving;           /* 1: BisectBatchOnFunctionError */
+    /* Of any source; since 0.2. */
+    li_slice replaces;            /* UUID of a mapping in whose place this one comes: it keeps the UUID, its positions, and whether it is
+                                     enabled; batches that run end as they began. {NULL, 0}: a new one */
+    li_slice properties;          /* JSON object of what only the source reads, as AWS writes it, for li_source_finder; {NULL, 0}: none */
+    /* Sources with traits only; since 0.2. */
+    uint64_t tumbling_ms;         /* TumblingWindowInSeconds 0..900000, of streams: batches of a window hand a state on */
+} li_mapping_spec;
+#define LI_MAPPING_SPEC_INIT                                                                            \
+    { sizeof(li_mapping_spec), { NULL, 0 }, { NULL, 0 }, { NULL, NULL }, { NULL, 0 }, { NULL, 0 }, 0u, 10u, 0u, 0u, 0, \
+      NULL, 0u, 0u, 0, 0u, 0u, 0, { NULL, 0 }, { NULL, 0 }, 0u }
+LI_API li_status li_mapping_spec_init(li_mapping_spec *spec, size_t size);
+
+/* Make a mapping; it polls from the next step (or worker) on. One of this source and function that is there since a life before
+ * is made again, once: it takes what spec says, and keeps its UUID, its positions, and whether it is enabled.
+ *   mapping  out, may be NULL: valid until li_mapping_remove
+ * Errors: LI_E_VALIDATION, LI_E_INVALID range, function or source (detail); LI_E_CONFLICT this source and function are mapped
+ *         already (*mapping is the one); LI_E_NOT_FOUND there is none to replace; LI_E_NOTSUP filters and nobody to read them, or a source that has none; LI_E_INVALID
+ *         a filter is no pattern; LI_E_NOMEM; what the source's open returns, or the store. Nothing is made then.
+ * Threads: any. Spec: ESM-1, 5, 8..11, 50, 55, 70..78, 220..228. Since 0.1. */
+LI_API li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_mapping **mapping, li_error *err);
+
+/* Let the engine poll streams and logs, too: li_sources_kinds() of liblambdainvoke-sources has them. Once an engine; what the store
+ * has of them is polled from then on.
+ * Errors: LI_E_MISMATCH the library and its part are of different versions; LI_E_NOMEM; what the store says. Threads: any.
+ * Since 0.2. */
+typedef struct li_mapping_kinds li_mapping_kinds;
+LI_API li_status li_mapping_kinds_add(li_engine *engine, const li_mapping_kinds *kinds, li_error *err);
+
+/* Stop polling and forget the mapping and its positions; a batch in flight finishes and is settled. Errors: LI_E_NOT_FOUND; what
+ * the store says: the mapping stays. Threads: any, also inside a handler. Since 0.1. */
+LI_API li_status li_mapping_remove(li_engine *engine, const char *uuid, size_t uuid_len, li_error *err);
+
+/* Enable or disable: a running batch finishes. Errors: LI_E_NOT_FOUND; what the store says: nothing has changed. Threads: any.
+ * Spec: ESM-24. Since 0.1. */
+LI_API li_status li_mapping_set_enabled(li_engine *engine, const char *uuid, size_t uuid_len, int32_t is_enabled,
+                                        li_error *err);
+
+typedef struct li_mapping_info {
+    size_t size;
+    char uuid[40];
+    char source_arn[520];
+    char function[264];        /* as given */
+    const char *state;         /* "Enabled", "Disabled"; static */
+    uint64_t window_ms;
+    uint32_t batch_size;
+    uint32_t max_concurrency;
+    uint32_t response_types;
+    uint32_t reserved;
+    uint64_t polled;           /* records taken from the source */
+    uint64_t invoked;          /* batches given to the function */
+    uint64_t failed;           /* batches that ended in an error */
+    uint64_t deleted;          /* records settled as done */
+    uint64_t filtered;         /* of them those that no filter let pass */
+    uint64_t created_ms;
+    const char *kind;          /* of the source: "sqs", …; as long as the mapping */
+    const char *reason;        /* of the state: "USER_INITIATED", what it waits for, or what is wrong with its source; static */
+    uint64_t changed_ms;       /* its settings, or whether it is enabled */
+    uint64_t sequence;         /* of creation: those that are made later have higher ones */
+} li_mapping_info;
+
+/* Fill *info with what a mapping is now and has done so far. Errors: LI_E_NOT_FOUND; what the store says when it is read first.
+ * Threads: any. Since 0.1. */
+LI_API li_status li_mapping_describe(li_engine *engine, const char *uuid, size_t uuid_len, li_mapping_info *info);
+/* Write what a mapping was made of, as JSON: {"source","function","kind","filters":[…],"more":{…},"window_ms","batch_size",
+ * "max_concurrency","response_types","enabled","sequence","created_ms","changed_ms","result"}. filters: only if it has any; more: only of a stream, with
+ * position, position_ms, max_attempts, max_age_ms, parallel, is_halving and on_failure; kind: not of a local standard queue;
+ * result: how its last batch ended, if it had one.
+ *   write  called once, before it returns, without a lock
+ * Errors: LI_E_NOT_FOUND; LI_E_NOMEM; what the store says when it is read first. Threads: any. Since 0.2. */
+LI_API li_status li_mapping_settings(li_engine *engine, const char *uuid, size_t uuid_len,
+                                     void (*write)(void *user, const char *data, size_t len), void *user);
+/* The mapping's UUID, by which the other functions know it; valid as long as the mapping. Threads: any. Since 0.1. */
+LI_API const char *li_mapping_get_uuid(const li_mapping *mapping);
+
+/* All mappings in order of creation. each() may call the engine. Returns how many. Threads: any. Since 0.1. */
+LI_API size_t li_mapping_each(li_engine *engine, void (*each)(void *user, const li_mapping_info *info), void *user);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

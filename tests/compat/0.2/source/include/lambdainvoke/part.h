@@ -1,0 +1,81 @@
+/* part.h - open a queue or a store by a URI, such as sqlite:FILE, and reach services at places that you name. A part of the library
+ * (liblambdainvoke-sqlite, …) adds the schemes and services that it knows. A program links the parts that it wants and passes their tables
+ * on; nothing is loaded by itself. */
+#ifndef LAMBDAINVOKE_PART_H
+#define LAMBDAINVOKE_PART_H
+
+#include <lambdainvoke/queue.h>
+#include <lambdainvoke/source.h>
+#include <lambdainvoke/store.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* One scheme of a part. Threads: any. */
+typedef struct li_part_scheme {
+    size_t size;
+    const char *scheme;  /* "sqlite": of URIs like sqlite:FILE */
+    const char *help;    /* the form of its URIs and what they mean, for a host's --help */
+
+    /* Open what the URI names. queue, store: out; NULL is not wanted; LI_E_NOTSUP when the scheme has no such backend.
+     * uri is borrowed and measured; allocator is borrowed for the backends' lives, NULL: malloc. */
+    li_status (*open)(li_slice uri, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
+} li_part_scheme;
+
+/* Where a service is. Since 0.2. */
+typedef struct li_endpoint {
+    size_t size;
+    li_slice service;      /* "sqs" */
+    li_slice target;       /* for which ARNs: for those that begin so if it ends in a colon, as "arn:aws:sqs:"; else for this one */
+    li_slice uri;          /* http://127.0.0.1:9324 */
+    li_slice key;          /* credentials; empty: the service asks for none, and a client that has to give some makes them up */
+    li_slice secret;
+    li_slice token;        /* of a session; empty: none */
+} li_endpoint;
+
+typedef struct li_part {
+    size_t size;
+    uint32_t version;              /* 1 */
+    uint32_t reserved;             /* 0 */
+    const char *name;              /* "sqlite" */
+    const char *library;           /* what it stands on, and the version in use: "SQLite 3.40.1" */
+    const li_part_scheme *schemes; /* n_schemes of them */
+    size_t n_schemes;
+    /* Since 0.2. */
+    const char *services;          /* whose clients it has, with blanks between: "sqs sns"; NULL: none */
+    /* Let an engine reach services at these places, as long as it lives: mappings read from them, and records are sent there. What is
+     * local of the same names is not used from then on. Called once an engine, after li_mapping_kinds_add, with those endpoints whose
+     * service it knows, all of which are borrowed for the call. It does not wait for a server.
+     * Errors: LI_E_INVALID a URI or a target, with *err; LI_E_NOMEM. NULL: it has no services */
+    li_status (*connect)(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err);
+    /* Ask a service at its place for one thing and wait for the answer, 10 s at most: to make a queue before anything reads from it.
+     *   action  as the service names it: "AmazonSQS.CreateQueue"     body  JSON     answer  gets the body of a good answer; NULL: nobody
+     * Errors: LI_E_CONFLICT it is there already; LI_E_NOT_FOUND; LI_E_DENIED; LI_E_TIMEOUT, LI_E_IO nobody answers; LI_E_INVALID it is
+     * refused, and *err says why; LI_E_NOMEM. NULL: none of its services is asked so */
+    li_status (*ask)(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err);
+} li_part;
+
+/* Open a queue, a store or both by a URI, from the parts given; "memory:" needs none.
+ *   parts      n_parts of them; borrowed for the call
+ *   uri        SCHEME:…; uri_len may be LI_Z
+ *   allocator  borrowed for the backends' lives; NULL: malloc
+ *   queue, store  out; NULL: not wanted. They are the caller's, who hands them to an engine's options or frees them
+ * Errors: LI_E_NOTSUP no part has that scheme, or it has no such backend; what the scheme's open returns. Nothing is open then.
+ * Threads: any. Since 0.1. */
+LI_API li_status li_part_open(const li_part *const *parts, size_t n_parts, const char *uri, size_t uri_len,
+                              const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
+
+/* What a host's --queue and --data mean: events in the queue that the URI names, or in DIRECTORY/lambdainvoke.db beside the
+ * settings when there is no URI; settings in that file when there is a directory. The directory is made when it is not there.
+ *   queue_uri  for li_part_open; NULL: as said     directory  NULL: settings end with the engine
+ *   queue, store  out, for li_engine_options; ops NULL where the engine's own default is meant
+ * Errors: as li_part_open; LI_E_NOTSUP no part has the scheme "sqlite" and there is a directory; LI_E_IO, LI_E_DENIED the
+ *         directory cannot be made; LI_E_INVALID a new one has a blank behind its name. Threads: any. Since 0.1. */
+LI_API li_status li_part_open_data(const li_part *const *parts, size_t n_parts, const char *queue_uri, const char *directory,
+                                   const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
+
+#ifdef __cplusplus
+}
+#endif
+#endif
