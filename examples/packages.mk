@@ -46,6 +46,8 @@ python-source: $(SINGLE)/lambdainvoke.c
 # ---- Debian's packages: a copy of the sources with examples/debian as its debian/; what is built already is taken
 
 DEB_DIR := $(BUILD)/deb/lambdainvoke-$(VERSION)
+# The packages have the default flags. With other flags, they must not rebuild the caller's objects.
+DEB_BUILD := $(if $(filter-out -O2 -g,$(CFLAGS)),$(BUILD)/deb/build,$(O))
 DEB_DATE = $(shell date -R -u -d '@$(or $(SOURCE_DATE_EPOCH),$(shell git log -1 --format=%ct 2>/dev/null),1767225600)')
 
 .PHONY: deb
@@ -55,7 +57,7 @@ deb: all ## packages for Debian, in build/
 	$(Q)cp -Rp examples/debian $(DEB_DIR)/debian && cd $(DEB_DIR)/debian && \
 	    sed -e 's|@VERSION@|$(VERSION)|' -e 's|@DATE@|$(DEB_DATE)|' changelog.in > changelog && \
 	    { cat copyright.in; sed -n 's/^Copyright (c)/Copyright:/p' ../LICENSE; echo 'License: Expat'; sed -e '1,4d' -e 's/^$$/./' -e 's/^/ /' ../LICENSE; } > copyright
-	$(Q)cd $(DEB_DIR) && BUILD='$(abspath $(O))' DEB_BUILD_OPTIONS='noautodbgsym $(DEB_BUILD_OPTIONS)' MAKEFLAGS= dpkg-buildpackage -b -us -uc -d > ../log 2>&1 || \
+	$(Q)cd $(DEB_DIR) && BUILD='$(abspath $(DEB_BUILD))' DEB_BUILD_OPTIONS='noautodbgsym $(DEB_BUILD_OPTIONS)' MAKEFLAGS= dpkg-buildpackage -b -us -uc -d > ../log 2>&1 || \
 	    { tail -n 40 ../log; exit 1; }
 	$(Q)mv $(BUILD)/deb/*.deb $(BUILD)
 	@ls $(BUILD)/*.deb

@@ -1,6 +1,6 @@
-# tests.mk - builds and runs what checks the library. tests/README.md says which kind of test answers which question.
+# tests.mk - builds the tests, and runs the long ones. jobs.mk has `make check` and its relatives; tests/README.md describes them all.
 
-# ---- make check: the suites as one program, programs of their own, and what tests/run.sh finds
+# ---- the suites as one program, and the tests that are programs of their own
 
 # Suites of a part that is not made are left out with it.
 PARTS_LACKED := $(filter-out $(PARTS_MADE),$(PARTS))
@@ -24,7 +24,7 @@ $(O)/obj/tests/main.o: MORE_CPPFLAGS := -I$(O)/tests
 $(O)/obj/tests/main.o: $(O)/tests/suites.h
 
 $(call objects,$(wildcard tests/test_postgres*.c)): MORE_CPPFLAGS := $(call pkg,cflags,libpq)
-$(call objects,$(wildcard tests/test_mongo*.c)): MORE_CPPFLAGS := $(call pkg,cflags,libmongoc-1.0)
+$(call objects,$(wildcard tests/test_mongo*.c)): MORE_CPPFLAGS := $(call pkg,cflags,$(MONGOC))
 
 # tests/support/count.c stands between the library and these.
 COUNTED := $(patsubst %,-Wl$(comma)--wrap=%,pthread_mutex_lock pthread_mutex_trylock malloc calloc realloc)
@@ -51,12 +51,9 @@ $(OTHER_TESTS) $(FUZZ_TESTS): $(O)/tests/%: $(O)/obj/tests/%.o $(PARTS_A) $(CORE
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
 
-.PHONY: check check-asan check-ubsan check-tsan check-valgrind
-check: $(TEST_PROG) $(if $(T),,all $(OTHER_TESTS) $(FUZZ_TESTS)) ## build and test everything; T=TOPIC runs one suite
-	+@BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' T='$(T)' SAN='$(SAN)' CC='$(CC)' CXX='$(CXX)' CFLAGS='$(CFLAGS)' MAKE='$(MAKE)' \
-	    LEFT_OUT='$(LEFT_OUT)' VERSION='$(VERSION)' CHECK_PROG='$(TEST_PROG)' \
-	    EXAMPLES='$(EXAMPLE_PROGS)' HOST='$(HOST)' OTHER_TESTS='$(OTHER_TESTS) $(FUZZ_TESTS)' sh tests/run.sh
+include tests/jobs.mk
 
+.PHONY: check-asan check-ubsan check-tsan check-valgrind
 check-asan: ## the checks under AddressSanitizer and LeakSanitizer
 	+@$(MAKE) --no-print-directory SAN=address check
 
@@ -123,7 +120,7 @@ $(FUZZERS): $(O)/fuzz/%: $(O)/obj/tests/fuzz/%.o $(call objects,$(NAIVE_SRC)) $(
 # ---- real servers: what the light ones of `make check` do not show
 
 BROKERS := $(filter kafka aws amqp activemq mongo,$(PARTS_MADE))
-$(call objects,$(wildcard tests/brokers/*.c)): MORE_CPPFLAGS := -Itests $(patsubst %,-DWITH_%=1,$(shell echo '$(BROKERS) $(HAVE_SQLITE)' | tr a-z A-Z)) $(call pkg,cflags,libmongoc-1.0)
+$(call objects,$(wildcard tests/brokers/*.c)): MORE_CPPFLAGS := -Itests $(patsubst %,-DWITH_%=1,$(shell echo '$(BROKERS) $(HAVE_SQLITE)' | tr a-z A-Z)) $(call pkg,cflags,$(MONGOC))
 $(O)/tests/brokers/life: $(call objects,tests/brokers/life.c $(patsubst %,tests/brokers/%.c,$(BROKERS))) $(PARTS_A) $(CORE_A)
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)

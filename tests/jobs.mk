@@ -1,0 +1,69 @@
+# jobs.mk - runs the tests that tests.mk builds. Each suite, program and script is one make job, named KIND/NAME; tests/run.sh runs it
+# and counts its result. The check targets choose jobs and hand them to a make of their own, which runs JOBS of them at a time.
+
+# ---- the jobs
+
+scripts = $(patsubst tests/%.sh,%,$(sort $(wildcard tests/$(1)/*.sh)))
+SUITE_JOBS := $(patsubst tests/test_%.c,suite/%,$(TEST_SRC))
+PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(EXAMPLE_PROGS))
+SCRIPT_JOBS := $(foreach folder,house compat integration packages,$(call scripts,$(folder)))
+LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
+
+# A job is in exactly one of four groups. Jobs that start a server, or that mostly wait for the disk, are named here.
+GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws kafka sqlite_copies sqlite_faults sqlite_file) \
+	$(addprefix integration/,aws bad_executions_disk cluster cluster_full durable_hosts full_disk s3 template_server) compat/database, \
+	$(SUITE_JOBS) $(SCRIPT_JOBS))
+GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
+SMOKE_JOB := integration/host
+GROUP_integration := $(filter-out $(GROUP_servers) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
+GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS))
+GROUP_all := $(GROUP_packages) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
+
+# Scripts and suites get these variables.
+RUN = @BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' SAN='$(SAN)' CC='$(CC)' CXX='$(CXX)' CFLAGS='$(CFLAGS)' MAKE='$(MAKE_COMMAND)' \
+	LEFT_OUT='$(LEFT_OUT)' VERSION='$(VERSION)' HOST='$(HOST)' sh tests/run.sh $(RESULTS) $(@:job/%=%)
+skip = sh -c 'echo "$(1)"; exit 77'
+
+.PHONY: $(addprefix job/,$(GROUP_all))
+$(addprefix job/,$(SUITE_JOBS)): job/suite/%: $(TEST_PROG)
+	$(RUN) $(if $(TEST_PROG),$(TEST_PROG) $*,$(call skip,Check is missing: make test-deps))
+$(addprefix job/,$(filter program/%,$(PROGRAM_JOBS))): job/program/%: $(O)/tests/%
+	$(RUN) $<
+$(addprefix job/,$(filter example/%,$(PROGRAM_JOBS))): job/example/%: $(O)/examples/%
+	$(RUN) $<
+$(addprefix job/,$(SCRIPT_JOBS)): job/%: all $(SINK)
+	$(RUN) $(LOCK) sh tests/$*.sh
+$(addprefix job/,$(LEFT_OUT_JOBS)): job/left-out/%:
+	$(RUN) $(call skip,$(subst ~, ,$(word $*,$(LEFT_OUT))))
+
+# The packages share the single source file, and two of them write the pkg-config files for a prefix of their own.
+$(addprefix job/,$(GROUP_packages)): $(if $(SAN),,single)
+job/packages/install job/packages/deb: private LOCK = flock $(RESULTS)/install.lock
+
+# ---- the targets
+
+# Many tests wait for a process, a socket or the disk, so two jobs for each processor keep the machine busy. make -jN takes precedence.
+JOBS ?= $(shell echo $$((2 * $$(nproc))))
+
+# The jobs of a group, or those that T names. A name is the last part of a job's name, or all of it; "all" names every suite.
+named = $(if $(filter all,$(1)),$(SUITE_JOBS),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
+chosen = $(if $(T),$(sort $(foreach name,$(T),$(call named,$(name),$(1)))),$(1))
+run_jobs = results=$$(mktemp -d) && trap 'rm -rf "$$results"' EXIT && \
+	$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$(JOBS)) RESULTS="$$results" $(addprefix job/,$(1)) && \
+	sh tests/run.sh "$$results" $(words $(1))
+
+.PHONY: check check-integration check-servers check-packages check-all
+check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
+	+@$(call run_jobs,$(call chosen,$(GROUP_quick) $(if $(T),$(filter suite/%,$(GROUP_servers)))))
+
+check-integration: ## the server with real clients and runtimes; T=NAME
+	+@$(call run_jobs,$(call chosen,$(GROUP_integration) $(if $(T),$(SMOKE_JOB))))
+
+check-servers: ## the tests that start real servers or wait for the disk; T=NAME
+	+@$(call run_jobs,$(call chosen,$(GROUP_servers)))
+
+check-packages: ## the packages for Python, Node, Debian and CMake, and the single file; T=NAME
+	+@$(call run_jobs,$(call chosen,$(GROUP_packages)))
+
+check-all: ## check, check-integration, check-servers and check-packages, with one total
+	+@$(call run_jobs,$(call chosen,$(GROUP_all)))
