@@ -3,6 +3,7 @@
 #include <netinet/tcp.h>
 #include <nettle/base64.h>
 #include <nettle/sha1.h>
+#include <nettle/version.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -145,7 +146,11 @@ static void write_accept(const request *r, char out[ACCEPT + 1])
     sha1_init(&sum);
     sha1_update(&sum, strlen(key), (const uint8_t *)key);
     sha1_update(&sum, sizeof end - 1, (const uint8_t *)end);
+#if NETTLE_VERSION_MAJOR >= 4
+    sha1_digest(&sum, digest);
+#else
     sha1_digest(&sum, sizeof digest, digest);
+#endif
     base64_encode_raw(out, sizeof digest, digest);
     out[ACCEPT] = '\0';
 }

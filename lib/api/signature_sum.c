@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "api/digest.h"
+
 enum { HASH = SHA256_DIGEST_SIZE, HEX = 2 * HASH, CANONICAL_MAX = 1 << 20 };
 
 /* ---- the canonical request */
@@ -30,7 +32,7 @@ static void add_hash(lii_buf *out, const char *data, size_t len)
     sha256_init(&sum);
     if (len > 0)
         sha256_update(&sum, len, (const uint8_t *)data);
-    sha256_digest(&sum, HASH, hash);
+    LII_DIGEST(sha256_digest, &sum, HASH, hash);
     add_hex(out, hash, HASH);
 }
 
@@ -205,7 +207,7 @@ static void hmac(const void *key, size_t key_len, const char *text, size_t len, 
 
     hmac_sha256_set_key(&sum, key_len, key);
     hmac_sha256_update(&sum, len, (const uint8_t *)text);
-    hmac_sha256_digest(&sum, HASH, out);
+    LII_DIGEST(hmac_sha256_digest, &sum, HASH, out);
     explicit_bzero(&sum, sizeof sum);
 }
 

@@ -11,6 +11,8 @@
 #ifdef LII_HAVE_CODE
 #include <nettle/md5.h>
 #include <nettle/sha2.h>
+
+#include "api/digest.h"
 #endif
 
 enum { ATTRIBUTES_MAX = 10, DELAY_MAX_S = 900, CONTENT_SUM = 65 };
@@ -39,7 +41,7 @@ static void write_sum(lii_json_writer *w, const char *name, struct md5_ctx *sum)
     uint8_t digest[16];
     char hex[33];
 
-    nettle_md5_digest(sum, sizeof digest, digest);
+    LII_DIGEST(nettle_md5_digest, sum, sizeof digest, digest);
     write_hex(digest, sizeof digest, hex);
     lii_json_member_string(w, name, hex, 32);
 }
@@ -52,7 +54,7 @@ static void sum_content(const char *text, char out[CONTENT_SUM])
 
     nettle_sha256_init(&sum);
     nettle_sha256_update(&sum, strlen(text), (const uint8_t *)text);
-    nettle_sha256_digest(&sum, sizeof digest, digest);
+    LII_DIGEST(nettle_sha256_digest, &sum, sizeof digest, digest);
     write_hex(digest, sizeof digest, out);
 }
 

@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unzip.h>
 
+#include "api/digest.h"
+
 #include "base/base64.h"
 #include "base/intern.h"
 
@@ -249,7 +251,7 @@ void lii_package_hash(const char *zip, size_t len, char out[LII_SHA256_TEXT])
 
     sha256_init(&sum);
     sha256_update(&sum, len, (const uint8_t *)zip);
-    sha256_digest(&sum, sizeof hash, hash);
+    LII_DIGEST(sha256_digest, &sum, sizeof hash, hash);
     lii_buf_init(&text, &lii_malloc_allocator);
     lii_base64(&text, (const char *)hash, sizeof hash);
     snprintf(out, LII_SHA256_TEXT, "%.*s", (int)text.len, text.data ? text.data : "");
