@@ -73,12 +73,13 @@ have = $(shell $(PKG_CONFIG) --exists $(1) 2>/dev/null && echo yes)
 pkg = $(foreach p,$(2),$(shell $(PKG_CONFIG) --$(1) $(p) 2>/dev/null))
 HAVE_MHD := $(call have,libmicrohttpd)
 HAVE_CODE := $(and $(call have,nettle),$(call have,minizip))
+MONGOC := $(if $(call have,mongoc2),mongoc2,libmongoc-1.0)
 CJSON_CFLAGS := $(call pkg,cflags,libcjson)
 CJSON_LIBS := $(or $(call pkg,libs,libcjson),-lcjson)
 # The packages that source files ask for by what they include: the beginning of a header's name, and its package.
 ASKED := check.h:check uv.h:libuv event2/:libevent microhttpd.h:libmicrohttpd glib.h:glib-2.0 cjson/:libcjson \
 	yaml.h:yaml-0.1 lambdainvoke/sqlite.h:sqlite3 lambdainvoke/postgres.h:libpq lambdainvoke/aws.h:libcurl lambdainvoke/kafka.h:rdkafka lambdainvoke/amqp.h:librabbitmq lambdainvoke/activemq.h:libqpid-proton \
-	lambdainvoke/mongo.h:libmongoc-1.0 openssl/:libcrypto
+	lambdainvoke/mongo.h:$(MONGOC) openssl/:libcrypto
 asks = $(foreach p,$(ASKED),$(if $(shell grep -ls '^.include <$(firstword $(subst :, ,$(p)))' $(1)),$(lastword $(subst :, ,$(p)))))
 lacks = $(strip $(foreach p,$(call asks,$(1)),$(if $(call have,$(p)),,$(p))))
 

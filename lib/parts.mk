@@ -22,7 +22,7 @@ template | lib/template | match api |       | libcjson yaml-0.1  | SAM and Cloud
 aws      | lib/aws     | sources  | libcurl |                    | Clients of AWS services for liblambdainvoke: queues as event sources, and destinations
 amqp     | lib/amqp    | sources  | librabbitmq |                | Queues of RabbitMQ as event sources of liblambdainvoke
 activemq | lib/activemq | sources | libqpid-proton |             | Queues of ActiveMQ as event sources of liblambdainvoke
-mongo    | lib/mongo   | sources  | libmongoc-1.0 |             | Change streams of DocumentDB and MongoDB as event sources of liblambdainvoke
+mongo    | lib/mongo   | sources  | $(MONGOC) |             | Change streams of DocumentDB and MongoDB as event sources of liblambdainvoke
 kafka    | lib/kafka   | sources  | rdkafka |                    | Topics of Apache Kafka as event sources of liblambdainvoke
 executor | lib/executor |         |         |                    | Programs in processes of their own, ended with all that they start
 sqlite   | lib/sqlite  |          | sqlite3 |                    | A durable queue and store of liblambdainvoke in one SQLite file
