@@ -251,6 +251,7 @@ static const struct pattern {
 } patterns[] = {
     { "^[a-z]+$", "abc", 1 }, { "[a-z]+", "abc1", 0 }, { "(a|b)*c", "ababc", 1 }, { "(a|b)*c", "abab", 0 }, { "a{2,3}", "a", 0 }, { "a{2,3}", "aaa", 1 },
     { "a{2,3}", "aaaa", 0 }, { "(foo|bar|)", "", 1 }, { "\\d{12}", "123456789012", 1 }, { "\\d{12}", "12345678901", 0 }, { "(?:ab){2,}", "ababab", 1 },
+    { "K\xc3\xb6ln|Berlin", "K\xc3\xb6ln", 1 }, { "K\xc3\xb6ln|Berlin", "Koln", 0 },
     { "[^0-9]{3}", "\xc3\xa4\xc3\xb6\xc3\xbc", 1 }, { "[\\w.-]+@x", "a.b-c@x", 1 }, { "(a*)*b", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaac", 0 },
     { "(a+)+$", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab", 0 }, { "(((a{1,1000}){1,1000}){1,1000})", "a", -1 }, { "(a)\\1", "aa", -1 },
 };

@@ -135,7 +135,7 @@ static void read_one(reader *r)
         invert(&r->steps[at]);
     } else if (c == '\\' && *r->c)
         put_escaped(r, &r->steps[at], *r->c++);
-    else if (c < 0) {                            /* of a sign beyond ASCII it is not looked which */
+    else if (is_beyond_ascii(c)) {               /* of a sign beyond ASCII it is not looked which */
         r->steps[at].takes_others = 1;
         while ((*r->c & 0xc0) == 0x80)
             r->c++;
