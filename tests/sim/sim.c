@@ -464,10 +464,16 @@ static void plan_faults(life *l)
         li_faults_clear(l->engine);
         return;
     }
-    for (i = 0; i < n; i++)
-        at += snprintf(json + at, sizeof json - (size_t)at, "%s{%s,\"after\":%u,\"times\":%u,\"rate\":0.%u}", i ? "," : "",
-                       what[pick(&l->plan, sizeof what / sizeof *what)], pick(&l->plan, 4), 1 + pick(&l->plan, 20),
-                       1 + pick(&l->plan, 9));
+    for (i = 0; i < n; i++) {
+        /* One pick for each statement: C leaves the order of a call's arguments to the compiler. */
+        uint32_t rate = 1 + pick(&l->plan, 9);
+        uint32_t times = 1 + pick(&l->plan, 20);
+        uint32_t after = pick(&l->plan, 4);
+        const char *fault = what[pick(&l->plan, sizeof what / sizeof *what)];
+
+        at += snprintf(json + at, sizeof json - (size_t)at, "%s{%s,\"after\":%u,\"times\":%u,\"rate\":0.%u}", i ? "," : "", fault, after,
+                       times, rate);
+    }
     snprintf(json + at, sizeof json - (size_t)at, "]}");
     if (li_faults_apply(l->engine, json, LI_Z, NULL) == LI_E_INVALID)
         wrong(l, "a plan is refused: %s", json);
