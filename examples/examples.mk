@@ -16,9 +16,10 @@ HOST_PARTS := $(filter sqlite postgres aws kafka amqp activemq mongo,$(PARTS_MAD
 # The host and the modules that it loads share one copy of the library, the shared one.
 HAVE_TLS := $(call have,gnutls)
 $(call objects,$(HOST_SRC)): MORE_CPPFLAGS := $(call pkg,cflags,libmicrohttpd gnutls) $(if $(HAVE_TLS),-DHOST_TLS=1) '-DHOST_PARTS=$(foreach p,$(HOST_PARTS),"$(p)"$(comma))'
+# With musl, the stack size of the program is also the default of its threads, including those of libmicrohttpd.
 $(O)/lambdainvoked: $(call objects,$(HOST_SRC)) $(CORE_SO) $(PARTS_SO)
 	$(call say,LD,$@)
-	$(Q)$(LINK) $(RPATH) -o $@ $(filter %.o,$^) $(filter-out $(foreach p,$(HOST_PARTS) template,%-$(p).so),$(ALL_SO)) $(call pkg,libs,libmicrohttpd gnutls) $(CJSON_LIBS) $(if $(HAVE_WSLAY),-lwslay $(call pkg,libs,nettle)) -ldl
+	$(Q)$(LINK) $(RPATH) -Wl,-z,stack-size=8388608 -o $@ $(filter %.o,$^) $(filter-out $(foreach p,$(HOST_PARTS) template,%-$(p).so),$(ALL_SO)) $(call pkg,libs,libmicrohttpd gnutls) $(CJSON_LIBS) $(if $(HAVE_WSLAY),-lwslay $(call pkg,libs,nettle)) -ldl
 
 # The page that the host serves is one document of the sources in examples/console, whose comments and indentation stay here; its policy
 # names style and script by their hashes.
@@ -73,4 +74,4 @@ $(EXAMPLE_PROGS):
 $(foreach m,$(MODULE_DIRS),$(eval $(O)/examples/$(m).so: $(call objects,$(call example_src,$(m))) $(CORE_SO)))
 $(MODULES):
 	$(call say,LD,$@)
-	$(Q)mkdir -p $(@D) && $(LINK) $(SHARED) $(RPATH_UP) -o $@ $(filter %.o,$^) $(CORE_SO) $(CJSON_LIBS)
+	$(Q)mkdir -p $(@D) && $(LINK) $(SHARED) $(RPATH_UP) -o $@ $(filter %.o,$^) $(CORE_SO) $(CJSON_LIBS) -lm

@@ -12,6 +12,7 @@
 #include <proton/transport.h>
 
 #include "activemq/activemq.h"
+#include "base/spawn.h"
 
 enum { GOOD_BYE_MS = 1000, SILENCE_MS = 60000, MESSAGE_MOST = 134217728, AHEAD_BYTES = 67108864, USUAL = 65536 };
 
@@ -347,7 +348,7 @@ void lii_activemq_connect(lii_activemq *a)
     a->shared.wanted = 0;
     a->shared.is_returning = a->shared.is_live = a->shared.is_open = a->shared.is_closing = a->shared.has_ended = 0;
     a->shared.status = LI_OK;
-    if (pthread_create(&a->thread, NULL, link_thread, a) == 0)
+    if (lii_spawn(&a->thread, link_thread, a) == 0)
         a->broker.state = LII_BROKER_CONNECTING;
 }
 

@@ -10,6 +10,7 @@
 #include <amqp_tcp_socket.h>
 
 #include "amqp/rabbit.h"
+#include "base/spawn.h"
 
 enum { CHANNEL = 1, FRAME_MOST = 131072, GOOD_BYE_S = 1, MESSAGE_MOST = 134217728 };
 
@@ -150,7 +151,7 @@ void lii_rabbit_connect(lii_rabbit *r)
     atomic_store_explicit(&r->is_done, 0, memory_order_relaxed);
     atomic_store(&r->is_closing, 0);
     atomic_store(&r->fd, -1);
-    if (r->connection && pthread_create(&r->thread, NULL, connect_thread, r) == 0)
+    if (r->connection && lii_spawn(&r->thread, connect_thread, r) == 0)
         r->broker.state = LII_BROKER_CONNECTING;
 }
 

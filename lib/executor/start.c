@@ -9,7 +9,7 @@
 #include "executor/process.h"
 
 /* All descriptors above the three standard ones, also those that the application has opened without O_CLOEXEC. */
-#if defined(__GLIBC__) && __GLIBC_PREREQ(2, 34)
+#if defined(__GLIBC__) && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 34)
 static int close_others(posix_spawn_file_actions_t *actions)
 {
     return posix_spawn_file_actions_addclosefrom_np(actions, 3);

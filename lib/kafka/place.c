@@ -4,6 +4,7 @@
  * at once: whoever begins again before the first record has been read begins at the same place (ESM-105, 143, 352). */
 #include <time.h>
 
+#include "base/spawn.h"
 #include "kafka/kafka.h"
 
 enum { ASK_MS = 3000, AGAIN_NS = 200000000 };
@@ -126,7 +127,7 @@ int lii_kafka_place_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *p
     p->partitions = rd_kafka_topic_partition_list_copy(partitions);
     atomic_store_explicit(&p->is_done, 0, memory_order_relaxed);
     atomic_store_explicit(&p->is_ended, 0, memory_order_relaxed);
-    p->is_running = pthread_create(&p->thread, NULL, place_thread, k) == 0;
+    p->is_running = lii_spawn(&p->thread, place_thread, k) == 0;
     return p->is_running;
 }
 

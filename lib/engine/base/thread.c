@@ -1,7 +1,7 @@
 /* thread.c - what this thread is inside of, and whether it may call the engine now. */
 #include "engine/base/state.h"
 
-_Thread_local lii_frame *lii_frames __attribute__((tls_model("initial-exec")));
+_Thread_local lii_frame *lii_frames LII_FAST_TLS;
 
 extern inline void lii_frame_push(lii_frame *frame, li_engine *engine, li_invocation *invocation);
 

@@ -14,6 +14,13 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
+/* The fastest model of thread-local storage. glibc reserves space for it, but musl refuses to dlopen a library that uses it. */
+#ifdef __GLIBC__
+#define LII_FAST_TLS __attribute__((tls_model("initial-exec")))
+#else
+#define LII_FAST_TLS
+#endif
+
 /* Types of the rooms above that are passed on here by pointer. */
 typedef struct lii_batch lii_batch;              /* event/event.h */
 typedef struct lii_env lii_env;                  /* environment/environment.h */
@@ -32,7 +39,7 @@ typedef struct lii_frame {
 
 #define LII_TELLING UINT32_MAX
 
-extern _Thread_local lii_frame *lii_frames __attribute__((tls_model("initial-exec"), visibility("hidden")));
+extern _Thread_local lii_frame *lii_frames LII_FAST_TLS __attribute__((visibility("hidden")));
 
 static inline lii_frame *lii_frame_top(void)
 {
@@ -85,6 +92,6 @@ typedef struct lii_thread {
 } lii_thread;
 
 /* The worker that this thread is; NULL: it is none. */
-extern _Thread_local lii_thread *lii_self __attribute__((tls_model("initial-exec"), visibility("hidden")));
+extern _Thread_local lii_thread *lii_self LII_FAST_TLS __attribute__((visibility("hidden")));
 
 #endif

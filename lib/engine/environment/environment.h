@@ -146,7 +146,7 @@ int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns); /* abandon one 
 /* ---- environments in slots */
 
 /* The slot of each version that this thread uses: the first, until it meets another thread there. */
-extern _Thread_local uint32_t lii_slot_at __attribute__((tls_model("initial-exec"), visibility("hidden")));
+extern _Thread_local uint32_t lii_slot_at LII_FAST_TLS __attribute__((visibility("hidden")));
 void lii_slot_move(void);
 
 static inline lii_slot *lii_slot_of_thread(lii_version *version)

@@ -3,7 +3,7 @@
 #include "engine/base/timers.h"
 #include "engine/environment/pool.h"
 
-_Thread_local uint32_t lii_slot_at __attribute__((tls_model("initial-exec")));
+_Thread_local uint32_t lii_slot_at LII_FAST_TLS;
 
 /* The environment of this thread's slot is with another thread (or with a call further out on this one, which comes back to
  * it): this thread uses the next one from now on. Every second one first, since processors fetch lines in pairs. */
