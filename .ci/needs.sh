@@ -24,7 +24,7 @@ libpq-dev           pkg-config --exists libpq
 librdkafka-dev      pkg-config --exists rdkafka
 librabbitmq-dev     pkg-config --exists librabbitmq
 libqpid-proton11-dev  pkg-config --exists libqpid-proton
-libmongoc-dev       pkg-config --exists libmongoc-1.0
+libmongoc-dev       pkg-config --exists mongoc2 || pkg-config --exists libmongoc-1.0
 '
 test_needs='
 check               pkg-config --exists check
@@ -34,19 +34,20 @@ groff               command -v groff
 curl                command -v curl
 openssl             command -v openssl
 python3             command -v python3
-libuv1-dev          pkg-config --exists libuv
 '
 clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
 all_needs="
 postgresql          ls /usr/lib/postgresql/*/bin/postgres
 pgbouncer           test -x /usr/sbin/pgbouncer
 valgrind            command -v valgrind
+musl-tools          command -v musl-gcc
 clang               command -v clang
 clang-tidy          command -v clang-tidy
 ${clang_runtime:-libclang-rt-14-dev}  clang -fsanitize=fuzzer -x c -c -o /dev/null /dev/null && ls \$(clang -print-resource-dir)/lib/*/*fuzzer*
 awscli              aws --version
 golang-go           command -v go
 python3-venv        python3 -c 'import ensurepip'
+libuv1-dev          pkg-config --exists libuv
 libevent-dev        pkg-config --exists libevent
 wrk                 command -v wrk
 redis-tools         command -v redis-check-rdb
