@@ -4,8 +4,8 @@
     stored.py folder MODULE     with BUILD of today: open the folder of a server that was stopped, and of one that was killed
     stored.py database MODULE   with BUILD of today: restore the dump and open it
 
-MODULE is module.c as a shared object. Release 0.2 stores no zip files in a database, so there the function and its layers are only
-listed; from the folders they also run.
+MODULE is module.c as a shared object. Release 0.2 stores neither zip files nor the list of layers in a database. There, only the
+function's configuration is checked, which names its code and layers; from the folders the function also runs.
 """
 import base64
 import io
@@ -114,6 +114,7 @@ def write(tmp):
     with database() as db:
         with start("--queue", db.uri("?name=released")) as server:
             written["database"] = fill(server)
+        del written["database"]["answers"][LAYER]
         dump = subprocess.run([f"{db.programs}/pg_dump", "--no-owner", db.uri()], check=True, capture_output=True, text=True).stdout
     # Older versions of psql do not know the commands \restrict and \unrestrict.
     (HERE / "database.sql").write_text("".join(line for line in dump.splitlines(True) if not line.startswith(("\\restrict", "\\unrestrict"))))
