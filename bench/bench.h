@@ -186,6 +186,13 @@ static inline void bench_control_row(const char *id, const char *what, const cha
     fflush(stdout);
 }
 
+/* A size or a time that is only reported: it has no target. */
+static inline void bench_plain_row(const char *id, const char *what, const char *ours, const char *against, double ratio)
+{
+    printf("%s | %s | %s | %s | %.2f | - | -\n", id, what, against, ours, ratio);
+    fflush(stdout);
+}
+
 /* A row that could not be measured. */
 static inline void bench_absent(const char *id, const char *what, const char *why)
 {

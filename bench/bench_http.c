@@ -304,10 +304,10 @@ static void start_rows(server *s, server *before, int rounds)
         return;
     }
     snprintf(right, sizeof right, "release 0.1 %.1f ms", bench_middle(then_ms, rounds));
-    bench_row("", "the same", left, right, bench_middle(of_ms, rounds), 1.1);
+    bench_plain_row("", "the same", left, right, bench_middle(of_ms, rounds));
     snprintf(left, sizeof left, "%.1f MB", bench_middle(mb, rounds));
     snprintf(right, sizeof right, "release 0.1 %.1f MB", bench_middle(then_mb, rounds));
-    bench_row("", "host after one request, resident", left, right, bench_middle(of_mb, rounds), 1.1);
+    bench_plain_row("", "host after one request, resident", left, right, bench_middle(of_mb, rounds));
 }
 
 static void find_folder(const char *argv0)

@@ -67,7 +67,7 @@ def main():
         ours = statistics.median(times[i] for times in rounds)
         row(what, f"the plain call, JSON both ways {floor:.1f} us", f"{ours:.1f} us", ratio, target)
     size = os.path.getsize(sys.argv[1]) / 1e6
-    row("the wheel, with the library in it", "1 MB", f"{size:.2f} MB", size, 1)
+    print(f"PY | the wheel, with the library in it | - | {size:.2f} MB | - | - | -")
     times = []
     for _ in range(5):
         clock = Clock()

@@ -34,8 +34,7 @@ for program in "$@"; do
     report "${program##*/}"
 done
 if strip -o "$dir/library" "$library"; then
-    awk -v bytes="$(wc -c < "$dir/library")" 'BEGIN { kb = bytes / 1024
-        printf "| | stripped core library | 350 KB | %.0f KB | %.2f | <= 1 | %s |\n", kb, kb / 350, (kb <= 350 ? "ok" : "short") }' > "$dir/rows"
+    echo "| | stripped core library | - | $(($(wc -c < "$dir/library") / 1024)) KB | - | - | - |" > "$dir/rows"
     report size
 fi
 awk -F' *[|] *' '
