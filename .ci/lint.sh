@@ -3,6 +3,9 @@
 #
 # New is what was written after the commit below, and what is not committed yet; a file that was moved is not (new_files.py).
 # Older files are not looked at unless they are named. `make all-deps` brings the tools; VENV has ruff and mypy. Exit 77: skipped.
+#
+# A file that passed clang-tidy is not checked again until it, a header that it includes, its flags or the checks change. The
+# checksums are in LINT_CACHE (default: ~/.cache/lambdainvoke/lint), which all clones share.
 set -eu
 cd "$(dirname "$0")/.."
 since=f471a694e3d45164b3d184edbf7d8eb4e3af6b37
@@ -14,6 +17,16 @@ checks="-*,bugprone-*,-bugprone-easily-swappable-parameters,-bugprone-reserved-i
 -bugprone-narrowing-conversions,-bugprone-implicit-widening-of-multiplication-result,\
 clang-analyzer-*,-clang-analyzer-security.insecureAPI.*,\
 cert-con*,cert-err52-cpp,cert-exp42-c,cert-fio38-c,cert-flp*,cert-mem57-cpp,cert-oop57-cpp,cert-pos*,cert-sig30-c,cert-str34-c"
+cache=${LINT_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/lambdainvoke/lint}
+
+if [ "${1:-}" = --tidy ]; then # a file and its flags; the script calls itself like this, several at a time
+    file=$2
+    shift 2
+    sum=$({ echo "$TIDY_VERSION $checks $*"; cat "$file"; clang -E -C "$@" "$file"; } 2>&1 | sed "s|$TIDY_TMP||g" | sha256sum | cut -c 1-64)
+    [ -e "$cache/$sum" ] || clang-tidy --quiet --warnings-as-errors='*' --checks="$checks" "$file" -- "$@" 2>/dev/null || exit 1
+    touch "$cache/$sum"
+    exit
+fi
 
 for tool in clang-tidy "$VENV/bin/ruff" "$VENV/bin/mypy"; do
     command -v "$tool" >/dev/null || { echo "$tool is missing: make all-deps" >&2; exit 1; }
@@ -27,7 +40,7 @@ if [ $# = 0 ]; then
     # Programs of a release are kept as they were, in tests/compat.
     # shellcheck disable=SC2046
     set -- $({ echo "$new"; git diff --name-only --diff-filter=A HEAD; git ls-files --others --exclude-standard; } |
-        sort -u | grep -v '^tests/compat/')
+        sort -u | grep -v '^tests/compat/[0-9.]*/source/' | grep -v '^tests/compat/0\.1/\|/layout\.c$')
 fi
 
 c='' python='' packages=''
@@ -40,6 +53,10 @@ for file in "$@"; do
 done
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
+mkdir -p "$cache"
+find "$cache" -type f -mtime +30 -delete
+TIDY_VERSION=$(clang-tidy --version | grep -i version) TIDY_TMP=$tmp
+export TIDY_VERSION TIDY_TMP
 count() { echo $#; }
 
 flags() # sources …: each with the flags that make compiles it with, by clang
@@ -55,9 +72,9 @@ tidy() # files …: a command each
     flags $plain $(printf '%s\n' "$@" | grep -v '\.h$') > "$tmp/flags"
     make -s BUILD="$tmp" "$tmp/console.h" "$tmp/replay.h"  # which files of examples/host include
     for file in "$@"; do
-        case $file in *.h) like=$plain more="-x c -I tests $(pkg-config --cflags libpq libmongoc-1.0 2>/dev/null || :)" ;; *) like=$file more= ;; esac
+        case $file in *.h) like=$plain more="-x c -I tests $(for package in libpq mongoc2 libmongoc-1.0; do pkg-config --cflags $package 2>/dev/null || :; done | xargs)" ;; *) like=$file more= ;; esac
         case $file in lib/*) more="$more -include .ci/lint.h" ;; esac
-        echo "clang-tidy --quiet --warnings-as-errors='*' --checks='$checks' $file -- $more $(sed -n "s|^$like ||p" "$tmp/flags") 2>/dev/null"
+        echo "sh .ci/lint.sh --tidy $file $more $(sed -n "s|^$like ||p" "$tmp/flags" | sed 's/ -MMD -MP//')"
     done
 }
 

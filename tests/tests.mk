@@ -53,6 +53,10 @@ $(OTHER_TESTS) $(FUZZ_TESTS): $(O)/tests/%: $(O)/obj/tests/%.o $(PARTS_A) $(CORE
 
 include tests/jobs.mk
 
+# Builds the suites and does not run them.
+.PHONY: check-program
+check-program: $(TEST_PROG)
+
 .PHONY: check-asan check-ubsan check-tsan check-valgrind
 check-asan: ## the checks under AddressSanitizer and LeakSanitizer
 	+@$(MAKE) --no-print-directory SAN=address check
