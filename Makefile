@@ -69,8 +69,10 @@ Q := $(if $(V),,@)
 say = $(if $(V),,@printf '  %-5s %s\n' '$(1)' '$(patsubst $(O)/%,%,$(2))')
 objects = $(patsubst %,$(O)/obj/%.o,$(basename $(1)))
 
-have = $(shell $(PKG_CONFIG) --exists $(1) 2>/dev/null && echo yes)
-pkg = $(foreach p,$(2),$(shell $(PKG_CONFIG) --$(1) $(p) 2>/dev/null))
+# The output of the command $(2), which runs only the first time that the key $(1) is asked for.
+once = $(if $(filter undefined,$(origin once.$(1))),$(eval once.$(1) := $$(shell $$(2))))$(once.$(1))
+have = $(call once,have.$(1),$(PKG_CONFIG) --exists $(1) 2>/dev/null && echo yes)
+pkg = $(foreach p,$(2),$(call once,$(1).$(p),$(PKG_CONFIG) --$(1) $(p) 2>/dev/null))
 HAVE_MHD := $(call have,libmicrohttpd)
 HAVE_CODE := $(and $(call have,nettle),$(call have,minizip))
 MONGOC := $(if $(call have,mongoc2),mongoc2,libmongoc-1.0)
@@ -80,7 +82,8 @@ CJSON_LIBS := $(or $(call pkg,libs,libcjson),-lcjson)
 ASKED := check.h:check uv.h:libuv event2/:libevent microhttpd.h:libmicrohttpd glib.h:glib-2.0 cjson/:libcjson \
 	yaml.h:yaml-0.1 lambdainvoke/sqlite.h:sqlite3 lambdainvoke/postgres.h:libpq lambdainvoke/aws.h:libcurl lambdainvoke/kafka.h:rdkafka lambdainvoke/amqp.h:librabbitmq lambdainvoke/activemq.h:libqpid-proton \
 	lambdainvoke/mongo.h:$(MONGOC) openssl/:libcrypto
-asks = $(foreach p,$(ASKED),$(if $(shell grep -ls '^.include <$(firstword $(subst :, ,$(p)))' $(1)),$(lastword $(subst :, ,$(p)))))
+includes = $(foreach f,$(1),$(call once,includes.$(f),sed -n 's/^.include <\([^>]*\)>.*/\1/p' $(f)))
+asks = $(foreach p,$(ASKED),$(if $(filter $(firstword $(subst :, ,$(p)))%,$(call includes,$(1))),$(lastword $(subst :, ,$(p)))))
 lacks = $(strip $(foreach p,$(call asks,$(1)),$(if $(call have,$(p)),,$(p))))
 
 WARN := -Wall -Wextra -Wpedantic -Wconversion -Wshadow
