@@ -172,6 +172,9 @@ lii_resource *lii_api_find(li_template *t, const char *id);      /* by its id as
 void lii_apis_make(li_template *t);
 void lii_open_api(li_template *t, lii_resource *r, const char *kind, const lii_node *body);
 
+/* ---- api_warn.c */
+void lii_apis_warn(li_template *t);      /* about authorization and integrations that have no effect here */
+
 /* ---- cors.c */
 int lii_cors_mock(li_template *t, const char *api, const char *path, const char *method, const lii_node *integration);   /* 1: it is one for OPTIONS */
 void lii_cors_give(li_template *t);      /* to all routes, when they are there */

@@ -289,6 +289,7 @@ static void read_all(li_template *t, const char *text, size_t len)
     make_calls(t);
     lii_cors_give(t);
     lii_apis_make(t);
+    lii_apis_warn(t);
     make_outputs(t);
 }
 
