@@ -182,21 +182,22 @@ static const language languages[] = {
     { "Node", "nodejs22.x", { "node", node_client, "app.handler", NULL } }
 };
 
-/* In the first folder of NODE_PATH, or where npm puts what is installed for all. */
+/* In the first folder of NODE_PATH, or where npm puts what is installed for all. Version 4 has moved its script out of bin/. */
 static void find_node_client(void)
 {
     const char *given = getenv("NODE_PATH"), *const folders[] = { given ? given : "", "/usr/local/lib/node_modules", "/usr/lib/node_modules" };
     size_t i;
 
-    for (i = 0; i < 3 && access(node_client, R_OK) != 0; i++)
-        snprintf(node_client, sizeof node_client, "%.*s/aws-lambda-ric/bin/index.mjs", (int)strcspn(folders[i], ":"), folders[i]);
+    for (i = 0; i < 6 && access(node_client, R_OK) != 0; i++)
+        snprintf(node_client, sizeof node_client, "%.*s/aws-lambda-ric/%sindex.mjs", (int)strcspn(folders[i / 2], ":"), folders[i / 2],
+                 i % 2 ? "" : "bin/");
 }
 
 /* With no more variables than it needs: Node reads files that some of them name. */
 static pid_t run_alone(const language *l, const char *address)
 {
-    static char path[4096], api[100];
-    char *const variables[] = { path, api, NULL };
+    static char path[4096], api[100], handler[] = "_HANDLER=app.handler", root[] = "LAMBDA_TASK_ROOT=.";
+    char *const variables[] = { path, api, handler, root, NULL };
     posix_spawn_file_actions_t actions;
     pid_t pid = 0;
 

@@ -46,19 +46,61 @@ static size_t find_program(const char *name, char out[PROGRAM_TEXT])
 
 /* ---- Node */
 
-static int is_client_in(const char *folder, size_t len, const char *more, char out[PROGRAM_TEXT])
-{
-    int n = snprintf(out, PROGRAM_TEXT, "%.*s%s/aws-lambda-ric/bin/index.mjs", (int)len, folder, more);
+#define NODE_CLIENT "aws-lambda-ric"
 
-    return len > 0 && n < PROGRAM_TEXT && access(out, R_OK) == 0;
+/* The package.json of a folder; NULL: there is none, or it is not JSON. */
+static cJSON *read_package(const char *folder)
+{
+    char path[PROGRAM_TEXT], text[65536];
+    FILE *file = snprintf(path, sizeof path, "%s/package.json", folder) < PROGRAM_TEXT ? fopen(path, "re") : NULL;
+    cJSON *package;
+
+    if (!file)
+        return NULL;
+    package = cJSON_ParseWithLength(text, fread(text, 1, sizeof text, file));
+    fclose(file);
+    return package;
 }
 
-/* With the function, where NODE_PATH says, or where npm puts what is installed for all (beside node's bin). */
+/* out: the folder of the client's package. */
+static int is_client_in(const char *folder, size_t len, const char *more, char out[PROGRAM_TEXT])
+{
+    int n = snprintf(out, PROGRAM_TEXT, "%.*s%s/" NODE_CLIENT "/package.json", (int)len, folder, more);
+
+    if (len == 0 || n >= PROGRAM_TEXT || access(out, R_OK) != 0)
+        return 0;
+    *strrchr(out, '/') = '\0';
+    return 1;
+}
+
+/* Append the client's executable to its folder. Only "bin" of its package.json says where that is: it has moved between versions. */
+static int add_client_script(char path[PROGRAM_TEXT])
+{
+    cJSON *package = read_package(path);
+    const cJSON *bin = cJSON_GetObjectItemCaseSensitive(package, "bin");
+    const char *script = cJSON_GetStringValue(cJSON_IsObject(bin) ? cJSON_GetObjectItemCaseSensitive(bin, NODE_CLIENT) : bin);
+    size_t len = strlen(path);
+    int is_there = script && (size_t)snprintf(path + len, PROGRAM_TEXT - len, "/%s", script) < PROGRAM_TEXT - len && access(path, R_OK) == 0;
+
+    if (!is_there)
+        path[len] = '\0';
+    cJSON_Delete(package);
+    return is_there;
+}
+
+/* npm's global packages are in PREFIX/lib/node_modules, and their executables in PREFIX/bin. */
+static int is_client_beside(const char *program, char out[PROGRAM_TEXT])
+{
+    char path[PROGRAM_TEXT];
+    size_t n = find_program(program, path), tail = strlen("/bin/") + strlen(program);
+
+    return n > tail && is_client_in(path, n - tail, "/lib/node_modules", out);
+}
+
+/* With the function, where NODE_PATH says, or where `npm install -g` has put it. */
 static int find_node_client(const program_of *of, char out[PROGRAM_TEXT])
 {
     const char *folder = getenv("NODE_PATH");
-    char node[PROGRAM_TEXT];
-    size_t n = find_program("node", node);
 
     if (is_client_in(of->folder, strlen(of->folder), "/node_modules", out))
         return 1;
@@ -69,14 +111,14 @@ static int find_node_client(const program_of *of, char out[PROGRAM_TEXT])
             return 1;
         folder += len;
     }
-    return (n > 9 && is_client_in(node, n - 9, "/lib/node_modules", out)) || is_client_in("/usr/local", 10, "/lib/node_modules", out) ||
+    return is_client_beside(NODE_CLIENT, out) || is_client_beside("node", out) || is_client_in("/usr/local", 10, "/lib/node_modules", out) ||
            is_client_in("/usr", 4, "/lib/node_modules", out);
 }
 
 void command_find_packages(const program_of *of, char out[PROGRAM_TEXT])
 {
     if (strncmp(of->runtime, "nodejs", 6) == 0 && find_node_client(of, out))
-        out[strlen(out) - strlen("/aws-lambda-ric/bin/index.mjs")] = '\0';
+        *strrchr(out, '/') = '\0';
     else
         out[0] = '\0';
 }
@@ -85,19 +127,14 @@ void command_find_packages(const program_of *of, char out[PROGRAM_TEXT])
 static int is_module(const program_of *of)
 {
     const char *name = strrchr(of->handler, '/');
-    char path[PROGRAM_TEXT], text[65536];
-    FILE *file;
+    char path[PROGRAM_TEXT];
     cJSON *package;
     int n = (int)(name ? name - of->handler : 0), is;
 
     n += (int)strcspn(of->handler + n, ".");
     if (snprintf(path, sizeof path, "%s/%.*s.mjs", of->folder, n, of->handler) < PROGRAM_TEXT && access(path, F_OK) == 0)
         return 1;
-    file = snprintf(path, sizeof path, "%s/package.json", of->folder) < PROGRAM_TEXT ? fopen(path, "re") : NULL;
-    if (!file)
-        return 0;
-    package = cJSON_ParseWithLength(text, fread(text, 1, sizeof text, file));
-    fclose(file);
+    package = read_package(of->folder);
     name = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(package, "type"));
     is = name && strcmp(name, "module") == 0;
     cJSON_Delete(package);
@@ -113,6 +150,24 @@ static const char import_packages[] =
     "if(error.code==='ERR_MODULE_NOT_FOUND'&&!/^[./]|:/.test(name))for(const folder of(process.env.NODE_PATH||'').split(':'))"
     "try{return await next(name,{...context,parentURL:pathToFileURL(folder+'/../package.json').href})}catch{}"
     "throw error}}`))";
+
+const char *command_advice(const char *output, size_t len)
+{
+    static const char *const table[][2] = {
+        { "Runtime.CallbackHandlerDeprecated",
+          "aws-lambda-ric 4 refuses handlers that take a callback, although AWS runs them up to nodejs22.x. "
+          "Remove the handler's third parameter, or run `npm install -g aws-lambda-ric@3`" },
+        { "rapid-client.node",
+          "aws-lambda-ric cannot load its native module, which its install scripts compile with cmake, autoconf, libtool and g++. "
+          "Run `npm rebuild -g --ignore-scripts=false aws-lambda-ric`" }
+    };
+    size_t i;
+
+    for (i = 0; i < sizeof table / sizeof table[0]; i++)
+        if (memmem(output, len, table[i][0], strlen(table[i][0])))
+            return table[i][1];
+    return NULL;
+}
 
 /* ---- each runtime */
 
@@ -148,6 +203,8 @@ static int make_node(const program_of *of, program_command *c, char *why, size_t
         snprintf(why, size, "There is no node here: install it, or say where it is by --runtime '%s=COMMAND'", of->runtime);
     else if (!of->is_replay && !find_node_client(of, c->program))
         snprintf(why, size, "aws-lambda-ric is not installed: run `npm install -g aws-lambda-ric`, or start the host with NODE_PATH=FOLDER/node_modules");
+    else if (!of->is_replay && !add_client_script(c->program))
+        snprintf(why, size, "The package.json in %.2000s names no executable that exists: run `npm install -g aws-lambda-ric` again", c->program);
     else
         return 0;
     return -1;

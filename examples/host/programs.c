@@ -13,6 +13,7 @@ typedef struct program {
     li_runtime *runtime;         /* retained */
     li_process *process;
     program_code code;
+    int wants_advice;            /* it runs Node, and none was given yet */
     _Atomic int n_users;         /* whoever will say stop, and the process */
 } program;
 
@@ -38,7 +39,8 @@ static void release(program *p)
 /* AWS's clients send texts of several lines with carriage returns between them, which are ends of lines in the service's log. */
 static void on_output(void *user, const char *text, size_t len)
 {
-    li_runtime *runtime = ((program *)user)->runtime;
+    program *p = user;
+    const char *advice = p->wants_advice ? command_advice(text, len) : NULL;
     char *lines = memchr(text, '\r', len) ? malloc(len) : NULL;
     size_t i, n = 0;
 
@@ -47,8 +49,12 @@ static void on_output(void *user, const char *text, size_t len)
             lines[n++] = text[i];
         else if (i + 1 == len || text[i + 1] != '\n')
             lines[n++] = '\n';
-    li_runtime_log(runtime, lines ? lines : text, lines ? n : len);
+    li_runtime_log(p->runtime, lines ? lines : text, lines ? n : len);
     free(lines);
+    if (advice) {
+        p->wants_advice = 0;
+        log_line(LI_LOG_WARN, "%s", advice);
+    }
 }
 
 static void tell_memory(const program *p)
@@ -134,6 +140,7 @@ static int32_t run(host *h, program *p, const program_of *of, li_init *init)
         return refuse(init, why);
     variables = variables_make(of);
     options = program_options(of, &command, variables);
+    p->wants_advice = strncmp(of->runtime, "nodejs", 6) == 0;
     options.on_output = on_output;
     options.on_end = on_end;
     options.user = p;

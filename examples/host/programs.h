@@ -77,6 +77,8 @@ li_process_options program_options(const program_of *of, const program_command *
 int command_make(const program_of *of, program_command *command, char *why, size_t size);
 /* The folder of packages in which AWS's client for Node is: there others can be installed, as the SDK is in the service's runtime. "": none */
 void command_find_packages(const program_of *of, char out[PROGRAM_TEXT]);
+/* What to do about an error that AWS's client for Node has printed and does not explain; NULL: the output has no such error. */
+const char *command_advice(const char *output, size_t len);
 /* The command that --runtime has for a name; NULL: none. */
 const char *command_given(const host_options *o, const char *runtime);
 
