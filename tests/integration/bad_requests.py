@@ -11,7 +11,7 @@ import time
 import warnings
 import zipfile
 
-from serve import serve
+from serve import has_strict_microhttpd, serve
 
 SAYS = os.environ["SAYS"]
 FUNCTIONS = "/2015-03-31/functions"
@@ -165,12 +165,16 @@ FRAMING = (
 
 # What libmicrohttpd refuses before the host hears of it: with this status, and a page of its own.
 BY_DAEMON = ("a length ", "a chunk ", "a header of 1 MB", "HTTP/2")
+# A strict libmicrohttpd refuses everything but these itself, and has another status for two of the requests.
+BY_OUR_LIMITS = ("a first line of 9 KB", "a header of 17 KB", "101 headers")
+STRICT_STATUS = {"a length beyond numbers": (b"400 ", b"413 "), "another coding": (b"400 ", b"501 ")}
 
 
 def http(w):
+    is_strict = has_strict_microhttpd()
     for what, data, expected in FRAMING:
-        body = w.sends(what, data, expected)
-        if expected and not what.startswith(BY_DAEMON):
+        body = w.sends(what, data, STRICT_STATUS.get(what, expected) if is_strict else expected)
+        if what in BY_OUR_LIMITS if is_strict else expected and not what.startswith(BY_DAEMON):
             w.check(what, body.startswith(b'{"Type":"User",'), body)
     for method, path, status in (("GET", "/nothing", 404), ("BREW", FUNCTIONS, 405), ("GET", FUNCTIONS + "/a%00b", 400),
                                  ("GET", FUNCTIONS + "/..%2fb", 400), ("GET", FUNCTIONS + "/%zz", 400), ("TRACE", "/", 404)):

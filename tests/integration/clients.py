@@ -7,7 +7,7 @@ import socket
 import tempfile
 import threading
 
-from serve import serve
+from serve import has_strict_microhttpd, serve
 
 CALL = b"POST /2015-03-31/functions/echo/invocations HTTP/1.1\r\n"
 HOST = b"Host: localhost\r\n"
@@ -70,6 +70,8 @@ def test_rel_74_what_hides_behind_a_request_is_never_taken_for_one():
                 check(f"{what}, and one behind it", answer.count(b"HTTP/1.1 200 OK\r\n") == 2, answer)
             for what, request in bad.items():
                 status = b"431" if "101" in what else b"400"
+                if what == "gzip, chunked" and has_strict_microhttpd():
+                    status = b"501"
                 with connect(host) as client:
                     client.sendall(CALL + request + CALL + HOST + LENGTH + b"\r\n{}")
                     answer = read_all(client)

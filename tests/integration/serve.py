@@ -16,6 +16,11 @@ def skip(why):
     sys.exit(77)
 
 
+def has_strict_microhttpd():
+    """From version 0.9.77 on, libmicrohttpd itself refuses a malformed request, with a status and an HTML page of its own."""
+    return subprocess.run(["pkg-config", "--atleast-version=0.9.77", "libmicrohttpd"], check=False).returncode == 0
+
+
 class Host:
     def __init__(self, port, process, log=None):
         self.port, self.process, self.url, self.log = port, process, f"http://127.0.0.1:{port}", log

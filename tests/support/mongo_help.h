@@ -76,7 +76,10 @@ static bson_t *mongo_batch(mongo *m, int cursor, const char *name)
     int i;
 
     bson_append_document_begin(answer, "cursor", -1, &inner);
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"   /* its successor in libbson 2 does not exist in version 1 */
     bson_append_array_begin(&inner, name, -1, &list);
+#pragma GCC diagnostic pop
     for (i = 0; i < 1000 && m->cursors[cursor] < m->n; i++) {
         snprintf(index, sizeof index, "%d", i);
         bson_append_document(&list, index, -1, m->changes[m->cursors[cursor]++]);
