@@ -25,7 +25,7 @@ DIRECTIVE = re.compile(r"^[ \t]*#(?:[^\n\\]|\\.|\\\n)*", re.M)
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]+([<"])([^>"]+)[>"].*$', re.M)
 GUARD = re.compile(r"\s*(?:/\*.*?\*/\s*)?#ifndef (\w+)\n#define \1\n.*\n#endif\s*\Z", re.S)
 OPENS = re.compile(r"^[ \t]*#[ \t]*(if|ifdef|ifndef|endif)\b", re.M)
-KEYWORDS = {"__attribute__", "struct", "union", "enum", "inline", "const", "static", "extern", "_Thread_local", "_Atomic"}
+KEYWORDS = {"__attribute__", "LII_FAST_TLS", "struct", "union", "enum", "inline", "const", "static", "extern", "_Thread_local", "_Atomic"}
 C_LIBRARY = ctypes.CDLL(None)   # a file may have a name of its that it does not include; another file does
 
 
@@ -116,7 +116,7 @@ class Source:
                     is_function = True
                     names.append(word)
                     break
-                if rounds == 0 and after in ("=", ";", ",", "[", "__attribute__"):
+                if rounds == 0 and after in ("=", ";", ",", "[", "__attribute__", "LII_FAST_TLS"):
                     names.append(word)
                 elif rounds == 1 and words[at - 1] == "*" and words[at - 2] == "(" and after in (")", "["):
                     names.append(word)
