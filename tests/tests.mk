@@ -4,7 +4,8 @@
 
 # Suites of a part that is not made are left out with it.
 PARTS_LACKED := $(filter-out $(PARTS_MADE),$(PARTS))
-TEST_SRC := $(filter-out $(PARTS_LACKED:%=tests/test_%.c) $(foreach p,$(PARTS_LACKED),tests/test_$(p)_%.c) $(if $(HAVE_SQLITE),,tests/test_durable.c tests/test_local_queue_lives.c), \
+TEST_SRC := $(filter-out $(PARTS_LACKED:%=tests/test_%.c) $(foreach p,$(PARTS_LACKED),tests/test_$(p)_%.c) $(if $(HAVE_SQLITE),,tests/test_durable.c tests/test_local_queue_lives.c) \
+	$(if $(filter kafka,$(PARTS_LACKED)),tests/test_schema.c), \
 	$(sort $(wildcard tests/test_*.c)))
 TEST_HELP_SRC := $(sort $(wildcard tests/contract/*.c tests/support/*.c))
 NAIVE_SRC := $(filter tests/support/naive_%,$(TEST_HELP_SRC))
