@@ -95,6 +95,7 @@ const char *head_check(const request *r, const char *method, const char *version
     of->n_headers = r->n_headers;
     of->body = (li_slice){ r->body, r->len };
     of->ready = answer_more;
+    of->flags = r->peer->door ? LI_API_OWN_ORIGIN : 0;
     of->peer = li_z(r->peer->address);
     if (r->host->options.tls_cert)
         tls_describe(r->connection, r->peer, of);

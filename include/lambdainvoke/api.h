@@ -17,6 +17,9 @@ enum { LI_API_ADMIN = 1 }; /* flags: routes under /_lambdainvoke/ other than hea
 /* li_api_request.flags: the host itself asks. All routes are there, and no signature is wanted. A function that it makes needs no Role; its
  * Code may be {"CodeSha256":"…"}, of a package that is there already; and the answer to new code has that hash alone. Since 0.2. */
 enum { LI_API_OF_HOST = 1 };
+/* li_api_request.flags: the request came to a port that serves only functions, never the Lambda API. Its response then has no
+ * "Content-Security-Policy: sandbox", which otherwise keeps a function's web page from calling the API. Since 0.3. */
+enum { LI_API_OWN_ORIGIN = 2 };
 
 /* A setting or limit of the engine, by its name in lambdainvoke-limits(7). */
 typedef struct li_api_setting {
@@ -94,7 +97,7 @@ typedef struct li_api_request {
     li_slice peer;                 /* the client's address, for functions that are reached by a URL; {NULL, 0}: 127.0.0.1. Since 0.2 */
     li_slice tls_version;          /* of a request by HTTPS: "TLSv1.3"; {NULL, 0}: it came by HTTP. Since 0.2 */
     li_slice tls_cipher;           /* the cipher suite by OpenSSL's name; {NULL, 0}: not known. Since 0.2 */
-    uint32_t flags;                /* LI_API_OF_HOST, or 0. Since 0.2 */
+    uint32_t flags;                /* LI_API_OF_HOST, LI_API_OWN_ORIGIN, or 0. Since 0.2 */
     uint32_t reserved;             /* 0 */
     /* The body of an operation of Lambda as cJSON has read it, without a name that stands twice, for a host that uses the same cJSON as this
      * library; NULL: it is in body. Since 0.2 */

@@ -78,6 +78,8 @@ const char *lii_access_refusal(const lii_request *request, int is_url)
 
     if (host.ptr && !lii_access_is_local(host) && !is_listed(request->api->allowed_hosts, without_port(host)))
         return "The Host header names neither a loopback address nor localhost nor a configured name.";
+    if (request->origin != LII_ORIGIN_OWN && lii_request_header(request, "Service-Worker").ptr)
+        return "Service workers are refused on the origin of the Lambda API. Use the function's own host name or port.";
     if (is_url)
         return NULL;
     if (origin.ptr && !origin_is_own(origin, host))
@@ -85,4 +87,14 @@ const char *lii_access_refusal(const lii_request *request, int is_url)
     if (same_name(site, "cross-site", 10))
         return "Requests of web pages of another site are refused.";
     return NULL;
+}
+
+/* A sandboxed document has an opaque origin, so its requests carry "Origin: null" and lii_access_refusal refuses them. Never add
+ * allow-same-origin. The API's own responses are sandboxed too, because many of them carry bytes that a function chose. Browsers enforce
+ * every policy of a response, so a function's own header can only restrict more. */
+const char *lii_access_policy(const lii_request *request)
+{
+    if (request->origin == LII_ORIGIN_SHARED)
+        return "sandbox allow-scripts allow-forms allow-modals allow-downloads allow-popups allow-popups-to-escape-sandbox";
+    return request->origin == LII_ORIGIN_API ? "sandbox" : NULL;
 }

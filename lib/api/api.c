@@ -164,6 +164,14 @@ static void refuse_method(lii_request *request)
     lii_reply_error(request, 405, "MethodNotAllowedException", "User", "This path does not take this method, but %s.", allowed);
 }
 
+/* A request reaches a function either by a path under /_aws/, on any host name, or by a host name that leads only to functions. */
+static int origin_of_function(const lii_request *request)
+{
+    return (request->given.flags & LI_API_OWN_ORIGIN) || lii_url_is_host(request->host) || lii_front_is_host(request->host)
+               ? LII_ORIGIN_OWN
+               : LII_ORIGIN_SHARED;
+}
+
 /* The route of a request that may be asked; NULL: answered. */
 static const lii_route *admit(lii_request *request)
 {
@@ -174,6 +182,8 @@ static const lii_route *admit(lii_request *request)
 
     if (!route)
         route = lii_front_route(request);
+    if (route)
+        request->origin = origin_of_function(request);
     if (why) {
         lii_reply_refusal(request, status, why);
         return NULL;

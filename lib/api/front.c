@@ -31,11 +31,31 @@ static li_slice take_part(li_slice *rest)
     return part;
 }
 
+static const struct door *door_of_host(li_slice host, li_slice *name)
+{
+    const char *dot = host.ptr ? memchr(host.ptr, '.', host.len) : NULL;
+    size_t i, n;
+
+    for (i = 0; dot && i < N_DOORS; i++) {
+        n = strlen(doors[i].host);
+        if ((size_t)(host.ptr + host.len - dot) < n || strncasecmp(dot, doors[i].host, n) != 0)
+            continue;
+        *name = lii_slice(host.ptr, (size_t)(dot - host.ptr));
+        return &doors[i];
+    }
+    return NULL;
+}
+
+int lii_front_is_host(li_slice host)
+{
+    li_slice name;
+
+    return door_of_host(host, &name) != NULL;
+}
+
 /* Which door a request comes to; NULL: none. name is the API's or the balancer's, *rest the target behind it. */
 static const struct door *find_door(const lii_request *request, li_slice *name, li_slice *rest)
 {
-    li_slice host = request->host;
-    const char *dot;
     size_t i, n;
 
     *rest = request->given.target;
@@ -47,15 +67,7 @@ static const struct door *find_door(const lii_request *request, li_slice *name, 
         *name = take_part(rest);
         return &doors[i];
     }
-    dot = host.ptr ? memchr(host.ptr, '.', host.len) : NULL;
-    for (i = 0; dot && i < N_DOORS; i++) {
-        n = strlen(doors[i].host);
-        if ((size_t)(host.ptr + host.len - dot) < n || strncasecmp(dot, doors[i].host, n) != 0)
-            continue;
-        *name = lii_slice(host.ptr, (size_t)(dot - host.ptr));
-        return &doors[i];
-    }
-    return NULL;
+    return door_of_host(request->host, name);
 }
 
 /* ---- which trigger's source is meant */

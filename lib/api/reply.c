@@ -48,7 +48,8 @@ void lii_reply_id(lii_request *request, const li_id *id)
 void lii_reply_raw(lii_request *request, int32_t status, const char *type, const char *body, size_t len)
 {
     static const char lost[] = "{\"Type\":\"Service\",\"Message\":\"out of memory\"}";
-    li_api_header headers[LII_REQUEST_HEADERS + 1];
+    const char *policy = lii_access_policy(request);
+    li_api_header headers[LII_REQUEST_HEADERS + 2];
     li_api_response response;
     li_id id;
     size_t i;
@@ -73,6 +74,10 @@ void lii_reply_raw(lii_request *request, int32_t status, const char *type, const
     if (type) {
         headers[i].name = LII_S("Content-Type");
         headers[i++].value = lii_slice(type, LI_Z);
+    }
+    if (policy) {
+        headers[i].name = LII_S("Content-Security-Policy");
+        headers[i++].value = lii_slice(policy, LI_Z);
     }
     response.size = sizeof response;
     response.status = status;

@@ -60,6 +60,9 @@ struct li_api {
     } locked;
 };
 
+/* A function's page can share the origin of the API and the web console, or have a host name or port of its own. */
+enum { LII_ORIGIN_API = 0, LII_ORIGIN_SHARED, LII_ORIGIN_OWN };
+
 typedef struct lii_request {
     lii_buf path;                   /* decoded parts, each ending in NUL */
     lii_buf out;                    /* the body of the answer */
@@ -76,11 +79,13 @@ typedef struct lii_request {
     li_api_respond respond;
     void *user;
     const char *operation;          /* "Invoke", … for texts of errors */
+    int origin;                     /* LII_ORIGIN_*: whose web origin the response belongs to */
     int has_id;
     int is_head;                    /* the method is HEAD */
     size_t n_headers;
     li_api_stream *stream;          /* the body comes from here; NULL: it is out */
     char qualifier_text[1100];
+    char url_function[72];          /* the function of a function URL, for the log */
     struct {
         const char *name;
         size_t at, len;             /* in texts */
@@ -117,8 +122,12 @@ int lii_route_decode(lii_request *request);
 const lii_route *lii_aws_route(lii_request *request);
 /* Find out whether a request is for API Gateway or a load balancer, whatever its method and path: its route, or NULL. */
 const lii_route *lii_front_route(const lii_request *request);
+/* Whether every path of this host name leads there. */
+int lii_front_is_host(li_slice host);
 /* Say why a web page may not ask this; NULL: it may, or no page asks (REL-78). A function URL is there for pages of any origin. */
 const char *lii_access_refusal(const lii_request *request, int is_url);
+/* The Content-Security-Policy of the response to a request; NULL: it needs none. */
+const char *lii_access_policy(const lii_request *request);
 /* Whether a Host header names this machine by a loopback address or localhost. */
 int lii_access_is_local(li_slice host);
 /* Say why the head of a request is refused, and with which status: it can be read in two ways, or it is too long; NULL: it is not

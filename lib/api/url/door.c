@@ -5,10 +5,17 @@
 #include "api/url/url.h"
 #include "json/scan.h"
 
+int lii_url_is_host(li_slice name)
+{
+    static const char host[] = ".lambda-url.";
+
+    return name.len > LII_URL_ID + sizeof host - 1 && strncasecmp(name.ptr + LII_URL_ID, host, sizeof host - 1) == 0;
+}
+
 /* The id that a request names, and the target behind it. 0: it is for no URL. */
 static int read_door(const lii_request *request, li_slice *id, li_slice *rest)
 {
-    static const char path[] = "/_aws/lambda-url/", host[] = ".lambda-url.";
+    static const char path[] = "/_aws/lambda-url/";
     li_slice target = request->given.target, name = request->host;
     size_t n = 0;
 
@@ -20,7 +27,7 @@ static int read_door(const lii_request *request, li_slice *id, li_slice *rest)
         *rest = lii_slice(target.ptr + n, target.len - n);
         return 1;
     }
-    if (name.len <= LII_URL_ID + sizeof host - 1 || strncasecmp(name.ptr + LII_URL_ID, host, sizeof host - 1) != 0)
+    if (!lii_url_is_host(name))
         return 0;
     *id = lii_slice(name.ptr, LII_URL_ID);
     *rest = target;
@@ -47,6 +54,7 @@ static void invoke(lii_request *request, const lii_url *url, li_slice rest)
     lii_random_id(&request->api->locked.random, &options.request_id);
     pthread_mutex_unlock(&request->api->locked.lock);
     lii_reply_id(request, &options.request_id);
+    memcpy(request->url_function, url->function, sizeof request->url_function);
     options.flags = LI_INVOKE_WITH_ID | LI_INVOKE_TRUSTED;
     options.qualifier = lii_slice(url->qualifier, url->qualifier[0] ? LI_Z : 0);
     lii_buf_init(&event, &lii_malloc_allocator);
