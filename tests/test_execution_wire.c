@@ -176,7 +176,6 @@ START_TEST(test_dur_25_dur_26_an_answer_that_breaks_the_rules_fails_the_executio
         { "[1]", LI_DURABLE_FAILED, "Invalid Status in invocation output." },
         { "{}", LI_DURABLE_FAILED, "Invalid Status in invocation output." },
         { "{\"Status\":\"DONE\"}", LI_DURABLE_FAILED, "Invalid Status in invocation output." },
-        { "{\"Status\":\"PENDING\"}", LI_DURABLE_FAILED, "Cannot return PENDING status with no pending operations." },
         { "{\"Status\":\"SUCCEEDED\",\"Error\":{}}", LI_DURABLE_FAILED, "Cannot provide an Error for SUCCEEDED status." },
         { "{\"Status\":\"FAILED\",\"Result\":\"1\"}", LI_DURABLE_FAILED, "Cannot provide a Result for FAILED status." },
         { "{\"Status\":\"SUCCEEDED\",\"Result\":{\"n\":1}}", LI_DURABLE_FAILED, "The Result in invocation output must be a string." },
@@ -191,6 +190,29 @@ START_TEST(test_dur_25_dur_26_an_answer_that_breaks_the_rules_fails_the_executio
         end_turn(rows[i].answer);
         ck_assert_msg(last_status == rows[i].status && strstr(last_said, rows[i].said), "%s: %s", rows[i].answer, last_said);
     }
+}
+END_TEST
+
+static void return_pending_with_nothing_pending(int times)
+{
+    while (times-- > 0) {
+        end_turn("{\"Status\":\"PENDING\"}");
+        ck_assert_int_eq(last_status, 0);
+        begin_turn();
+    }
+}
+
+START_TEST(test_dur_26_only_the_third_pending_in_a_row_with_nothing_pending_fails_the_execution)
+{
+    start("1");
+    return_pending_with_nothing_pending(2);
+    li_respond_error(turn, "Runtime.ExitError", "gone");     /* any other outcome ends the row */
+    advance_s(&w, 1);
+    begin_turn();
+    return_pending_with_nothing_pending(2);
+    end_turn("{\"Status\":\"PENDING\"}");
+    ck_assert_int_eq(last_status, LI_DURABLE_FAILED);
+    check_contains(last_said, "Cannot return PENDING status with no pending operations.");
 }
 END_TEST
 
@@ -489,6 +511,7 @@ Suite *suite_execution_wire(void)
     const TTest *const tests[] = {
         test_dur_20_dur_21_dur_23_dur_107_a_turn_gets_its_execution_with_times_in_milliseconds,
         test_dur_25_dur_26_an_answer_that_breaks_the_rules_fails_the_execution, test_dur_29_a_turn_that_fails_is_repeated_four_times,
+        test_dur_26_only_the_third_pending_in_a_row_with_nothing_pending_fails_the_execution,
         test_dur_40_dur_42_a_token_is_good_for_one_checkpoint_of_one_turn, test_dur_41_of_updates_one_of_which_is_wrong_none_happens,
         test_dur_43_a_lost_answer_is_given_again_and_nothing_is_done_twice, test_dur_44_dur_45_an_empty_checkpoint_asks_for_what_is_new,
         test_dur_27_dur_46_an_update_of_the_execution_ends_it, test_dur_24_dur_93_the_state_comes_in_pages_without_children_of_what_has_ended,

@@ -25,6 +25,9 @@ enum { LII_EVENT_HEARTBEAT = 100, LII_EVENT_STEP_READY = 101, LII_EVENT_PAUSE_AS
 /* Beside LI_DURABLE_TIMEOUT_RUNS in the flags of a pause: a turn has to follow it, as one was cut off or has not seen what is new. */
 enum { LII_PAUSE_OWES_TURN = 2 };
 enum { LII_PAUSING = 1, LII_PAUSED = 2 };
+/* In the flags of a completed invocation: the function has not heard all news; it returned PENDING with nothing pending. AWS's SDKs do the
+ * latter when an operation ends after its branch has suspended, so the execution fails only with the third in a row (DUR-26). */
+enum { LII_TURN_HAS_NEWS = 1, LII_TURN_STALLED = 2, LII_TURN_STALLS = 3 };
 /* In the flags of a start: no caller waits for it, and what it answers is smaller (DUR-10). */
 enum { LII_STARTED_ASYNC = 1 };
 
@@ -120,7 +123,7 @@ typedef struct lii_execution {
     li_slice input, result, error;
     li_slice trace, context;                           /* as given at its start */
     uint32_t output_most;                              /* bytes */
-    uint32_t reserved;
+    uint32_t stalls;                                   /* invocations in a row with LII_TURN_STALLED */
 } lii_execution;
 
 void lii_execution_init(lii_execution *x, const li_allocator *allocator);

@@ -107,7 +107,7 @@ static void read_answer(const lii_live *l, li_slice answer, lii_turn_outcome *o,
     result = lii_json_get(root, "Result", 6);
     error = lii_json_get(root, "Error", 5);
     if (status.type == LII_JSON_STRING && lii_json_text_is(status, "PENDING", 7)) {
-        if (!l->is_cut && !lii_execution_waits(&l->x))
+        if (!l->is_cut && !lii_execution_waits(&l->x) && l->x.stalls + 1 >= LII_TURN_STALLS)
             wrong(o, "Cannot return PENDING status with no pending operations.", text);
     } else if (status.type == LII_JSON_STRING && lii_json_text_is(status, "SUCCEEDED", 9)) {
         if (error.type != LII_JSON_NONE && error.type != LII_JSON_NULL) {

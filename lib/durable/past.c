@@ -523,7 +523,9 @@ static void apply_to_whole(lii_execution *x, const li_durable_event *e)
         x->context = e->client_context;
         x->output_most = e->flags & LII_STARTED_ASYNC ? LII_PAYLOAD_MOST : LII_OUTPUT_MOST;
     } else if (e->kind == LI_DURABLE_INVOCATION_COMPLETED) {
-        x->failures = e->error.ptr ? x->failures + 1 : 0;
+        x->stalls = e->flags & LII_TURN_STALLED ? x->stalls + 1 : 0;
+        if (x->stalls == 0)
+            x->failures = e->error.ptr ? x->failures + 1 : 0;
         if (x->pause.state != LII_PAUSED)
             x->owes_turn = e->error.ptr != NULL || e->flags != 0;
         if (x->is_loading)

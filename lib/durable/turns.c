@@ -155,6 +155,7 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
 /* The turn has completed, and perhaps with it the execution: one write (DUR-101). */
 static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_ms)
 {
+    int is_stalled = l->is_foreign && o->status == LI_DURABLE_RUNNING && !o->has_failed && !l->is_cut && !lii_execution_waits(&l->x);
     li_durable_event *e;
     lii_events events;
     li_status status;
@@ -162,7 +163,8 @@ static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_
     lii_events_init(&events, l->registry->allocator);
     e = lii_event_begin(&events, LI_DURABLE_INVOCATION_COMPLETED, now_ms);
     e->start_ms = l->turn_ms;
-    e->flags = l->x.n_news_of_others > 0;            /* the function has not heard of them: it owes a turn, also when this is read again */
+    /* With either flag another invocation is due, also when this is read again. */
+    e->flags = (l->x.n_news_of_others > 0 ? LII_TURN_HAS_NEWS : 0) | (is_stalled ? LII_TURN_STALLED : 0);
     if (o->has_failed)
         e->error = o->error;
     if (l->is_foreign)
@@ -176,6 +178,7 @@ static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_
     } else if (l->x.pause.state == LII_PAUSING) {
         li_durable_event pause = lii_pause_event(l, now_ms);
 
+        pause.flags |= is_stalled ? LII_PAUSE_OWES_TURN : 0;
         lii_events_add(&events, &pause);
     }
     status = lii_live_commit(l, &events, NULL);
@@ -201,7 +204,7 @@ static uint64_t next_turn(const lii_live *l, const lii_turn_outcome *o, uint64_t
         return next < now_ms ? now_ms : next;
     if (o->has_failed)
         return now_ms + (500u << l->x.failures);
-    return l->x.n_news_of_others > 0 || l->is_cut || next < now_ms ? now_ms : next;
+    return l->x.n_news_of_others > 0 || l->is_cut || l->x.stalls > 0 || next < now_ms ? now_ms : next;
 }
 
 /* The execution of a turn that ends, with a reference and locked. */

@@ -129,6 +129,9 @@ def answers(host, turns):
     for i, (answer, part) in enumerate([({"Status": "PENDING"}, "no pending operations"), ({"Status": "SUCCEEDED", "Error": {}}, "Cannot provide an Error"),
                                         ({"Status": "FAILED", "Result": "1"}, "Cannot provide a Result"), ({}, "Invalid Status"), ({"Status": 7}, "Invalid Status")]):
         one = Execution(host, turns, f"answer-{i}")
+        for _ in range(2 if answer.get("Status") == "PENDING" else 0):      # DUR-26: only the third in a row is an error
+            turns.end(one.turn, **answer)
+            one.begin()
         one.end(**answer)
         error = one.history()[-1]
         assert error["EventType"] == "ExecutionFailed" and part in error["ExecutionFailedDetails"]["Error"]["Payload"]["ErrorMessage"], (answer, error)

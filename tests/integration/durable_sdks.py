@@ -13,9 +13,12 @@ from serve import serve, skip
 YEAR_S = 360 * 86400
 FUNCTIONS = {
     "python3.13": ("app.py", """
-import os
+import os, threading
+import boto3
 from aws_durable_execution_sdk_python import durable_execution
 from aws_durable_execution_sdk_python.config import Duration
+
+suspended = threading.Semaphore(0)
 
 @durable_execution
 def handler(event, context):
@@ -36,6 +39,33 @@ def parts(event, context):
 @durable_execution
 def huge(event, context):
     return "x" * event["n"]
+
+def approve(*callbacks):
+    # The callbacks succeed after the other branches have suspended on them, and before this step's checkpoint.
+    for _ in callbacks:
+        suspended.acquire()
+    for callback in callbacks:
+        boto3.client("lambda").send_durable_execution_callback_success(CallbackId=callback.callback_id, Result=b"approved")
+    return "worked"
+
+def wait_for(callback):
+    try:
+        return callback.result()
+    finally:
+        suspended.release()
+
+@durable_execution
+def parallel(event, context):
+    callback = context.create_callback(name="approval")
+    return context.parallel([lambda _: wait_for(callback), lambda branch: branch.step(lambda _: approve(callback))]).get_results()
+
+@durable_execution
+def mapped(event, context):
+    callbacks = [context.create_callback(name=f"approval-{i}") for i in range(2)]
+
+    def item(branch, n, *_):
+        return wait_for(callbacks[n]) if n < 2 else branch.step(lambda _: approve(*callbacks))
+    return context.map([0, 1, 2], item).get_results()
 """),
     "nodejs22.x": ("app.js", """
 const { withDurableExecution } = require("@aws/durable-execution-sdk-js");
@@ -99,6 +129,15 @@ def test_dur_22_dur_116_a_turn_asks_the_host_for_what_its_event_does_not_hold(ho
     assert json.loads(answer["Payload"].read()) == [8 * 900000, host.url], answer
 
 
+def test_dur_26_a_callback_succeeds_while_another_branch_of_parallel_or_map_still_works(client):
+    for handler, results in ("parallel", ["approved", "worked"]), ("mapped", ["approved", "approved", "worked"]):
+        answer = client.invoke(FunctionName=create(client, "python3.13", handler))
+        payload = json.loads(answer["Payload"].read())
+        assert payload == results, payload
+        events = client.get_durable_execution_history(DurableExecutionArn=answer["DurableExecutionArn"])["Events"]
+        assert sum(e["EventType"] == "InvocationCompleted" for e in events) == 2, events
+
+
 def need_sdks():
     """Both, where functions find them."""
     packages = os.path.join(os.environ.get("VENV", ""), "node", "node_modules")
@@ -124,6 +163,7 @@ def main():
         client = judged(host)
         test_awss_runner_of_tests_in_the_cloud(host, client)
         test_dur_22_dur_116_a_turn_asks_the_host_for_what_its_event_does_not_hold(host, client)
+        test_dur_26_a_callback_succeeds_while_another_branch_of_parallel_or_map_still_works(client)
 
 
 if __name__ == "__main__":
