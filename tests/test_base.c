@@ -628,14 +628,17 @@ static const li_logger_ops keep_ops = { sizeof(li_logger_ops), 1, 0, "keep", kee
 
 START_TEST(test_rel_84_a_log_line_is_one_line)
 {
-    char line[8192];
+    static char line[LII_LOG_LINE + 2048];
     li_logger logger = { &keep_ops, line }, silent = { NULL, NULL };
 
     lii_log(&logger, LI_LOG_WARN, "a%sb", "\t\n\x1b[31m\x7f\xC3\xA9\xC3(\xC2\x9B");
     ck_assert_str_eq(line, "a\t\\x0a\\x1b[31m\\x7f\xC3\xA9\\xc3(\\xc2\\x9bb");
     ck_assert_int_eq(line[strlen(line) + 1], LI_LOG_WARN);
     lii_log(&logger, LI_LOG_WARN, "%5000s", "\n");
-    ck_assert_uint_eq(strlen(line), 1024);
+    ck_assert_uint_eq(strlen(line), 4999 + 4);
+    lii_log(&logger, LI_LOG_WARN, "%300000s", "x");
+    ck_assert_uint_ge(strlen(line), LII_LOG_LINE);
+    ck_assert_str_eq(line + strlen(line) - 11, "[truncated]");
     lii_log(&silent, LI_LOG_WARN, "x");
     lii_log(NULL, LI_LOG_WARN, "x");
 }

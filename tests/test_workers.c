@@ -26,6 +26,8 @@ static int32_t obey(li_invocation *invocation, void *environment, void *user)
         _exit(3);
     if (memmem(payload, len, "hang", 4))
         pause();
+    if (memmem(payload, len, "pid", 3))
+        return li_invocation_respond(invocation, text, (size_t)snprintf(text, sizeof text, "%d", (int)getpid())) == LI_OK ? LI_DONE : LI_FAILED;
     if (memmem(payload, len, "fail", 4)) {
         li_invocation_fail(invocation, "Own.Error", "as it was told");
         return LI_FAILED;
@@ -129,6 +131,28 @@ START_TEST(test_inv_144_a_crash_is_an_error_of_the_function)
 }
 END_TEST
 
+START_TEST(test_the_invocation_after_an_idle_worker_has_died_succeeds)
+{
+    pid_t pid = (pid_t)strtol(call("\"pid\""), NULL, 10);
+
+    ck_assert_int_gt(pid, 1);
+    ck_assert_int_eq(kill(pid, SIGKILL), 0);
+    while (kill(pid, 0) == 0)
+        usleep(1000);
+    check_contains(call("{}"), "\"calls\":1,");
+}
+END_TEST
+
+START_TEST(test_a_long_log_line_of_a_worker_arrives_whole)
+{
+    static char payload[20000];
+
+    snprintf(payload, sizeof payload, "\"%*s\"", (int)sizeof payload - 3, "end of the line");
+    call(payload);
+    check_contains(result.log_tail, "end of the line");
+}
+END_TEST
+
 START_TEST(test_inv_143_a_hanging_handler_is_killed_at_its_time_out)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
@@ -175,6 +199,8 @@ Suite *suite_workers(void)
     tcase_add_test(tcase, test_a_handler_elsewhere_answers_as_one_here);
     tcase_add_test(tcase, test_inv_152_its_log_is_the_log_of_the_call);
     tcase_add_test(tcase, test_inv_144_a_crash_is_an_error_of_the_function);
+    tcase_add_test(tcase, test_the_invocation_after_an_idle_worker_has_died_succeeds);
+    tcase_add_test(tcase, test_a_long_log_line_of_a_worker_arrives_whole);
     tcase_add_test(tcase, test_inv_143_a_hanging_handler_is_killed_at_its_time_out);
     tcase_add_test(tcase, test_inv_143_a_program_that_does_not_read_its_event_is_killed_at_its_time_out);
     suite_add_tcase(suite, tcase);

@@ -9,7 +9,7 @@ enum { LOG_PROJECT = 100 };
 
 /* Say from now on what is of this level (LI_LOG_*, LOG_PROJECT) or more important, as text or as a JSON object a line. */
 void log_open(int level, int is_json);
-/* One line. It is left out when there are too many, which a later line then says; and nobody waits for a reader that is slow. */
+/* One line. It is left out when there are too many, which a later line then says; a slow reader is waited for only briefly. */
 void log_line(int level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* For an engine. What its handlers say is for LI_LOG_DEBUG. */

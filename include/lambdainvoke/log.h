@@ -14,8 +14,12 @@ extern "C" {
 enum { LI_LOG_ERROR = 1, LI_LOG_WARN = 2, LI_LOG_INFO = 3, LI_LOG_DEBUG = 4 };
 
 enum { LI_LOGGER_NO_HANDLERS = 1 }; /* caps: lines of handlers are not wanted, and cost nothing. Since 0.2 */
+/* caps: also report every failed invocation with its cause, at LI_LOG_ERROR, and every throttled synchronous invocation, at
+ * LI_LOG_WARN. The cause includes the error message of the handler. Since 0.3 */
+enum { LI_LOGGER_FAILURES = 2 };
 
-/* One event is one line: text has no line end; control bytes and invalid UTF-8 come escaped (REL-84).
+/* One event is one line: text has no line end; control bytes and invalid UTF-8 come escaped (REL-84). A line of a handler that has more
+ * than 256 KB arrives as several lines. Any other message is cut at about that size, and then ends in "[truncated]".
  * Any thread, many at once; must not call the engine. */
 typedef struct li_logger_ops {
     size_t size;

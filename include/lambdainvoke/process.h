@@ -34,8 +34,8 @@ typedef struct li_process_options {
     const char *directory;          /* where it runs; NULL: where we do */
     uint64_t memory_bytes;          /* when it and what it has started in its session have more than that in memory (resident), all
                                        are killed. Looked at ten times a second. 0: no limit */
-    void (*on_output)(void *user, const char *text, size_t len); /* whole lines of both its outputs, as far as they have less than
-                                       16 KB; the last one may lack its end. NULL: thrown away */
+    void (*on_output)(void *user, const char *text, size_t len); /* whole lines of both its outputs, as far as they have at most
+                                       256 KB; the last one may lack its end. NULL: thrown away */
     void (*on_end)(void *user, int32_t status, int32_t is_out_of_memory); /* the last call. status: how it has exited, or, negative, the
                                        signal that ended it. May be NULL */
     void *user;

@@ -4,10 +4,15 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/alloc.h"
 #include "base/random.h"
 #include "base/utf8.h"
 
-enum { LINE_SIZE = 1024 };
+enum { SHORT = 1024,                     /* bytes of a message that needs no allocation */
+       LONGEST = LII_LOG_LINE + SHORT,   /* the longest line of a function, with room for the name and the request ID before it */
+       ESCAPED = 4 };                    /* bytes that one byte may become */
+
+static const char truncated[] = " [truncated]";
 
 /* 0: as it is. Control bytes of either range but the tab, and what is not UTF-8, are escaped one by one. */
 static int needs_escape(const unsigned char *p, size_t len)
@@ -37,20 +42,54 @@ static size_t escape(const unsigned char *in, size_t n, char *out)
 
 void lii_log(const li_logger *logger, int32_t level, const char *format, ...)
 {
-    char text[LINE_SIZE + 4], line[4 * LINE_SIZE];
+    enum { SLACK = 4 };          /* lii_utf8_cut looks at the bytes behind the limit */
+    char small[SHORT + SLACK + ESCAPED * SHORT + sizeof truncated], *text = small, *block = NULL, *line;
+    size_t len, kept, most = SHORT;
     va_list args;
-    size_t len;
     int n;
 
     if (logger == NULL || logger->ops == NULL || logger->ops->line == NULL)
         return;
     va_start(args, format);
-    n = vsnprintf(text, sizeof text, format, args);
+    n = vsnprintf(text, SHORT + SLACK, format, args);
     va_end(args);
     if (n < 0)
         return;
-    len = (size_t)n < sizeof text ? (size_t)n : sizeof text - 1;
-    len = lii_utf8_cut(text, len, LINE_SIZE);
-    len = escape((const unsigned char *)text, len, line);
-    logger->ops->line(logger->self, level, line, len);
+    len = (size_t)n;
+    kept = len < LONGEST ? len : LONGEST;
+    if (len > SHORT)
+        block = lii_alloc(&lii_malloc_allocator, kept + SLACK + ESCAPED * kept + sizeof truncated);
+    if (block) {
+        text = block;
+        most = kept;
+        va_start(args, format);
+        vsnprintf(text, most + SLACK, format, args);
+        va_end(args);
+    }
+    line = text + most + SLACK;
+    kept = escape((const unsigned char *)text, lii_utf8_cut(text, len, most), line);
+    if (len > most) {
+        memcpy(line + kept, truncated, sizeof truncated);
+        kept += sizeof truncated - 1;
+    }
+    logger->ops->line(logger->self, level, line, kept);
+    lii_free(&lii_malloc_allocator, block);
+}
+
+/* Runtimes send a stack trace as one text, with carriage returns between its lines (REL-84). */
+void lii_log_output(const li_logger *logger, const char *function, const char *request_id, const char *text, size_t len)
+{
+    const char *end = text + len, *at;
+    size_t n;
+
+    if (!logger || !logger->ops || (logger->ops->caps & LI_LOGGER_NO_HANDLERS))
+        return;
+    for (; text < end; text = at + (at < end)) {
+        for (at = text; at < end && *at != '\n' && *at != '\r'; at++) {
+        }
+        for (; text < at; text += n) {
+            n = lii_utf8_cut(text, (size_t)(at - text), LII_LOG_LINE);
+            lii_log(logger, LI_LOG_INFO, "%s %s: %.*s", function, request_id, (int)n, text);
+        }
+    }
 }

@@ -13,7 +13,9 @@
 
 #include "base/error.h"
 #include "base/io.h"
+#include "base/log.h"
 #include "base/options.h"
+#include "base/utf8.h"
 #include "executor/process.h"
 
 static const li_process_options defaults = LI_PROCESS_OPTIONS_INIT;
@@ -24,16 +26,6 @@ li_status li_process_options_init(li_process_options *options, size_t size)
 }
 
 /* ---- output */
-
-/* What of a text can be handed over: whole lines, or all of it when no more fits or comes. */
-static size_t whole_lines(const char *text, size_t len, int is_last)
-{
-    const char *end = memrchr(text, '\n', len);
-
-    if (is_last || (!end && len == LII_OUTPUT_PIECE))
-        return len;
-    return end ? (size_t)(end + 1 - text) : 0;
-}
 
 void lii_process_unwatch(const li_process *process, int *fd)
 {
@@ -50,32 +42,60 @@ static void hand_over(li_process *process, const char *text, size_t len)
         process->options.on_output(process->options.user, text, len);
 }
 
+/* Hand over the beginning of the line that has not ended, or all of it. Its buffer is taken out first, because the callback may read again. */
+static void hand_over_rest(li_process *process, size_t len)
+{
+    lii_buf *rest = &process->calls.rest, line = *rest;
+
+    lii_buf_init(rest, &lii_malloc_allocator);
+    if (len < line.len && lii_buf_add(rest, line.data + len, line.len - len) != LI_OK)
+        len = line.len;
+    hand_over(process, line.data, len);
+    lii_buf_fini(&line);
+}
+
+/* Add to the line that has not ended. A line that is too long, or finds no memory, is handed over in parts. */
+static void keep(li_process *process, const char *text, size_t len)
+{
+    lii_buf *rest = &process->calls.rest;
+
+    if (len > 0 && lii_buf_add(rest, text, len) != LI_OK) {
+        hand_over_rest(process, rest->len);
+        hand_over(process, text, len);
+    } else if (rest->len > LII_LOG_LINE && rest->data[rest->len - 1] != '\n') {
+        hand_over_rest(process, lii_utf8_cut(rest->data, rest->len, LII_LOG_LINE));
+    }
+}
+
 /* The next piece, behind the line that has not ended. 0: there is nothing now, or never again. */
 static int read_piece(li_process *process, int is_last)
 {
     lii_buf *rest = &process->calls.rest;
     char text[LII_OUTPUT_PIECE];
-    size_t len = rest->len, whole;
+    const char *end;
+    size_t whole;
     ssize_t n;
 
-    if (len > 0)
-        memcpy(text, rest->data, len);
     do
-        n = process->calls.output >= 0 ? read(process->calls.output, text + len, sizeof text - len) : 0;
+        n = process->calls.output >= 0 ? read(process->calls.output, text, sizeof text) : 0;
     while (n < 0 && errno == EINTR);
     if (n == 0)
         lii_process_unwatch(process, &process->calls.output);
-    if (n < 0 && !is_last)
+    if (n <= 0) {
+        if (is_last || n == 0)
+            hand_over_rest(process, rest->len);
         return 0;
-    len += n > 0 ? (size_t)n : 0;
-    whole = whole_lines(text, len, n <= 0 && (is_last || n == 0));
-    lii_buf_clear(rest);
-    if (lii_buf_add(rest, text + whole, len - whole) != LI_OK) {         /* no memory: the line is cut */
-        lii_buf_clear(rest);
-        whole = len;
     }
-    hand_over(process, text, whole);
-    return n > 0;
+    end = memrchr(text, '\n', (size_t)n);
+    whole = end ? (size_t)(end + 1 - text) : 0;
+    if (whole > 0 && rest->len > 0) {
+        keep(process, text, whole);
+        hand_over_rest(process, rest->len);
+    } else {
+        hand_over(process, text, whole);
+    }
+    keep(process, text + whole, (size_t)n - whole);
+    return 1;
 }
 
 void lii_process_output(li_process *process, int is_last)

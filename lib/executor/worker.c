@@ -1,5 +1,6 @@
 /* worker.c - the program's side: calls come by the standard input, and a function of this process answers them. */
 #include <string.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <lambdainvoke/lambdainvoke.h>
@@ -12,16 +13,13 @@
 static void print(void *self, int32_t level, const char *text, size_t len)
 {
     const char *said = memmem(text, len, ": ", 2);
-    char line[8192];
-    size_t n;
+    struct iovec line[2] = { { NULL, 0 }, { (void *)(uintptr_t)"\n", 1 } };
 
     (void)self, (void)level;
     said = said ? said + 2 : text;
-    n = (size_t)(text + len - said);
-    n = n < sizeof line ? n : sizeof line - 1;
-    memcpy(line, said, n);
-    line[n] = '\n';
-    (void)!write(STDOUT_FILENO, line, n + 1);
+    line[0].iov_base = (void *)(uintptr_t)said;
+    line[0].iov_len = (size_t)(text + len - said);
+    (void)!writev(STDOUT_FILENO, line, 2);
 }
 
 const li_logger *li_worker_logger(void)

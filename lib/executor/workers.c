@@ -1,6 +1,8 @@
 /* workers.c - the engine's side: an executor whose environments are processes with C handlers. */
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -22,6 +24,8 @@ typedef struct worker {
     li_process *process;
     int fd;
     lii_buf answer;
+    uint64_t memory_bytes;
+    char name[72];               /* of its function */
     struct {
         pthread_mutex_t lock;
         pthread_cond_t ended;
@@ -75,22 +79,20 @@ static void delete_worker(worker *w)
     lii_free(&lii_malloc_allocator, w);
 }
 
-static li_status start(const workers *all, worker *w, li_init *init, li_error *err)
+static li_status start(const workers *all, worker *w, li_error *err)
 {
     li_process_options options = LI_PROCESS_OPTIONS_INIT;
-    li_function_info info = { .size = sizeof info };
     const char *arguments[64];
     int pair[2];
     li_status status;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "worker", LI_Z, "no socket for a worker: %s", strerror(errno));
-    li_init_describe(init, &info);
     memcpy(arguments, all->arguments, (all->n + 2) * sizeof *arguments);
-    arguments[all->n] = info.name;
+    arguments[all->n] = w->name;
     options.arguments = arguments;
     options.environment = (const char *const *)environ;
-    options.memory_bytes = (uint64_t)info.memory_mb << 20;
+    options.memory_bytes = w->memory_bytes;
     options.on_output = on_output;
     options.on_end = on_end;
     options.user = w;
@@ -104,6 +106,7 @@ static li_status start(const workers *all, worker *w, li_init *init, li_error *e
 static int32_t init_worker(void *self, li_init *init, void **environment)
 {
     worker *w = lii_calloc(&lii_malloc_allocator, 1, sizeof *w);
+    li_function_info info = { .size = sizeof info };
     li_error err = LI_ERROR_INIT;
 
     if (!w) {
@@ -114,7 +117,10 @@ static int32_t init_worker(void *self, li_init *init, void **environment)
     lii_buf_init(&w->answer, &lii_malloc_allocator);
     pthread_mutex_init(&w->locked.lock, NULL);
     pthread_cond_init(&w->locked.ended, NULL);
-    if (start(self, w, init, &err) != LI_OK) {
+    li_init_describe(init, &info);
+    snprintf(w->name, sizeof w->name, "%.71s", info.name);
+    w->memory_bytes = (uint64_t)info.memory_mb << 20;
+    if (start(self, w, &err) != LI_OK) {
         li_init_fail(init, "Runtime.InvalidEntrypoint", err.text);
         delete_worker(w);
         return LI_FAILED;
@@ -131,7 +137,28 @@ static void retire_worker(void *self, void *environment, int32_t reason)
 
 /* ---- a call */
 
-/* It has gone: say how. The engine does not use it again. */
+/* Start another process if the last one has ended since its last response, or was killed for its memory. LI_GONE cannot do this, because
+ * C handlers call this executor too. */
+static li_status revive(const workers *all, worker *w, li_error *err)
+{
+    struct pollfd fd = { w->fd, 0, 0 };  /* its socket closes before its end is reported */
+    int is_ended;
+
+    pthread_mutex_lock(&w->locked.lock);
+    is_ended = w->locked.is_ended;
+    pthread_mutex_unlock(&w->locked.lock);
+    if (w->process && !is_ended && poll(&fd, 1, 0) <= 0)
+        return LI_OK;
+    li_process_free(w->process);         /* no callback runs after this */
+    if (w->fd >= 0)
+        close(w->fd);
+    w->process = NULL;
+    w->fd = -1;
+    w->locked.is_ended = 0;
+    return start(all, w, err);
+}
+
+/* It has gone: say how. */
 static int32_t tell_end(worker *w, li_invocation *invocation)
 {
     pthread_mutex_lock(&w->locked.lock);
@@ -150,9 +177,13 @@ static int32_t run_worker(void *self, li_invocation *invocation, void *environme
     worker *w = environment;
     li_slice parts[LII_WIRE_PARTS] = { { NULL, 0 } };
     lii_wire head, answer;
+    li_error err = LI_ERROR_INIT;
     int got;
 
-    (void)self;
+    if (revive(self, w, &err) != LI_OK) {
+        li_invocation_fail(invocation, "Runtime.InvalidEntrypoint", err.text);
+        return LI_FAILED;
+    }
     memset(&head, 0, sizeof head);
     memset(&answer, 0, sizeof answer);
     parts[0].ptr = li_invocation_get_payload(invocation, &parts[0].len);

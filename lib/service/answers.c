@@ -20,6 +20,12 @@ static void refuse(lii_reaction *a, int32_t status, const char *verdict)
     a->verdict = verdict;
 }
 
+static void refuse_malformed(lii_reaction *a, const char *verdict, const char *why)
+{
+    refuse(a, 502, verdict);
+    lii_reaction_malformed(a, why);
+}
+
 /* ---- WebSocket */
 
 static void add_text(lii_buf *out, lii_json_value text)
@@ -74,6 +80,8 @@ LII_ANSWER(lii_ws_answer)
             a->status = code >= 100 && code <= 599 ? (int32_t)code : 502;
         else if (is_connect)
             a->status = 502;     /* a handshake needs a status */
+        if (a->status == 502 && code != 502)
+            lii_reaction_malformed(a, "it must be a JSON object whose statusCode is an integer between 100 and 599");
     }
     if (is_connect)
         a->verdict = a->status >= 200 && a->status < 300 ? "connected" : "refused";
@@ -117,7 +125,8 @@ LII_ANSWER(lii_edge_answer)
         number = (text[0] - '0') * 100 + (text[1] - '0') * 10 + (text[2] - '0');
         refuse(a, (int32_t)number, "response");
     } else {
-        refuse(a, 502, "malformed");
+        refuse_malformed(a, "malformed", "it must be a request with uri and method, or a response with a three-digit status as a string "
+                                         "and at most 40 KB (viewer) or 1 MB (origin)");
     }
 }
 
@@ -148,7 +157,8 @@ LII_ANSWER(lii_s3batch_answer)
     if (lii_json_path(document, "results.0", LI_Z).type == LII_JSON_NONE)
         code = missing;
     if (!lii_json_text_is(version, schema.ptr, schema.len) || !is_code(code))
-        refuse(a, 502, "PermanentFailure");
+        refuse_malformed(a, "PermanentFailure", "it must have the job's invocationSchemaVersion, and a resultCode of Succeeded, "
+                                                "TemporaryFailure or PermanentFailure");
     else
         refuse(a, 200, lii_json_text_is(code, "Succeeded", LI_Z)          ? "Succeeded"
                        : lii_json_text_is(code, "TemporaryFailure", LI_Z) ? "TemporaryFailure"
@@ -168,7 +178,7 @@ LII_ANSWER(lii_alexa_answer)
     if (result->payload_len > ALEXA_MAX ||
         (lii_json_text_is(lii_occurrence_get(o, "request.type"), "SessionEndedRequest", LI_Z) &&
          lii_json_path(document, "response.outputSpeech", LI_Z).type != LII_JSON_NONE))
-        refuse(a, 502, "malformed");
+        refuse_malformed(a, "malformed", "it must have at most 24 KB, and no outputSpeech for a SessionEndedRequest");
 }
 
 LII_ANSWER(lii_lexv2_answer)

@@ -255,6 +255,8 @@ static void answer(const li_trigger *t, const lii_occurrence *o, li_status statu
         return;
     }
     a->status = decide(o, lii_json_root(result->payload, result->payload_len), &a->verdict);
+    if (a->status == 500)
+        lii_reaction_malformed(a, "it must have isAuthorized, or principalId and a valid policyDocument; context must be an object");
 }
 
 /* ---- asking, or not */

@@ -125,9 +125,11 @@ static void answer(const li_trigger *t, const lii_occurrence *o, li_status statu
         failed(t, result, a);
     } else {
         document = lii_json_root(result->payload, result->payload_len);
-        if (lii_json_get(document, "response", LI_Z).type != LII_JSON_OBJECT)
+        if (lii_json_get(document, "response", LI_Z).type != LII_JSON_OBJECT) {
+            lii_reaction_malformed(a, "it must be the event, with an object in its member response");
             exception(a, "InvalidLambdaResponseException", "InvalidLambdaResponseException",
                       "Invalid lambda function output : Invalid JSON", LI_Z);
+        }
     }
 }
 

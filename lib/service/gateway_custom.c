@@ -133,6 +133,7 @@ void lii_custom_answer(const li_trigger *t, const lii_occurrence *o, li_status s
     if (message.status != LI_OK) {
         a->body.status = message.status;
     } else if (code == 0) {
+        lii_reaction_malformed(a, "no integration response matches it, and there is no default one");
         lii_gateway_message(a, 500, "unmapped", "Internal server error");
         lii_reaction_header(a, "x-amzn-ErrorType", "InternalServerErrorException", LI_Z);
     } else {

@@ -26,6 +26,16 @@ int lii_http_status(lii_json_value value, int64_t *status)
     return lii_json_i64(value, status) == 0 && *status >= 100 && *status <= 599;
 }
 
+static int read_status(lii_reaction *a, lii_json_value value, int64_t *status)
+{
+    return lii_http_status(value, status) || lii_reaction_malformed(a, "statusCode must be an integer between 100 and 599");
+}
+
+static int is_object(lii_reaction *a, lii_json_value document)
+{
+    return document.type == LII_JSON_OBJECT || lii_reaction_malformed(a, "it must be a JSON object with statusCode, headers and body");
+}
+
 static int is_scalar(lii_json_value v)
 {
     return v.type == LII_JSON_STRING || v.type == LII_JSON_NUMBER || v.type == LII_JSON_TRUE || v.type == LII_JSON_FALSE;
@@ -70,6 +80,12 @@ static int is_few(lii_json_value object)
     return object.type == LII_JSON_OBJECT && n <= LII_ANSWER_HEADERS;
 }
 
+static int too_many(lii_reaction *a)
+{
+    snprintf(a->malformed, sizeof a->malformed, "headers and multiValueHeaders must be objects with at most %d names", LII_ANSWER_HEADERS);
+    return 0;
+}
+
 /* headers: an object of scalars; 0: it is not. */
 static int add_single(lii_reaction *a, lii_json_value object, lii_json_value unless)
 {
@@ -79,12 +95,12 @@ static int add_single(lii_reaction *a, lii_json_value object, lii_json_value unl
     if (is_absent(object))
         return 1;
     if (!is_few(object) || (!is_absent(unless) && !is_few(unless)))
-        return 0;
+        return too_many(a);
     while (lii_json_next(object, &at, &key, &value)) {
         int has_more = 0;
 
         if (!is_scalar(value))
-            return 0;
+            return lii_reaction_malformed(a, "each value in headers must be a string, a number or a boolean");
         for (from = 0; lii_json_next(unless, &from, &other, &skipped);)
             has_more |= other.len == key.len && strncasecmp(other.ptr, key.ptr, key.len) == 0;
         if (!has_more)
@@ -122,13 +138,13 @@ static int add_multi(lii_reaction *a, lii_json_value object, lii_json_value sing
     if (is_absent(object))
         return 1;
     if (!is_few(object) || (!is_absent(singles) && !is_few(singles)))
-        return 0;
+        return too_many(a);
     while (lii_json_next(object, &at, &key, &list)) {
         if (list.type != LII_JSON_ARRAY)
-            return 0;
+            return lii_reaction_malformed(a, "each value in multiValueHeaders must be an array");
         for (inner = 0; lii_json_next(list, &inner, NULL, &entry);) {
             if (!is_scalar(entry))
-                return 0;
+                return lii_reaction_malformed(a, "the arrays in multiValueHeaders must contain strings, numbers or booleans");
             lii_http_add_header(a, key, entry);
         }
         for (from = 0; singles.type == LII_JSON_OBJECT && lii_json_next(singles, &from, &other, &single);)
@@ -153,7 +169,7 @@ static int add_body(lii_reaction *a, lii_json_value body, int is_base64)
     if (is_absent(body))
         return 1;
     if (body.type != LII_JSON_STRING)
-        return 0;
+        return lii_reaction_malformed(a, "body must be a string; serialize JSON with json.dumps or JSON.stringify");
     if (lii_buf_reserve(&a->body, body.len) != LI_OK)
         return 1;
     n = lii_json_text(body, a->body.data, body.len);
@@ -162,7 +178,7 @@ static int add_body(lii_reaction *a, lii_json_value body, int is_base64)
         return 1;
     n = lii_base64_read(a->body.data, n, a->body.data);   /* in place: it only gets shorter */
     if (n == SIZE_MAX)
-        return 0;
+        return lii_reaction_malformed(a, "isBase64Encoded is true, but body is not valid base64");
     a->body.len = n;
     return 1;
 }
@@ -194,7 +210,7 @@ static int accepts_binary(const li_trigger *t, const lii_http *h)
     return lii_is_binary(t, lii_slice(accept.ptr, n));
 }
 
-static int only_known(lii_json_value document)
+static int only_known(lii_reaction *a, lii_json_value document)
 {
     static const char *const known[] = { "statusCode", "headers", "multiValueHeaders", "body", "isBase64Encoded" };
     lii_json_value key, value;
@@ -203,10 +219,19 @@ static int only_known(lii_json_value document)
     while (lii_json_next(document, &at, &key, &value)) {
         for (i = 0; i < sizeof known / sizeof *known && !lii_json_text_is(key, known[i], LI_Z); i++)
             ;
-        if (i == sizeof known / sizeof *known)
+        if (i == sizeof known / sizeof *known) {
+            snprintf(a->malformed, sizeof a->malformed,
+                     "it may only have statusCode, headers, multiValueHeaders, body and isBase64Encoded, but has %.*s",
+                     (int)(key.len < 80 ? key.len : 80), key.ptr);
             return 0;
+        }
     }
     return 1;
+}
+
+static int is_flag(lii_reaction *a, lii_json_value flag)
+{
+    return is_absent(flag) || flag.type == LII_JSON_TRUE || flag.type == LII_JSON_FALSE || lii_reaction_malformed(a, "isBase64Encoded must be true or false");
 }
 
 /* The REST object (payload 1.0 of HTTP APIs too): 0, or the status that a REST API answers instead (TRG-90, 93): 502 when the
@@ -218,9 +243,8 @@ static int32_t take_rest(lii_reaction *a, lii_json_value document, int is_decode
     lii_json_value body = lii_json_get(document, "body", LI_Z);
     int64_t code = 200;
 
-    if (document.type != LII_JSON_OBJECT || !only_known(document) || (!is_absent(status) && !lii_http_status(status, &code)) ||
-        (!is_absent(flag) && flag.type != LII_JSON_TRUE && flag.type != LII_JSON_FALSE) ||
-        !add_multi(a, multi, headers) || !add_single(a, headers, multi) || !add_body(a, body, 0))
+    if (!is_object(a, document) || !only_known(a, document) || (!is_absent(status) && !read_status(a, status, &code)) ||
+        !is_flag(a, flag) || !add_multi(a, multi, headers) || !add_single(a, headers, multi) || !add_body(a, body, 0))
         return 502;
     if (is_decoded && flag.type == LII_JSON_TRUE && !add_body(a, body, 1))
         return 500;
@@ -300,10 +324,10 @@ static int add_cookies(lii_reaction *a, lii_json_value cookies)
     if (is_absent(cookies))
         return 1;
     if (cookies.type != LII_JSON_ARRAY)
-        return 0;
+        return lii_reaction_malformed(a, "cookies must be an array");
     while (lii_json_next(cookies, &at, NULL, &entry)) {
         if (entry.type != LII_JSON_STRING)
-            return 0;
+            return lii_reaction_malformed(a, "each entry of cookies must be a string");
         lii_http_add_header(a, key, entry);
     }
     return 1;
@@ -325,7 +349,7 @@ static int take_v2(lii_reaction *a, lii_json_value document)
         lii_reaction_body(a, document.ptr ? document.ptr : "", document.len);
         return 1;
     }
-    if (!lii_http_status(status, &code) || !add_single(a, lii_json_get(document, "headers", LI_Z), none) ||
+    if (!read_status(a, status, &code) || !add_single(a, lii_json_get(document, "headers", LI_Z), none) ||
         !add_cookies(a, lii_json_get(document, "cookies", LI_Z)) ||
         !add_body(a, lii_json_get(document, "body", LI_Z), flag.type == LII_JSON_TRUE))
         return 0;
@@ -365,6 +389,11 @@ static void alb_page(lii_reaction *a, int32_t status, const char *verdict, const
                  title, title);
 }
 
+static int fits_balancer(lii_reaction *a, const li_invoke_result *result)
+{
+    return result->payload_len <= LII_QUOTA_BALANCER_BODY || lii_reaction_malformed(a, "it is larger than the 1 MB that a load balancer accepts");
+}
+
 static int take_alb(lii_reaction *a, lii_json_value document, int is_multi)
 {
     lii_json_value flag = lii_json_get(document, "isBase64Encoded", LI_Z), none;
@@ -372,7 +401,7 @@ static int take_alb(lii_reaction *a, lii_json_value document, int is_multi)
     int64_t code = 0;
 
     memset(&none, 0, sizeof none);
-    if (document.type != LII_JSON_OBJECT || !lii_http_status(lii_json_get(document, "statusCode", LI_Z), &code) ||
+    if (!is_object(a, document) || !read_status(a, lii_json_get(document, "statusCode", LI_Z), &code) ||
         !(is_multi ? add_multi(a, headers, none) : add_single(a, headers, none)) ||
         !add_body(a, lii_json_get(document, "body", LI_Z), flag.type == LII_JSON_TRUE))
         return 0;
@@ -395,8 +424,7 @@ void lii_alb_answer(const li_trigger *t, const lii_occurrence *o, li_status stat
         alb_page(a, 502, status == LI_E_TIMEOUT ? "timeout" : "refused", "502 Bad Gateway");
     else if (has_failed(status, result))
         alb_page(a, 502, "function-error", "502 Bad Gateway");
-    else if (result->payload_len > LII_QUOTA_BALANCER_BODY ||
-             !take_alb(a, document_of(result), lii_option_number(t, "multiValueHeaders") != 0))
+    else if (!fits_balancer(a, result) || !take_alb(a, document_of(result), lii_option_number(t, "multiValueHeaders") != 0))
         alb_page(a, 502, "malformed", "502 Bad Gateway");
     else
         lii_http_drop_headers(a, is_balancers);

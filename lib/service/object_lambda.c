@@ -369,6 +369,7 @@ static void answered(const li_trigger *t, const lii_occurrence *o, li_status sta
     code = lii_json_get(document, "statusCode", LI_Z);
     if (document.type != LII_JSON_OBJECT || (code.type != LII_JSON_NONE && !lii_http_status(code, &number)) ||
         !take_headers(lii_json_get(document, "headers", LI_Z), a)) {
+        lii_reaction_malformed(a, "it must be a JSON object with a valid statusCode and valid headers");
         react(a, &invalid);
         return;
     }

@@ -5,6 +5,7 @@
 #include "trigger/dispatch.h"
 #include "trigger/firing.h"
 
+#include "base/log.h"
 #include "base/options.h"
 
 /* ---- deliveries */
@@ -155,6 +156,31 @@ static uint64_t chosen(const li_trigger *t, const char *option, uint64_t standar
     return lii_field_find(t->kind->fields, option) != SIZE_MAX ? (uint64_t)lii_option_number(t, option) : standard;
 }
 
+/* Report the failures that only the calling service sees. The engine reports function errors and throttles itself. */
+static void log_failure(const lii_trigger_delivery *d, li_status status, const li_invoke_result *result)
+{
+    const li_trigger *t = d->trigger;
+    const li_logger *logger = lii_failure_logger(lii_engine_logger(t->engine));
+    const lii_reaction *a = &d->occasion->answer;
+    char id[LI_ID_TEXT_SIZE];
+
+    if (!logger || status == LI_E_THROTTLED)
+        return;
+    if (status == LI_E_TIMEOUT) {
+        uint64_t ms = chosen(t, "timeout", 0);
+
+        lii_log(logger, LI_LOG_ERROR, "%s: invocation failed: the %s trigger got no response within its timeout of %llu ms", t->journal_name,
+                t->kind->name, (unsigned long long)(ms ? ms : t->kind->answer_ms));
+    } else if (status != LI_OK) {
+        lii_log(logger, LI_LOG_ERROR, "%s: invocation failed: the %s trigger could not invoke the function: %s", t->journal_name,
+                t->kind->name, li_strerror(status));
+    } else if (d->is_first && result->function_error == LI_FUNCTION_ERROR_NONE && a->malformed[0] && a->status >= 400) {
+        li_id_format(&result->request_id, id);
+        lii_log(logger, LI_LOG_ERROR, "%s %s: invocation failed: malformed response to the %s trigger: %s", t->journal_name, id,
+                t->kind->name, a->malformed);
+    }
+}
+
 static void answered(lii_trigger_delivery *d, li_status status, const li_invoke_result *result)
 {
     const lii_kind_code *code = d->trigger->kind->code;
@@ -165,6 +191,7 @@ static void answered(lii_trigger_delivery *d, li_status status, const li_invoke_
 
     if (d->is_first) {
         a->again = 0;
+        a->malformed[0] = '\0';
         a->n_headers = 0;
         lii_buf_clear(&a->headers);
         lii_buf_clear(&a->body);
@@ -177,6 +204,7 @@ static void answered(lii_trigger_delivery *d, li_status status, const li_invoke_
         o->request_id = status == LI_OK ? result->request_id : o->request_id;
         o->function_error = status == LI_OK ? result->function_error : 0;
     }
+    log_failure(d, status, result);
     lii_trigger_ended(d->trigger, word);
     if (again) {
         start(d);

@@ -9,6 +9,7 @@
 
 void lii_reaction_plain(const li_trigger *t, li_status status, const li_invoke_result *result, lii_reaction *a)
 {
+    li_error err = LI_ERROR_INIT;
     lii_json_value document;
 
     if (status != LI_OK) {
@@ -27,7 +28,8 @@ void lii_reaction_plain(const li_trigger *t, li_status status, const li_invoke_r
     }
     document = lii_json_root(result->payload, result->payload_len);
     if (t->kind->response &&
-        (document.type != LII_JSON_OBJECT || lii_shape_check(document, t->kind->response, 0, "answer", 0, NULL) != LI_OK)) {
+        (document.type != LII_JSON_OBJECT || lii_shape_check(document, t->kind->response, 0, "response", 0, &err) != LI_OK)) {
+        lii_reaction_malformed(a, err.text[0] ? err.text : "it must be a JSON object");
         a->status = 502;
         a->verdict = "malformed";
     }

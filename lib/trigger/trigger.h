@@ -242,9 +242,19 @@ struct lii_reaction {
     lii_buf headers;
     size_t n_headers;
     lii_buf body;
+    char malformed[200];         /* what is wrong with the function's response, for the log; "": nothing */
 };
 void lii_reaction_header(lii_reaction *answer, const char *name, const char *value, size_t value_len);
 void lii_reaction_body(lii_reaction *answer, const char *data, size_t len); /* replaces */
+/* Note for the log why the service refuses the function's response. Returns 0, so that a check can return it. */
+static inline int lii_reaction_malformed(lii_reaction *answer, const char *why)
+{
+    size_t len = strnlen(why, sizeof answer->malformed - 1);
+
+    memcpy(answer->malformed, why, len);
+    answer->malformed[len] = '\0';
+    return 0;
+}
 
 /* ---- kinds.c */
 typedef struct lii_kind_table {

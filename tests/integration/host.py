@@ -241,12 +241,13 @@ def secrets():
         answers = [host.call("GET", f"/2015-03-31/functions/none?X-Amz-Signature={secret}", headers=signed),
                    host.call("GET", f"/nothing?X-Amz-Security-Token={secret}", headers={**signed, "Host": "evil.example"}),
                    host.call("POST", "/2015-03-31/functions", {**create, "Environment": {"Variables": {"KEY": secret}}}, signed),
-                   host.invoke("fail", json.dumps({"errorType": secret}), X_Amz_Invocation_Type="Event")]
+                   host.invoke("fail", json.dumps({"password": secret, "errorType": "Own.Error"}), X_Amz_Invocation_Type="Event")]
         for status, headers, body in answers[:3]:
             check("an error", status >= 400 and json.loads(body) and headers["x-amzn-errortype"] and headers["x-amzn-requestid"], body)
             check("says no more", secret.encode() not in body and b"/tmp" not in body and b"0x" not in body, body)
         for what in "/_lambdainvoke/journal", "/_lambdainvoke/metrics":
-            check(what, secret.encode() not in host.call("GET", what)[2])
+            said = host.call("GET", what)[2]
+            check(what, secret.encode() not in said and b"Own.Error" not in said)      # only the log has a function's error
         check("the log", secret not in host.read_log(), host.read_log())
 
 

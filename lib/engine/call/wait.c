@@ -70,6 +70,8 @@ li_status lii_call_throttled(li_function *function, const char *qualifier, li_st
     if (engine->metrics_ops.sample)
         lii_throttle_measured(function, qualifier);
     lii_journal(engine, LI_STEP_THROTTLED, NULL, function->name, 0, why_throttled(detail));
+    lii_log(lii_failure_logger(engine->logger), LI_LOG_WARN, "%s: invocation throttled (%s): %s", function->name, why_throttled(detail),
+            li_detail_text(detail));
     return lii_error(err, LI_E_THROTTLED, detail, function->name, "%s: %s", function->name, li_detail_text(detail));
 }
 

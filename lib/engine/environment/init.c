@@ -148,6 +148,10 @@ static LII_COLD int32_t judge(li_invocation *inv, int32_t verdict)
         li_init_fail(&inv->init, "Sandbox.Timedout", "initialisation took longer than limits.init_ms");
     else if (inv->answer_kind == LII_ANSWER_NONE)
         li_init_fail(&inv->init, "Runtime.InitError", "initialisation failed");
+    if (init->phase == AHEAD && lii_failure_logger(inv->engine->logger)) {       /* no invocation follows that would report it */
+        lii_answer_make(inv);
+        lii_log_failure(inv, "initialisation for provisioned concurrency");
+    }
     return LI_FAILED;
 }
 

@@ -316,6 +316,8 @@ void lii_invocation_settle(li_invocation *inv)
         lii_log_report(inv);
     if (inv->attempt == 0)       /* its execution had a timer to run, and no turn: that is no invocation */
         return;
+    if (inv->answer.function_error != LI_FUNCTION_ERROR_NONE)
+        lii_log_failure(inv, "invocation");
     lii_env_count(env, inv->answer.duration_ns, inv->answer.function_error != LI_FUNCTION_ERROR_NONE);
     lii_journal(engine, LI_STEP_END, &inv->id, inv->function->name, inv->attempt,
                 inv->answer_kind == LII_ANSWER_TIMEOUT    ? "timeout"

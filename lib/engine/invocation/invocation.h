@@ -260,6 +260,7 @@ li_status lii_result_keep(void **block, void **cap, const char *data, size_t len
 
 void lii_log_start(li_invocation *invocation);
 void lii_log_report(li_invocation *invocation);
+void lii_log_failure(li_invocation *invocation, const char *what);   /* after lii_answer_make; what: "invocation" or the like */
 li_status lii_logging_read(lii_code *code, const li_function_spec *spec, li_error *err); /* the checked settings of a function */
 
 /* ---- trace.c: chains of invocations */

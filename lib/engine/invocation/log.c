@@ -78,20 +78,6 @@ static void cut(li_invocation *inv, size_t len, size_t limit)
     inv->log.len -= n;
 }
 
-/* A line each to the embedder's logger (REL-84): runtimes send a stack trace as one text, with carriage returns between its lines. */
-static void tell(li_invocation *inv, const char *text, size_t len)
-{
-    const char *end = text + len, *at = text;
-
-    for (; text < end; text = at + 1) {
-        for (at = text; at < end && *at != '\n' && *at != '\r'; at++) {
-        }
-        if (at > text)
-            lii_log(inv->engine->logger, LI_LOG_INFO, "%s %s: %.*s", inv->function->name, li_invocation_get_request_id(inv),
-                    (int)(at - text > 1024 ? 1024 : at - text), text);
-    }
-}
-
 li_status li_invocation_log(li_invocation *inv, const char *text, size_t text_len)
 {
     const lii_code *code = inv->code;
@@ -101,8 +87,8 @@ li_status li_invocation_log(li_invocation *inv, const char *text, size_t text_le
     text_len = lii_len(text, text_len);
     if (code->log_format == LI_LOG_FORMAT_JSON && level_of(text, text_len) < code->application_level)
         return LI_OK;
-    if (text_len > 0 && inv->engine->logger && inv->engine->logger->ops && !(inv->engine->logger->ops->caps & LI_LOGGER_NO_HANDLERS))
-        tell(inv, text, text_len);
+    if (text_len > 0 && inv->engine->logger)
+        lii_log_output(inv->engine->logger, inv->function->name, li_invocation_get_request_id(inv), text, text_len);
     if (!inv->wants_tail || text_len == 0)
         return LI_OK;
     lii_guard_lock(inv);
@@ -118,6 +104,39 @@ li_status li_invocation_log(li_invocation *inv, const char *text, size_t text_le
     }
     lii_guard_unlock(inv);
     return status;
+}
+
+/* ---- failures, for the embedder's logger */
+
+static void add_member(lii_buf *cause, lii_json_value document, const char *name)
+{
+    lii_json_value text = lii_json_get(document, name, LI_Z);
+
+    if (text.type != LII_JSON_STRING || text.len == 2)
+        return;
+    lii_buf_add_z(cause, cause->len > 0 ? ": " : "");
+    if (lii_buf_reserve(cause, text.len) == LI_OK)
+        cause->len += lii_json_text(text, cause->data + cause->len, text.len);
+}
+
+void lii_log_failure(li_invocation *inv, const char *what)
+{
+    const li_logger *logger = lii_failure_logger(inv->engine->logger);
+    li_slice shown = lii_slice(inv->answer.payload, inv->answer.payload_len);
+    lii_json_value document;
+    lii_buf cause;
+
+    if (!logger)
+        return;
+    document = lii_json_root(shown.ptr, shown.len);
+    lii_buf_init(&cause, &inv->engine->allocator);
+    add_member(&cause, document, "errorType");
+    add_member(&cause, document, "errorMessage");
+    if (cause.len > 0 && cause.status == LI_OK)  /* any other error document is shown as it is */
+        shown = lii_slice(cause.data, cause.len);
+    lii_log(logger, LI_LOG_ERROR, "%s %s: %s failed: %.*s", inv->function->name, li_invocation_get_request_id(inv), what,
+            (int)shown.len, shown.ptr);
+    lii_buf_fini(&cause);
 }
 
 /* ---- lines of the service, as JSON */
