@@ -93,9 +93,9 @@ OUR_CFLAGS := -std=c11 $(WARN) -fPIC -fvisibility=hidden -pthread $(SANFLAGS)
 OUR_CXXFLAGS := -std=c++17 -Wall -Wextra -Wpedantic -Wshadow -fPIC -pthread $(SANFLAGS)
 OUR_LDFLAGS := -pthread $(SANFLAGS)
 # Relocations of a base address take a bit each instead of 24 bytes, where linker and loader know them (glibc 2.36).
-RELR = $(shell getconf GNU_LIBC_VERSION 2>/dev/null | awk -F. '$$2 >= 36 { ok = 1 } END { exit !ok }' && \
-	echo 'int main(void) { return 0; }' | $(CC) -x c - -Wl,--fatal-warnings -Wl,-z,pack-relative-relocs -o /dev/null 2>/dev/null && \
-	echo -Wl,-z,pack-relative-relocs)
+RELR = $(call once,relr,echo 'int main(void) { return sizeof(char[__GLIBC_MINOR__ >= 36 ? 1 : -1]); }' | \
+	$(CC) -x c - -include limits.h -Wl$(comma)--fatal-warnings -Wl$(comma)-z$(comma)pack-relative-relocs -o /dev/null 2>/dev/null && \
+	echo -Wl$(comma)-z$(comma)pack-relative-relocs)
 SHARED = $(if $(SAN),,$(RELR)) -shared $(if $(SAN),,-Wl$(comma)-z$(comma)defs -Wl$(comma)--gc-sections) \
 	-Wl,--as-needed -Wl,-Bsymbolic-functions -Wl,-z,noseparate-code
 RPATH := -Wl,-rpath,'$$ORIGIN:$$ORIGIN/../lib'
