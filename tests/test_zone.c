@@ -456,6 +456,10 @@ START_TEST(test_trg_154_all_zones_are_read_and_agree_with_the_c_library)
 
             lii_zone_span(zone, lii_zone_find(zone, at), &span);
             localtime_r(&(time_t){ at }, &tm);
+#ifndef __GLIBC__
+            if (lii_zone_find(zone, at) == lii_zone_find(zone, INT32_MIN * INT64_C(4)))
+                continue;                /* musl does not use the local mean time that comes before a zone's first transition */
+#endif
             ck_assert_msg(tm.tm_gmtoff == span.offset, "%s at %s: %d, not %ld", name, time_text(at), span.offset, tm.tm_gmtoff);
         }
         lii_zone_release(zone);

@@ -1,8 +1,10 @@
 /* start.c - posix_spawn as all our processes want it: nothing of ours goes along but what is said here. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,13 +17,26 @@ static int close_others(posix_spawn_file_actions_t *actions)
     return posix_spawn_file_actions_addclosefrom_np(actions, 3);
 }
 #else
+static int close_one(posix_spawn_file_actions_t *actions, int fd)
+{
+    int flags = fd > 2 ? fcntl(fd, F_GETFD) : -1;
+
+    return flags >= 0 && !(flags & FD_CLOEXEC) ? posix_spawn_file_actions_addclose(actions, fd) : 0;
+}
+
+/* Trying every number is the last resort, because a container may allow a billion descriptors. */
 static int close_others(posix_spawn_file_actions_t *actions)
 {
-    int fd, flags, failed = 0, limit = (int)sysconf(_SC_OPEN_MAX);
+    DIR *open_ones = opendir("/proc/self/fd");
+    int fd, failed = 0, limit = open_ones ? 0 : (int)sysconf(_SC_OPEN_MAX);
+    const struct dirent *entry;
 
+    while (open_ones && !failed && (entry = readdir(open_ones)) != NULL)
+        failed = close_one(actions, atoi(entry->d_name));
     for (fd = 3; fd < limit && !failed; fd++)
-        if ((flags = fcntl(fd, F_GETFD)) >= 0 && !(flags & FD_CLOEXEC))
-            failed = posix_spawn_file_actions_addclose(actions, fd);
+        failed = close_one(actions, fd);
+    if (open_ones)
+        closedir(open_ones);
     return failed;
 }
 #endif

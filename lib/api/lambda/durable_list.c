@@ -41,24 +41,44 @@ void lii_query_all(const lii_request *request, const char *name, char out[100])
             len += (size_t)snprintf(out + len, 100 - len, "%.*s ", (int)strcspn(at + n + 1, "& "), at + n + 1);
 }
 
+/* Z, +05, +0530 or +05:30 as seconds east of UTC. 0, or -1: it is none of these. The strptime of musl has no %z. */
+static int read_offset(const char *text, int64_t *seconds)
+{
+    char digits[5] = "0000";
+    size_t len = strlen(text);
+
+    *seconds = 0;
+    if (strcmp(text, "Z") == 0)
+        return 0;
+    if ((*text != '+' && *text != '-') || !(len == 3 || len == 5 || (len == 6 && text[3] == ':')))
+        return -1;
+    memcpy(digits, text + 1, 2);
+    if (len > 3)
+        memcpy(digits + 2, text + len - 2, 2);
+    if (strspn(digits, "0123456789") != 4 || digits[2] > '5')
+        return -1;
+    *seconds = (*text == '-' ? -60 : 60) * (atoi(digits) / 100 * 60 + atoi(digits) % 100);
+    return 0;
+}
+
 /* 2026-12-24T12:00:00.5+05:30 or …Z as Unix milliseconds. 0, or -1: it is no such date. */
 static int read_date(const char *text, int64_t *ms)
 {
-    struct tm t, zone;
+    struct tm t;
+    int64_t offset;
     const char *rest;
     double part = 0;
     char *end;
 
     memset(&t, 0, sizeof t);
-    memset(&zone, 0, sizeof zone);
     rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &t);
     if (rest && *rest == '.') {
         part = strtod(rest, &end);
         rest = end;
     }
-    if (!rest || !strchr("Z+-", *rest) || !*rest || !(rest = strptime(rest, "%z", &zone)) || *rest)
+    if (!rest || read_offset(rest, &offset) != 0)
         return -1;
-    *ms = ((int64_t)timegm(&t) - zone.tm_gmtoff) * 1000 + (int64_t)(part * 1000);
+    *ms = ((int64_t)timegm(&t) - offset) * 1000 + (int64_t)(part * 1000);
     return 0;
 }
 
