@@ -208,7 +208,7 @@ static int threads_of_process(void)
 /* Its functions have other names: one for each of the mappings. */
 static void add_idle_mappings(li_engine *engine, int n)
 {
-    char name[8];
+    char name[16];
 
     while (n-- > 0) {
         snprintf(name, sizeof name, "f%d", n);

@@ -272,7 +272,7 @@ def libraries():
         for options, wanted in ([], set()), (["--template", template], set()), (["--data", folder], {"libsqlite3"}):
             with serve(*options) as host, open(f"/proc/{host.process.pid}/maps", encoding="utf-8") as maps:
                 loaded = {os.path.basename(line.split()[-1]).partition(".")[0] for line in maps}
-                check(f"libraries {options}", "libmicrohttpd" in loaded and loaded & late <= wanted, loaded & late)
+                check(f"libraries {options}", "liblambdainvoke" in loaded and loaded & late <= wanted, loaded & late)
 
 
 def wrong_starts():
