@@ -61,6 +61,17 @@ static li_status open_source(void *user, int32_t is_new, li_source *source)
     return status;
 }
 
+/* The contract reads without a mapping, so nobody else tells a full stream which records it may delete. */
+static void finish_fetched(const li_local_stream *stream)
+{
+    lii_stream_reader *r;
+    size_t i;
+
+    for (r = stream->readers; r; r = r->next)
+        for (i = 0; i < r->n_at; i++)
+            stream->shards[i].finished = r->at[i].finished = r->at[i].after;
+}
+
 static li_status put(void *user, const char *group, const char *data)
 {
     local *l = user;
@@ -69,6 +80,7 @@ static li_status put(void *user, const char *group, const char *data)
         return li_local_queue_send(l->queue, data, strlen(data), NULL, 0, NULL);
     if (l->kind == FIFO_KIND)
         return li_local_fifo_send(l->fifo, group, LI_Z, NULL, 0, data, strlen(data));
+    finish_fetched(l->stream);
     if (l->kind == STREAM_KIND)
         return li_local_stream_put(l->stream, group, LI_Z, data, strlen(data), NULL);
     return li_local_log_put(l->stream, 1, group, LI_Z, data, strlen(data), NULL);

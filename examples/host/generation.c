@@ -78,6 +78,7 @@ static li_status furnish(host *h, generation *g, li_error *err)
     if (status == LI_OK)
         status = li_durable_add(g->engine, err);
     li_config_set(g->engine, "local_queues.auto", 1, NULL);
+    li_config_set(g->engine, "local_sources.store", h->options.data != NULL, NULL);
     li_config_set(g->engine, "journal.steps", h->options.admin, NULL);
     if (status == LI_OK)
         status = settings_apply(h, g, err);

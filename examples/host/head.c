@@ -100,8 +100,8 @@ const char *head_check(const request *r, const char *method, const char *version
     if (r->host->options.tls_cert)
         tls_describe(r->connection, r->peer, of);
     *status = 503;
-    if (r->host->is_ending)
-        return "The host is about to end: ask again in a moment.";
+    if (r->host->is_ending && !stop_admits(r->host, of))
+        return "The server is shutting down. Retry in a moment.";
     *status = 414;
     if (of->target.len > r->host->options.line_bytes)
         return "The first line of the request is longer than this host takes (--line-bytes).";

@@ -25,6 +25,11 @@ enum { MAX_MODULES = 64, MAX_SETTINGS = 64, MAX_RUNTIMES = 64, MAX_PARAMETERS = 
 
 enum { CLOCK_REAL = 0, CLOCK_VIRTUAL = 1, CLOCK_VIRTUAL_AUTO = 2 };
 
+/* The phases of a shutdown (stop.c). Each lasts until no work is running. */
+enum { ENDS_DRAINING = 1,        /* only running handlers are served */
+       ENDS_SOCKETS,             /* WebSockets are closed, which runs their $disconnect routes */
+       ENDS_CLOSED };            /* the listener is closed */
+
 /* The command line, by the names that it has there. Texts are those of argv. */
 typedef struct host_options {
     char address[64];
@@ -183,7 +188,7 @@ typedef struct host {
     _Atomic int is_busy;         /* a long body, in or out: there may be more of it than the last turn took */
     _Atomic uint64_t n_waiting;  /* requests that are handed over and not answered, or in the middle of an answer */
     _Atomic uint64_t body_bytes; /* of long bodies of requests that are under way */
-    _Atomic int is_ending;       /* a signal came: no new call is taken */
+    _Atomic int is_ending;       /* 0, or ENDS_* after a signal */
 
     pthread_mutex_t lock;        /* of what requests on several threads share: */
     unsigned n_generations;      /* made so far */
@@ -327,6 +332,12 @@ void notify(const char *state);
 
 /* ---- loop.c: until a signal comes and clients have their answers; returns the milliseconds of stop_time that are left */
 uint64_t loop_run(host *h, int signal_fd);
+
+/* ---- stop.c */
+void stop_begin(host *h, int signal_number);
+int stop_advance(host *h, uint64_t elapsed_ms);            /* in each iteration of the loop; 1: leave the loop */
+int stop_admits(const host *h, const li_api_request *given);       /* 1: a running handler may have sent it */
+int stop_engines(host *h, uint64_t left_ms);               /* logs what is cut off or lost; 0: work is still running */
 
 /* ---- credentials.c */
 const char *credentials_read(const char *path);  /* why it cannot be; NULL: it is read */

@@ -1,6 +1,5 @@
 /* loop.c - the main loop: connections, engines, signals. */
 #include <signal.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -10,7 +9,7 @@
 enum { FD_DAEMON, FD_WAKE, FD_ENGINE, FD_SIGNAL, FD_DOORS, FD_WATCH, FD_SOCKETS, N_FDS };
 
 /* While something goes on that no descriptor tells of: an old generation, or a host that ends. */
-enum { LOOK_AGAIN_MS = 20 };
+enum { LOOK_AGAIN_MS = 10 };
 enum { SHARED_MS = 500 };        /* so often a host looks whether another one has changed settings */
 
 /* Only clients wait, and time stands still: move it to the next thing that is due. 1: something happened. */
@@ -46,39 +45,19 @@ static uint64_t now_ms(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-/* The first signal: from now on nobody new comes in, and no new call runs. The second one from a terminal: at once. */
+/* The first signal begins the shutdown. A later SIGINT ends the wait at once. */
 static void take_signal(host *h, int signal_fd, uint64_t *told_at)
 {
     struct signalfd_siginfo info;
 
     if (read(signal_fd, &info, sizeof info) != sizeof info)
         return;
-    if (h->is_ending) {
-        if (info.ssi_signo == SIGINT)
-            *told_at = 0;
-        return;
+    if (!h->is_ending) {
+        *told_at = now_ms();
+        stop_begin(h, (int)info.ssi_signo);
+    } else if (info.ssi_signo == SIGINT) {
+        *told_at = now_ms() - (uint64_t)h->options.stop_time * 1000;
     }
-    *told_at = now_ms();
-    h->is_ending = 1;
-    admin_leave(h);
-    doors_close(h);
-    http_close_door(h);
-    notify("STOPPING=1");
-    log_line(LI_LOG_INFO, "%s: the host ends when %d clients have their answers", strsignal((int)info.ssi_signo), peers_count_served(h));
-}
-
-/* Who waits for an answer gets it, if it comes in time. Others are connected and may be about to ask: for a moment they still learn
- * that the host ends, instead of a broken connection. A virtual clock does not move for anybody any more. */
-static int is_over(host *h, uint64_t told_at)
-{
-    enum { MOMENT_MS = 300 };
-    uint64_t ms;
-
-    if (!h->is_ending)
-        return 0;
-    ms = now_ms() - told_at;
-    return h->options.clock != CLOCK_REAL || ms >= (uint64_t)h->options.stop_time * 1000 ||
-           (peers_count_served(h) == 0 && (h->n_peers == 0 || ms >= MOMENT_MS));
 }
 
 static void wait_for_work(host *h, struct pollfd *fds, int is_last)
@@ -116,7 +95,7 @@ uint64_t loop_run(host *h, int signal_fd)
     int is_last;
 
     do {
-        is_last = is_over(h, told_at);           /* then what is answered by now is still sent */
+        is_last = h->is_ending && stop_advance(h, now_ms() - told_at);   /* then what is answered by now is still sent */
         work(h);
         wait_for_work(h, fds, is_last);
         if (fds[FD_WAKE].revents) {

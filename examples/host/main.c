@@ -85,29 +85,6 @@ static void greet(const host_options *o)
     fflush(stdout);
 }
 
-static void count_cut(void *user, const li_id *id, const char *function)
-{
-    char text[LI_ID_TEXT_SIZE];
-
-    li_id_format(id, text);
-    log_line(LI_LOG_WARN, "%s %s: cut off, it still runs", function, text);
-    ++*(int *)user;
-}
-
-/* Clients have their answers; events that run may go on for so long, unless somebody at a terminal will not wait. */
-static int stop_events(host *h, uint64_t left_ms)
-{
-    sigset_t set;
-    int n_cut = 0;
-
-    sigemptyset(&set);
-    sigaddset(&set, SIGINT);
-    pthread_sigmask(SIG_UNBLOCK, &set, NULL);
-    li_engine_stop(h->current->engine, left_ms, count_cut, &n_cut);
-    log_line(n_cut > 0 ? LI_LOG_WARN : LI_LOG_INFO, "the host ends; %d invocations are cut off", n_cut);
-    return n_cut;
-}
-
 int main(int argc, char **argv)
 {
     static host h;
@@ -128,7 +105,7 @@ int main(int argc, char **argv)
         template_greet(&h, NULL);
     notify("READY=1");
     left_ms = loop_run(&h, signal_fd);
-    if (stop_events(&h, left_ms) > 0 || h.n_waiting > 0)
+    if (!stop_engines(&h, left_ms) || h.n_waiting > 0)
         _exit(0);                /* nobody will answer them any more; their connections end with the process */
     http_stop(&h);
     if (generation_free(&h, h.current, left_ms))

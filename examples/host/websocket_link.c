@@ -29,7 +29,7 @@ uint64_t sockets_now(const sockets *all)
 
 static int may_read(const websocket *w)
 {
-    return w->n_running < MOST_RUNNING && wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
+    return !w->all->host->is_ending && w->n_running < MOST_RUNNING && wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
 }
 
 static ssize_t take_bytes(wslay_event_context_ptr link, uint8_t *out, size_t len, int flags, void *user)
@@ -234,7 +234,7 @@ static void look_at_all(sockets *all)
     for (i = 0; i < all->n_places; i++)
         if (all->places[i]) {
             look_at_time(all->places[i], now_ms, now);
-            if (all->host->is_ending && all->places[i]->state == SOCKET_OPEN) {
+            if (all->host->is_ending >= ENDS_SOCKETS && all->places[i]->state == SOCKET_OPEN) {
                 link_close(all->places[i], WSLAY_CODE_GOING_AWAY, "The host ends");
                 all->places[i]->state = SOCKET_OVER;
             }

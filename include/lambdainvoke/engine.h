@@ -74,15 +74,29 @@ LI_API void li_engine_abandon(li_engine *engine);
  *         made: none is left. Threads: any. Spec: REL-49. Since 0.1. */
 LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
 
-/* Stop: refuse new work, let what runs finish, end the threads. Events that wait stay in the queue. Afterwards the engine
- * can be started or driven again.
- *   deadline_ms  real milliseconds to wait for what runs; 0: only ask
+/* Stop gracefully: refuse new work, wait for running work, and end the threads. Running work is every invocation that has started,
+ * including pending handlers, batches of mappings and durable functions, together with its acknowledgement and its record for a
+ * destination. Queued events and messages stay in their queues. Afterwards the engine can be started or driven again.
+ * While the engine stops, calls and events fail with LI_E_CLOSED, except those that a running handler makes on its own thread. If
+ * handlers call the engine from other threads or processes, call li_engine_drain first.
+ *   deadline_ms  real milliseconds to wait; 0: only request the stop, or check whether it is complete
  *   report       may be NULL; called with the request id and function of each invocation that still runs at the deadline
- * Errors: LI_E_TIMEOUT some still run: their threads go on and a later stop collects them.
- *         From inside a handler the stop is asked for and LI_OK comes at once.
+ * Errors: LI_E_TIMEOUT work is still running. It continues, and a later call completes the stop. Unless deadline_ms is 0, the process
+ *         may exit instead: a durable queue has stored all finished work, and the interrupted events run again after a restart without
+ *         counting as poison.
+ *         Inside a handler, the call only requests the stop and returns LI_OK. A driven engine returns LI_OK, unless it is being
+ *         drained and still has work.
  * Threads: any. Spec: REL-43, REL-46, REL-65. Since 0.1. */
 LI_API li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
                                 void (*report)(void *user, const li_id *id, const char *function), void *user);
+
+/* Prepare for the exit of the process, and check whether the engine is idle. This function does not wait: call it until it returns LI_OK
+ * or your time is up, and then call li_engine_stop, which ends the drain. Keep stepping a driven engine meanwhile.
+ * A draining engine starts no events from a durable queue and no batches from sources that outlive the process. It continues with events
+ * and local messages that are in memory only, because they would be lost, and with durable functions while a caller waits for one.
+ * It accepts all calls and events, so that running handlers can use it from anywhere. Turn other callers away yourself.
+ * Errors: LI_E_BUSY work is running or due. Threads: any. Spec: REL-65. Since 0.3. */
+LI_API li_status li_engine_drain(li_engine *engine);
 
 /* Driven mode. step runs the earliest thing that is due, if any; *n_done (may be NULL) is 1 if something ran, else 0.
  * run_until_idle steps until nothing is due now; *n_done is the count. Neither moves a virtual clock nor sleeps.

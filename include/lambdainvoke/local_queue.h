@@ -48,7 +48,8 @@ LI_API void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_l
  *   body        copied; any bytes
  *   attributes  copied; may be NULL
  *   id          out, may be NULL: the message id
- * Errors: LI_E_FULL, LI_E_TOO_LARGE, LI_E_NOMEM, and what the store's write says: not sent. Threads: any. Since 0.1. */
+ * Errors: LI_E_FULL the queue has reached max_messages or limits.local_queue_bytes;
+ *         LI_E_TOO_LARGE, LI_E_NOMEM, and what the store's write says: not sent. Threads: any. Since 0.1. */
 LI_API li_status li_local_queue_send(li_local_queue *queue, const char *body, size_t body_len,
                                      const li_record_attribute *attributes, size_t n_attributes, li_id *id);
 

@@ -197,6 +197,11 @@ typedef struct li_queue_ops {
      * died, after timeout_ms, the longest of its time-outs. May wait for an answer of the database, but not for other engines.
      * NULL: each engine has all of it. Since 0.2. */
     void (*borrow)(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
+
+    /* A clean shutdown has reached its deadline, and the process may exit while handlers run. Undo the effect of start for all leases
+     * that are held, so that they do not add to lost_starts. The leases stay valid. The engine calls flush next. NULL: the queue does
+     * not count lost starts. Since 0.3. */
+    void (*interrupt)(void *self);
 } li_queue_ops;
 
 typedef struct li_queue {

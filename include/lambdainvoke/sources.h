@@ -4,7 +4,9 @@
  * streams then have their order, retries, limits, partial answers and on-failure destinations; li_mapping_create makes them.
  *
  * A local stream appears as arn:PARTITION:kinesis:REGION:ACCOUNT:stream/NAME of the engine. It is in memory and ends with the
- * engine. With the setting local_queues.auto a mapping makes what its ARN names and is not there: streams, logs and queues.
+ * engine, unless the setting local_sources.store is 1 when it is created. Then its shards and records are written to the engine's store
+ * before a call returns, and a stream of the same name has them after a restart. The same applies to Kafka topics (logs) and FIFO queues;
+ * calls that change them can then fail with the errors of the store. With the setting local_queues.auto a mapping makes what its ARN names and is not there: streams, logs and queues.
  *
  * Sources elsewhere, on servers, are found by li_source_finder_add. */
 #ifndef LAMBDAINVOKE_SOURCES_H
@@ -57,7 +59,7 @@ typedef struct li_local_stream_options {
     size_t size;
     li_slice name;               /* 1..128 of [a-zA-Z0-9_.-]; required */
     uint64_t retention_ms;       /* records that are older are trimmed, read or not; default 86400000: a day */
-    uint64_t max_bytes;          /* of all records; beyond it the oldest are trimmed; default 268435456 */
+    uint64_t max_bytes;          /* of all records (default: 268435456, which stands for the setting limits.local_stream_bytes) */
     uint32_t n_shards;           /* 1..1000; default 1; 0: as many as it was made with last, maybe in a life before */
     uint32_t reserved;           /* 0 */
 } li_local_stream_options;
@@ -68,7 +70,8 @@ LI_API li_status li_local_stream_options_init(li_local_stream_options *options, 
 /* Make a local stream of the engine, which owns it.
  *   stream  out, may be NULL: valid until the engine is freed
  * Errors: LI_E_CONFLICT the name is taken (*stream is set to the one that has it); LI_E_VALIDATION name or range; LI_E_MISUSE the
- *         kinds of this part were added to no engine yet; LI_E_NOMEM; what the store says. Threads: any. Since 0.2. */
+ *         kinds of this part were added to no engine yet; LI_E_FULL limits.local_streams; LI_E_NOMEM; what the store says.
+ * Threads: any. Since 0.2. */
 LI_API li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **stream,
                                      li_error *err);
 
@@ -81,6 +84,7 @@ typedef struct li_local_stream_info {
     uint64_t n_records, n_bytes;
     uint32_t n_shards;           /* those that are open */
     int32_t is_log;              /* 1: it is a log, and has partitions */
+    uint64_t n_unread;           /* records that a mapping has not finished, or that no mapping has read. Since 0.3 */
 } li_local_stream_info;
 
 /* All streams and logs, the newest first. each() may call the engine. Returns how many. Threads: any. Since 0.2. */
@@ -92,7 +96,9 @@ LI_API const char *li_local_stream_get_arn(const li_local_stream *stream);
 /* Put a record at the end of the shard that has its key.
  *   key       partition key, 1..256 bytes: records with the same key keep their order      data  any bytes, up to 10 MiB
  *   sequence  out, may be NULL: its sequence number, ends in NUL
- * Errors: LI_E_VALIDATION the key; LI_E_TOO_LARGE; LI_E_NOMEM: it was not put. Threads: any, also inside a handler. Since 0.2. */
+ * At max_bytes, a stream deletes the oldest records that all of its mappings have finished. It never deletes unread records to make room.
+ * Errors: LI_E_VALIDATION the key; LI_E_TOO_LARGE over 10 MiB or max_bytes; LI_E_FULL the stream is full of unread records;
+ *         LI_E_NOMEM: it was not put. Threads: any, also inside a handler. Since 0.2. */
 LI_API li_status li_local_stream_put(li_local_stream *stream, const char *key, size_t key_len, const char *data, size_t data_len,
                                      char sequence[24]);
 
@@ -113,7 +119,8 @@ LI_API li_status li_local_log_new(li_engine *engine, const li_local_stream_optio
 /* Put a record at the end of a partition.
  *   key, value  any bytes, up to 10 MiB together; NULL is a null
  *   offset      out, may be NULL
- * Errors: LI_E_NOT_FOUND no such partition; LI_E_TOO_LARGE; LI_E_NOMEM: it was not put. Threads: any. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND no such partition; LI_E_TOO_LARGE and LI_E_FULL as for li_local_stream_put;
+ *         LI_E_NOMEM: it was not put. Threads: any. Since 0.2. */
 LI_API li_status li_local_log_put(li_local_stream *log, uint32_t partition, const char *key, size_t key_len, const char *value,
                                   size_t value_len, uint64_t *offset);
 
@@ -128,8 +135,8 @@ LI_API li_status li_local_log_assign(li_local_stream *log, uint32_t partition);
 LI_API li_status li_local_log_get_committed(li_local_stream *log, uint32_t partition, uint64_t *offset);
 
 /* ---- local FIFO queues, as SQS has them: messages of a group are delivered in order, and while one of them is out, the others of its group
- * wait. A mapping runs as many batches at once as its max_concurrency says, or 10, each of up to 10 messages of any groups. A queue is in memory
- * and ends with the engine; it appears as arn:PARTITION:sqs:REGION:ACCOUNT:NAME. */
+ * wait. A mapping runs as many batches at once as its max_concurrency says, or 10, each of up to 10 messages of any groups. A stored queue (local_sources.store)
+ * is found again by its name after a restart; its messages are then visible, with a receive count of 0. A queue appears as arn:PARTITION:sqs:REGION:ACCOUNT:NAME. */
 typedef struct li_local_fifo li_local_fifo;
 
 typedef struct li_local_fifo_options {
@@ -146,7 +153,7 @@ LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size
 
 /* Make one, which the engine owns; queue: out, may be NULL. Errors: LI_E_CONFLICT the name is taken (*queue is the one that has it);
  * LI_E_VALIDATION name or range; LI_E_NOT_FOUND dead-letter queue; LI_E_MISUSE the kinds of this part were added to no engine yet;
- * LI_E_NOMEM. Threads: any. Since 0.2. */
+ * LI_E_FULL limits.local_queues; LI_E_NOMEM. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **queue, li_error *err);
 
 /* Look one up. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
@@ -156,7 +163,8 @@ LI_API li_status li_local_fifo_get(li_engine *engine, const char *name, size_t n
  *   group      1..128 bytes: messages of a group keep their order
  *   duplicate  deduplication id, up to 128 bytes: another message with the same one within 5 minutes is taken and not delivered;
  *              (NULL, 0): none
- * Errors: LI_E_VALIDATION group or duplicate; LI_E_TOO_LARGE over 1 MiB; LI_E_FULL; LI_E_NOMEM. Threads: any. Since 0.2. */
+ * Errors: LI_E_VALIDATION group or duplicate; LI_E_TOO_LARGE over 1 MiB; LI_E_FULL the queue has reached max_messages or
+ *         limits.local_queue_bytes; LI_E_NOMEM. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_send(li_local_fifo *queue, const char *group, size_t group_len, const char *duplicate,
                                     size_t duplicate_len, const char *body, size_t body_len);
 

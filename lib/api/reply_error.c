@@ -464,6 +464,11 @@ void lii_reply_plain(lii_request *request, li_status status, const li_error *err
                                         { LI_E_CONFLICT, 409, CONFLICT, "User" },
                                         { LI_E_DENIED, 403, "AccessDeniedException", "User" },
                                         { LI_E_NOMEM, 500, "ServiceException", "Service" },
+                                        { LI_E_NOSPC, 500, "ServiceException", "Service" },
+                                        { LI_E_IO, 500, "ServiceException", "Service" },
+                                        { LI_E_UNKNOWN, 500, "ServiceException", "Service" },
+                                        { LI_E_CORRUPT, 500, "ServiceException", "Service" },
+                                        { LI_E_CLOSED, 500, "ServiceException", "Service" },
                                         { 0, 400, INVALID, "User" } };
     const meaning *m = meanings;
 

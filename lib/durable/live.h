@@ -163,6 +163,7 @@ extern _Atomic(const lii_mapping_seam *) lii_durable_core;
 #define lii_invocation_turn(...)  LII_CORE->lii_invocation_turn(__VA_ARGS__)
 #define lii_invocation_id(...)    LII_CORE->lii_invocation_id(__VA_ARGS__)
 #define lii_event_move(...)       LII_CORE->lii_event_move(__VA_ARGS__)
+#define lii_engine_await(...)     LII_CORE->lii_engine_await(__VA_ARGS__)
 #define lii_event_ids(...)        LII_CORE->lii_event_ids(__VA_ARGS__)
 lii_durables *lii_durables_get(li_engine *engine);   /* NULL: the part was not added, or no memory */
 

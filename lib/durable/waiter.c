@@ -57,6 +57,7 @@ static void run_out(lii_timer *timer)
     info.error = LII_S("{\"ErrorType\":\"Sandbox.Timedout\",\"ErrorMessage\":\"The execution goes on, and its caller does not wait any longer.\"}");
     info.status = LI_DURABLE_RUNNING;
     w->told(w->user, &info);
+    lii_engine_await(r->engine, -1);
     lii_live_release(l);
     pthread_mutex_lock(&r->lock);
     w->next = r->gone;
@@ -87,6 +88,7 @@ li_status lii_waiter_add(lii_live *l, const li_durable_options *o)
     }
     w->next = l->waiters;
     l->waiters = w;
+    lii_engine_await(r->engine, 1);
     lii_live_retain(l);
     lii_look_later(r, &l->id, 0);
     return LI_OK;
@@ -101,6 +103,7 @@ void lii_waiters_tell(lii_live *l, lii_waiter *waiters, const li_durable_info *i
         next = w->next;
         if (info)
             w->told(w->user, info);
+        lii_engine_await(r->engine, -1);
         forget(r, w);
         lii_live_release(l);
     }

@@ -212,6 +212,11 @@ void lii_config_init(lii_config *config)
         atomic_init(field(config, &rows[i]), rows[i].standard);
 }
 
+const atomic_llong *lii_engine_setting(li_engine *engine, const char *name)
+{
+    return field(&engine->config, find(name));
+}
+
 li_status li_config_get(li_engine *engine, const char *name, int64_t *value)
 {
     const struct row *row = find(name);

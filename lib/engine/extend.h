@@ -3,6 +3,7 @@
 #ifndef LII_ENGINE_EXTEND_H
 #define LII_ENGINE_EXTEND_H
 
+#include <stdatomic.h>
 #include <string.h>
 
 #include <lambdainvoke/lambdainvoke.h>
@@ -16,6 +17,7 @@ uint64_t lii_engine_now_ns(const li_engine *engine);                     /* the 
 uint64_t lii_engine_ns_of_ms(const li_engine *engine, uint64_t unix_ms); /* engine Unix ms as that reading; saturates */
 void lii_engine_new_id(li_engine *engine, li_id *id);                    /* from the seeded generator; any thread */
 int lii_engine_is_shared(const li_engine *engine);                       /* other engines may have the same queue and settings */
+const atomic_llong *lii_engine_setting(li_engine *engine, const char *name);   /* for hot paths, instead of li_config_get; the name must exist */
 const li_codec *lii_engine_codec(const li_engine *engine);               /* may be NULL */
 li_zones *lii_engine_zones(const li_engine *engine);                     /* may be NULL */
 /* For how long the function may run that a name stands for. LI_E_NOT_FOUND: nobody can be called by it, since there is no such
@@ -26,6 +28,11 @@ li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *ti
 li_status lii_function_set_hidden(li_engine *engine, const char *name, uint64_t hidden_ms, li_error *err);
 void lii_engine_journal(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt,
                         const char *why);  /* function and why must be static or live until the engine is freed */
+
+/* Whether a mapping may start batches; during a shutdown it may not. is_volatile: its records would be lost when the process exits. */
+int lii_engine_starts_work(const li_engine *engine, int is_volatile);
+/* A caller begins (1) or ceases (-1) to wait for a durable execution. While any caller waits, a shutdown lets durable functions run. */
+void lii_engine_await(li_engine *engine, int change);
 
 /* A sample for the metrics sink, by its AWS name; nothing without a sink, or of 0. */
 int lii_engine_is_measured(const li_engine *engine);                     /* it has a metrics sink */

@@ -67,7 +67,12 @@ static int is_known(const lii_fifo_message *m, li_slice duplicate, uint64_t now_
     return 0;
 }
 
-static void append_locked(li_local_fifo *q, lii_fifo_message *m)
+static int fits_locked(const li_local_fifo *q, const lii_fifo_message *m)
+{
+    return q->n < q->max_messages && q->bytes + m->size <= (uint64_t)atomic_load_explicit(q->max_bytes, memory_order_relaxed);
+}
+
+void lii_fifo_append_locked(li_local_fifo *q, lii_fifo_message *m)
 {
     lii_fifo_reader *r;
 
@@ -76,6 +81,7 @@ static void append_locked(li_local_fifo *q, lii_fifo_message *m)
     *q->last = m;
     q->last = &m->next;
     q->n++;
+    q->bytes += m->size;
     for (r = q->readers; r; r = r->next)
         r->host->post_event(r->host->host, LI_SOURCE_READY, NULL, 0);
 }
@@ -103,7 +109,7 @@ static void keep_attributes(lii_fifo_message *m, const li_local_fifo_message *gi
     }
 }
 
-static lii_fifo_message *message_new(const li_local_fifo *q, const li_local_fifo_message *given)
+lii_fifo_message *lii_fifo_message_new(const li_local_fifo *q, const li_local_fifo_message *given)
 {
     li_slice group = given->group, duplicate = given->duplicate, body = given->body;
     size_t at = (group.len + duplicate.len + body.len + 7) / 8 * 8, size = at + given->n_attributes * sizeof(li_record_attribute), i;
@@ -123,6 +129,7 @@ static lii_fifo_message *message_new(const li_local_fifo *q, const li_local_fifo
     m->group_len = (uint32_t)group.len;
     m->duplicate_len = (uint32_t)duplicate.len;
     m->body_len = body.len;
+    m->size = size;
     memcpy(m->bytes, group.ptr, group.len);
     if (duplicate.len > 0)
         memcpy(m->bytes + group.len, duplicate.ptr, duplicate.len);
@@ -150,6 +157,7 @@ li_status li_local_fifo_put(li_local_fifo *q, const li_local_fifo_message *messa
     li_status status;
     lii_fifo_message *m;
     uint64_t now_ms;
+    int is_duplicate;
     li_slice d;
 
     memset(&given, 0, sizeof given);
@@ -163,7 +171,7 @@ li_status li_local_fifo_put(li_local_fifo *q, const li_local_fifo_message *messa
         return LI_E_VALIDATION;
     if (given.body.len > BODY_MOST)
         return LI_E_TOO_LARGE;
-    m = message_new(q, &given);
+    m = lii_fifo_message_new(q, &given);
     if (!m)
         return LI_E_NOMEM;
     if (id)
@@ -171,14 +179,13 @@ li_status li_local_fifo_put(li_local_fifo *q, const li_local_fifo_message *messa
     now_ms = m->sent_ms;
     pthread_mutex_lock(&q->lock);
     forget_locked(q, now_ms);
-    if (d.len > 0 && (is_known(q->first, d, now_ms) || is_known(q->ended, d, now_ms)))
+    is_duplicate = d.len > 0 && (is_known(q->first, d, now_ms) || is_known(q->ended, d, now_ms));
+    if (!is_duplicate)
+        status = fits_locked(q, m) ? lii_fifo_store_move(NULL, q, m) : LI_E_FULL;
+    if (!is_duplicate && status == LI_OK)
+        lii_fifo_append_locked(q, m);
+    else
         lii_fifo_message_release(q, m);
-    else if (q->n < q->max_messages)
-        append_locked(q, m);
-    else {
-        lii_fifo_message_release(q, m);
-        status = LI_E_FULL;
-    }
     pthread_mutex_unlock(&q->lock);
     return status;
 }
@@ -240,6 +247,7 @@ static void unlink_locked(li_local_fifo *q, lii_fifo_message *m)
     if (q->last == &m->next)
         q->last = link;
     q->n--;
+    q->bytes -= m->size;
 }
 
 /* Those whose time is over are in again. */
@@ -281,11 +289,35 @@ static void take(const li_local_fifo *q, lii_fifo_message *m, uint64_t now_ms)
     atomic_fetch_add(&m->refs, 1);
 }
 
+/* Move a message that was received too often to the dead-letter queue, or delete it if there is none. When the dead-letter queue is
+ * full, the message stays and is received again. A dead-letter queue is older than its source, so the two locks have an order. */
+static int redrive_locked(li_local_fifo *q, lii_fifo_message *m)
+{
+    int is_moved;
+
+    if (!q->dead) {
+        lii_fifo_store_move(q, NULL, m);
+        unlink_locked(q, m);
+        lii_fifo_message_release(q, m);
+        return 1;
+    }
+    pthread_mutex_lock(&q->dead->lock);
+    is_moved = fits_locked(q->dead, m) && lii_fifo_store_move(q, q->dead, m) == LI_OK;
+    if (is_moved) {
+        unlink_locked(q, m);
+        memset(&m->receipt, 0, sizeof m->receipt);
+        m->received = 0;
+        lii_fifo_append_locked(q->dead, m);
+    }
+    pthread_mutex_unlock(&q->dead->lock);
+    return is_moved;
+}
+
 /* They are marked when all are chosen: messages of one group may go together. */
 size_t lii_fifo_receive(li_local_fifo *q, size_t max, lii_fifo_message **messages)
 {
     uint64_t now_ms = li_engine_now_ms(q->engine);
-    lii_fifo_message *m, *next, *dead = NULL, **last = &dead;
+    lii_fifo_message *m, *next;
     size_t n = 0, i;
 
     pthread_mutex_lock(&q->lock);
@@ -294,13 +326,8 @@ size_t lii_fifo_receive(li_local_fifo *q, size_t max, lii_fifo_message **message
         next = m->next;
         if (is_blocked(q, m))
             continue;
-        if (q->max_receive_count && m->received >= q->max_receive_count) {
-            unlink_locked(q, m);
-            m->next = NULL;
-            *last = m;
-            last = &m->next;
+        if (q->max_receive_count && m->received >= q->max_receive_count && redrive_locked(q, m))
             continue;
-        }
         take(q, m, now_ms);
         messages[n++] = m;
     }
@@ -311,19 +338,27 @@ size_t lii_fifo_receive(li_local_fifo *q, size_t max, lii_fifo_message **message
         q->out = messages[i];
     }
     pthread_mutex_unlock(&q->lock);
-    for (m = dead; m; m = next) {
-        next = m->next;
-        if (!q->dead) {
-            lii_fifo_message_release(q, m);
-            continue;
-        }
-        pthread_mutex_lock(&q->dead->lock);
-        memset(&m->receipt, 0, sizeof m->receipt);
-        m->received = 0;
-        append_locked(q->dead, m);
-        pthread_mutex_unlock(&q->dead->lock);
-    }
     return n;
+}
+
+/* Only the deduplication id of a deleted message is needed. The whole message is kept if there is no memory for the copy. */
+static void remember_locked(li_local_fifo *q, lii_fifo_message *m)
+{
+    size_t size = sizeof *m + m->group_len + m->duplicate_len;
+    lii_fifo_message *copy = m->duplicate_len > 0 ? lii_calloc(q->allocator, 1, size) : NULL;
+
+    if (copy) {
+        atomic_init(&copy->refs, 1);
+        copy->sent_ms = m->sent_ms;
+        copy->group_len = m->group_len;
+        copy->duplicate_len = m->duplicate_len;
+        memcpy(copy->bytes, m->bytes, size - sizeof *m);
+        lii_fifo_message_release(q, m);
+        m = copy;
+    }
+    m->remembered_ms = m->duplicate_len > 0 ? m->sent_ms + REMEMBERED_MS : 0;
+    m->next = q->ended;
+    q->ended = m;
 }
 
 void lii_fifo_settle(li_local_fifo *q, lii_fifo_message *m, const li_id *receipt, int is_done, uint64_t delay_ms)
@@ -335,11 +370,10 @@ void lii_fifo_settle(li_local_fifo *q, lii_fifo_message *m, const li_id *receipt
         m->hidden_until_ms = is_done ? 0 : li_engine_now_ms(q->engine) + delay_ms;
         come_back_locked(q, li_engine_now_ms(q->engine));
         if (is_done) {
+            lii_fifo_store_move(q, NULL, m);         /* if this fails, the message is delivered again after a restart */
             unlink_locked(q, m);
             memset(&m->receipt, 0, sizeof m->receipt);
-            m->remembered_ms = m->duplicate_len > 0 ? m->sent_ms + REMEMBERED_MS : 0;
-            m->next = q->ended;
-            q->ended = m;
+            remember_locked(q, m);
         }
         for (r = q->readers; r; r = r->next)          /* the others of its group may go on */
             r->host->post_event(r->host->host, LI_SOURCE_READY, NULL, 0);
@@ -416,6 +450,7 @@ li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *opti
     q->visibility_ms = o.visibility_timeout_ms;
     q->delay_ms = o.delay_ms;
     q->max_messages = o.max_messages;
+    q->max_bytes = lii_engine_setting(engine, "limits.local_queue_bytes");
     q->max_receive_count = o.max_receive_count;
     q->last = &q->first;
     memcpy(q->name, o.name.ptr, o.name.len);

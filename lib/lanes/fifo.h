@@ -1,6 +1,6 @@
 /* fifo.h - local FIFO queues: fifo.c keeps their messages, fifo_source.c lets mappings read them.
  *
- * The queue's lock is held for moves of pointers, and taken before the registry's, when mappings are told that there is more. */
+ * The queue's lock is held for moves of pointers and writes to the store, and taken before the registry's, when mappings are told that there is more. */
 #ifndef LII_LANES_FIFO_H
 #define LII_LANES_FIFO_H
 
@@ -20,6 +20,7 @@ typedef struct lii_fifo_message {
     uint64_t remembered_ms;            /* of one that was deleted: so long its duplicates are known */
     uint32_t group_len, duplicate_len;
     size_t body_len;
+    size_t size;                       /* of bytes[]; it counts towards limits.local_queue_bytes */
     size_t n_attributes;
     li_record_attribute *attributes;   /* behind the body, and their texts behind them */
     char bytes[];                      /* group, duplicate, body */
@@ -38,14 +39,16 @@ struct li_local_fifo {
     li_engine *engine;
     li_local_fifo *dead;               /* NULL: none */
     uint64_t visibility_ms, delay_ms, max_messages, max_receive_count;
+    const atomic_llong *max_bytes;
     char name[88];
+    char table[96];                    /* of its messages in the store; "": they are in memory only */
     atomic_uint refs;
     uint32_t reserved;
     pthread_mutex_t lock;              /* for all below */
     lii_fifo_message *first, **last;
     lii_fifo_message *out;
-    lii_fifo_message *ended;           /* deleted ones with a deduplication id, the last first */
-    uint64_t sequence, n;
+    lii_fifo_message *ended;           /* deleted ones with a deduplication id, without their bodies; the last first */
+    uint64_t sequence, n, bytes;
     lii_fifo_reader *readers;
 };
 
@@ -56,6 +59,16 @@ void lii_fifo_settle(li_local_fifo *queue, lii_fifo_message *message, const li_i
 void lii_fifo_message_release(const li_local_fifo *queue, lii_fifo_message *message);
 uint64_t lii_fifo_next_visible_ms(li_local_fifo *queue, uint64_t since_ms);  /* the first that was not yet then; UINT64_MAX: there is none */
 void lii_fifo_release(li_local_fifo *queue);
+
+lii_fifo_message *lii_fifo_message_new(const li_local_fifo *queue, const li_local_fifo_message *given);
+void lii_fifo_append_locked(li_local_fifo *queue, lii_fifo_message *message);
+
+/* ---- fifo_store.c: these do nothing for a queue that is in memory only */
+li_status lii_fifo_store_open(li_local_fifo *queue, li_error *err);     /* of a new queue: read its messages, write its options */
+/* Remove a message from one queue and append it to another, atomically. Either may be NULL; the others are locked. */
+li_status lii_fifo_store_move(const li_local_fifo *from, const li_local_fifo *to, const lii_fifo_message *message);
+li_local_fifo *lii_fifo_restore(li_engine *engine, li_slice name);      /* create a queue of a previous run; NULL: there was none */
+void lii_fifo_restore_all(li_engine *engine);
 
 /* ---- locals.c: the queue is the registry's from here on, or freed */
 li_status lii_locals_add_queue(li_local_fifo *queue, li_local_fifo **there, li_error *err);

@@ -17,6 +17,7 @@ typedef struct locals {
     pthread_mutex_t lock;
     li_local_stream *streams;
     li_local_fifo *queues;
+    int64_t n_streams, n_queues;
     li_source_finder finders[FINDERS_MOST];
     size_t n_finders;
     li_schema_decoder decoder;         /* once has_decoder, it stays */
@@ -85,6 +86,16 @@ static void wake_mappings(const locals *all)
         if (!m->locked.is_open)
             lii_mapping_wake_locked(m);
     pthread_mutex_unlock(&all->mappings->lock);
+}
+
+static li_status check_count(li_engine *engine, const char *limit, int64_t count, li_error *err)
+{
+    int64_t most = 0;
+
+    li_config_get(engine, limit, &most);
+    if (count < most)
+        return LI_OK;
+    return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, limit, LI_Z, "the limit of %lld is reached; raise %s to create more", (long long)most, limit);
 }
 
 /* ---- who finds sources */
@@ -258,8 +269,13 @@ li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li
     if (all) {
         pthread_mutex_lock(&all->lock);
         there = find_stream_locked(all, lii_slice(s->name, LI_Z));
-        status = there ? LI_E_CONFLICT : begin_life(s, err);
+        status = there ? LI_E_CONFLICT : check_count(s->engine, "limits.local_streams", all->n_streams, err);
+        if (status == LI_OK)
+            status = begin_life(s, err);
+        if (status == LI_OK)
+            status = lii_stream_store_open(s, err);
         if (status == LI_OK) {
+            all->n_streams++;
             s->next = all->streams;
             all->streams = s;
         }
@@ -300,6 +316,7 @@ size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li
         for (i = 0; i < s->n_shards; i++) {
             info.n_shards += !s->shards[i].is_closed;
             info.n_records += s->shards[i].n;
+            info.n_unread += lii_stream_unread_locked(s, &s->shards[i]);
         }
         pthread_mutex_unlock(&s->lock);
         each(user, &info);
@@ -328,6 +345,8 @@ li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len
         found = find_queue_locked(all, lii_slice(name, name_len));
         pthread_mutex_unlock(&all->lock);
     }
+    if (all && !found)
+        found = lii_fifo_restore(engine, lii_slice(name, name_len));
     if (found && queue)
         *queue = found;
     return found ? LI_OK : LI_E_NOT_FOUND;
@@ -341,6 +360,7 @@ size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_f
 
     if (!all || !each)
         return 0;
+    lii_fifo_restore_all(engine);
     pthread_mutex_lock(&all->lock);
     q = all->queues;
     pthread_mutex_unlock(&all->lock);
@@ -353,24 +373,28 @@ li_status lii_locals_add_queue(li_local_fifo *q, li_local_fifo **queue, li_error
 {
     locals *all = locals_of(q->engine);
     li_local_fifo *there = NULL;
+    li_status status = all ? LI_OK : lii_no_memory(err, "a local queue");
 
     if (all) {
         pthread_mutex_lock(&all->lock);
         there = find_queue_locked(all, lii_slice(q->name, LI_Z));
-        if (!there) {
+        status = there ? LI_E_CONFLICT : check_count(q->engine, "limits.local_queues", all->n_queues, err);
+        if (status == LI_OK)
+            status = lii_fifo_store_open(q, err);
+        if (status == LI_OK) {
+            all->n_queues++;
             q->next = all->queues;
             all->queues = q;
         }
         pthread_mutex_unlock(&all->lock);
     }
-    if (queue && all)
+    if (queue && (there || status == LI_OK))
         *queue = there ? there : q;
-    if (all && !there) {
-        wake_mappings(all);
-        return LI_OK;
-    }
     if (there)
         lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, q->name, LI_Z, "there is a local FIFO queue %s already", q->name);
-    lii_fifo_release(q);
-    return there ? LI_E_CONFLICT : lii_no_memory(err, "a local queue");
+    if (status != LI_OK)
+        lii_fifo_release(q);
+    else
+        wake_mappings(all);
+    return status;
 }

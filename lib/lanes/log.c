@@ -187,14 +187,20 @@ lii_log_group *lii_log_group_of(li_local_stream *log, const char *name)
 static li_status log_commit(void *self, const li_source_lane *lane, const char *position, size_t len)
 {
     lii_stream_reader *r = self;
+    const lii_shard *partition = lii_reader_shard(r->stream, lane);
+    li_status status;
     uint64_t offset;
 
     if (!lii_log_offset(position, len, &offset))
         return LI_E_INVALID;
     pthread_mutex_lock(&r->stream->lock);
-    r->group->committed[lii_reader_shard(r->stream, lane) - r->stream->shards] = offset;
+    status = lii_log_store_commit(r, partition, offset);
+    if (status == LI_OK)
+        r->group->committed[partition - r->stream->shards] = offset;
     pthread_mutex_unlock(&r->stream->lock);
-    return LI_OK;
+    if (status == LI_OK)
+        lii_reader_finished(r, lane, lii_slice(position, len));
+    return status;
 }
 
 static const li_source_ops ops = { .size = sizeof ops,
@@ -247,8 +253,6 @@ li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *k
     status = lii_stream_put(s, p, k, v, &r);
     if (status == LI_OK && offset)
         *offset = r->sequence - 1;
-    if (status == LI_OK)
-        lii_stream_trim_all_locked(s);
     pthread_mutex_unlock(&s->lock);
     return status;
 }

@@ -2,7 +2,7 @@
  *
  * The key is the mapping's UUID and the lane, as in source/store.c, which removes them with the mapping. The row without a lane says that
  * the mapping has begun: lanes that appear later are read from their first record on. */
-#include "lanes/poller.h"
+#include "lanes/stream.h"
 
 #include <stdio.h>
 
@@ -159,9 +159,11 @@ static li_status save(lii_poller *p)
         n = fill_rows(p, rows, changes, &text);
         status = text.status == LI_OK ? write_rows(p, changes, n) : text.status;
     }
-    for (i = 0; status == LI_OK && i < n; i++)
-        if (rows[i].lane)
-            lii_lane_let_go(p, lii_plan_saved(&p->plan, &rows[i].lane->plan, rows[i].passed));
+    for (i = 0; status == LI_OK && i < n && rows[i].lane; i++) {
+        if (p->mapping->source.ops == lii_kind_stream.ops)      /* a full local stream deletes only finished records */
+            lii_reader_finished(p->mapping->source.self, &rows[i].lane->lane, lii_place_of(rows[i].passed));
+        lii_lane_let_go(p, lii_plan_saved(&p->plan, &rows[i].lane->plan, rows[i].passed));
+    }
     p->has_begun |= status == LI_OK;
     lii_buf_fini(&text);
     lii_free(p->allocator, rows);

@@ -473,7 +473,8 @@ uint64_t lii_poller_turn(li_mapping *m, int is_wanted)
         return UINT64_MAX;
     take_posted(p, now_ms);
     want(p, is_wanted);
-    p->plan.is_held = lii_function_timeout(m->engine, m->name, &timeout_ms) != LI_OK || lii_schema_lacks(p) || (p->has_before && is_early(p));
+    p->plan.is_held = m->is_stopped || lii_function_timeout(m->engine, m->name, &timeout_ms) != LI_OK || lii_schema_lacks(p) ||
+                      (p->has_before && is_early(p));
     if (p->plan.is_wanted && p->has_lanes && (status = lii_lanes_list(p)) != LI_OK) {
         note_trouble(p, status);
         again_ms = now_ms + AGAIN_MS;

@@ -134,6 +134,7 @@ extern _Atomic(const lii_mapping_seam *) lii_sources_core;              /* the s
 #define LII_CORE atomic_load_explicit(&lii_sources_core, memory_order_acquire)  /* pairs with the release of attach */
 #define lii_engine_allocator(...)    LII_CORE->lii_engine_allocator(__VA_ARGS__)
 #define lii_engine_logger(...)       LII_CORE->lii_engine_logger(__VA_ARGS__)
+#define lii_engine_setting(...)      LII_CORE->lii_engine_setting(__VA_ARGS__)
 #define lii_engine_now_ns(...)       LII_CORE->lii_engine_now_ns(__VA_ARGS__)
 #define lii_engine_ns_of_ms(...)     LII_CORE->lii_engine_ns_of_ms(__VA_ARGS__)
 #define lii_engine_new_id(...)       LII_CORE->lii_engine_new_id(__VA_ARGS__)
@@ -144,6 +145,7 @@ extern _Atomic(const lii_mapping_seam *) lii_sources_core;              /* the s
 #define lii_timer_cancel(...)        LII_CORE->lii_timer_cancel(__VA_ARGS__)
 #define lii_function_timeout(...)    LII_CORE->lii_function_timeout(__VA_ARGS__)
 #define lii_store_get(...)           LII_CORE->lii_store_get(__VA_ARGS__)
+#define lii_store_each(...)          LII_CORE->lii_store_each(__VA_ARGS__)
 #define lii_store_write(...)         LII_CORE->lii_store_write(__VA_ARGS__)
 #define lii_invoke_give(...)         LII_CORE->lii_invoke_give(__VA_ARGS__)
 #define lii_destination_find(...)    LII_CORE->lii_destination_find(__VA_ARGS__)

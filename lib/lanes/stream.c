@@ -8,6 +8,8 @@
 
 enum { KEY_MOST = 256, NAME_MOST = 128 };
 
+static const li_local_stream_options defaults = LI_LOCAL_STREAM_OPTIONS_INIT;
+
 /* ---- one stream */
 
 const char *li_local_stream_get_arn(const li_local_stream *s)
@@ -21,19 +23,28 @@ void lii_stream_record_release(const li_local_stream *s, lii_stream_record *r)
         lii_free(s->allocator, r);
 }
 
-void lii_stream_release(li_local_stream *s)
+void lii_stream_drop_shards(li_local_stream *s)
 {
-    lii_log_group *g, *next;
     size_t i, k;
 
-    if (atomic_fetch_sub(&s->refs, 1) > 1)
-        return;
     for (i = 0; i < s->n_shards; i++) {
         for (k = 0; k < s->shards[i].n; k++)
             lii_stream_record_release(s, s->shards[i].records[s->shards[i].first + k]);
         lii_free(s->allocator, s->shards[i].records);
         lii_free(s->allocator, s->shards[i].id);
     }
+    memset(s->shards, 0, s->n_shards * sizeof *s->shards);
+    s->n_shards = 0;
+}
+
+void lii_stream_release(li_local_stream *s)
+{
+    lii_log_group *g, *next;
+
+    if (atomic_fetch_sub(&s->refs, 1) > 1)
+        return;
+    lii_stream_drop_shards(s);
+    lii_buf_fini(&s->trimmed);
     for (g = s->groups; g; g = next) {
         next = g->next;
         lii_free(s->allocator, g);
@@ -44,7 +55,7 @@ void lii_stream_release(li_local_stream *s)
 }
 
 /* LI_E_NOMEM: it is not there. */
-static li_status open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other)
+li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other)
 {
     lii_shard *shard = &s->shards[s->n_shards];
     char id[NAME_MOST + 16];
@@ -99,8 +110,10 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
     s->allocator = allocator;
     s->engine = engine;
     s->kind = kind;
+    lii_buf_init(&s->trimmed, allocator);
     s->retention_ms = o->retention_ms;
     s->max_bytes = o->max_bytes;
+    s->setting = o->max_bytes == defaults.max_bytes ? lii_engine_setting(engine, "limits.local_stream_bytes") : NULL;
     s->name = s->arn + snprintf(s->arn, sizeof s->arn, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(engine), kind->service,
                                 li_engine_get_region(engine), li_engine_get_account(engine), kind->arn);
     snprintf(s->arn + strlen(s->arn), sizeof s->arn - strlen(s->arn), "%.*s", (int)o->name.len, o->name.ptr);
@@ -109,7 +122,7 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
                  "\",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
                  "\"eventSourceARN\":\"%s\"}", li_engine_get_partition(engine), li_engine_get_account(engine), li_engine_get_region(engine), s->arn);
     for (i = 0; i < o->n_shards; i++)
-        if (open_shard(s, (uint32_t)(i * part), i + 1 < o->n_shards ? (uint32_t)((i + 1) * part - 1) : UINT32_MAX, NULL, NULL) != LI_OK) {
+        if (lii_stream_open_shard(s, (uint32_t)(i * part), i + 1 < o->n_shards ? (uint32_t)((i + 1) * part - 1) : UINT32_MAX, NULL, NULL) != LI_OK) {
             lii_stream_release(s);
             return NULL;
         }
@@ -118,8 +131,6 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
 
 li_status li_local_stream_options_init(li_local_stream_options *options, size_t size)
 {
-    static const li_local_stream_options defaults = LI_LOCAL_STREAM_OPTIONS_INIT;
-
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
@@ -164,7 +175,8 @@ size_t lii_write_digits(uint64_t number, char out[24])
     return sizeof digits - n;
 }
 
-static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard, li_slice key, li_slice data, uint64_t sequence)
+static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard, li_slice key, li_slice data, uint64_t sequence,
+                                     uint64_t arrival_ms)
 {
     lii_stream_record head, *r = NULL;
     lii_buf json;
@@ -172,7 +184,7 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
     memset(&head, 0, sizeof head);
     atomic_init(&head.refs, 1);
     head.sequence = sequence;
-    head.arrival_ms = li_engine_now_ms(s->engine);
+    head.arrival_ms = arrival_ms;
     head.key_len = (uint32_t)key.len;
     head.shard = (uint32_t)(shard - s->shards);
     head.data_len = data.len;
@@ -199,7 +211,8 @@ static size_t weight(const lii_stream_record *r)
     return sizeof *r + r->key_len + r->data_len + r->json_len;
 }
 
-static li_status append(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
+/* Make sure that append cannot fail. */
+static li_status reserve(const li_local_stream *s, lii_shard *shard)
 {
     size_t cap = shard->cap ? shard->cap * 2 : 16;
     lii_stream_record **records;
@@ -219,8 +232,24 @@ static li_status append(li_local_stream *s, lii_shard *shard, lii_stream_record 
         }
         shard->first = 0;
     }
+    return LI_OK;
+}
+
+static void append(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
+{
     shard->records[shard->first + shard->n++] = r;
     s->bytes += weight(r);
+}
+
+li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms)
+{
+    lii_stream_record *r = reserve(s, shard) == LI_OK ? record_new(s, shard, key, data, sequence, arrival_ms) : NULL;
+
+    if (!r)
+        return LI_E_NOMEM;
+    append(s, shard, r);
+    if (s->kind->is_log && sequence > shard->sequence)
+        shard->sequence = sequence;
     return LI_OK;
 }
 
@@ -230,6 +259,7 @@ static void trim_first(li_local_stream *s, lii_shard *shard)
 
     shard->n--;
     s->bytes -= weight(r);
+    lii_stream_store_forget(s, r);
     lii_stream_record_release(s, r);
 }
 
@@ -244,22 +274,46 @@ void lii_stream_trim_locked(li_local_stream *s)
             trim_first(s, &s->shards[i]);
 }
 
-/* The oldest of all shards go when there are too many bytes. */
-static void trim_bytes_locked(li_local_stream *s)
+/* Records that no mapping has read yet count as unread, so that a mapping that is created later finds them. */
+static uint64_t finished_locked(const li_local_stream *s, const lii_shard *shard)
 {
-    lii_shard *oldest;
-    size_t i;
+    size_t number = (size_t)(shard - s->shards);
+    uint64_t finished = shard->finished;
+    const lii_stream_reader *r;
 
-    while (s->bytes > s->max_bytes) {
+    for (r = s->readers; r; r = r->next)
+        if (number < r->n_at && r->at[number].is_started && r->at[number].finished < finished)
+            finished = r->at[number].finished;
+    return finished;
+}
+
+size_t lii_stream_unread_locked(const li_local_stream *s, const lii_shard *shard)
+{
+    return shard->n - lii_shard_find(shard, finished_locked(s, shard));
+}
+
+/* Delete the oldest finished records until so many more bytes fit. */
+static li_status make_room_locked(li_local_stream *s, size_t bytes)
+{
+    uint64_t max_bytes = s->setting ? (uint64_t)atomic_load_explicit(s->setting, memory_order_relaxed) : s->max_bytes;
+    lii_shard *shard, *oldest;
+
+    if (bytes > max_bytes)
+        return LI_E_TOO_LARGE;
+    while (s->bytes > max_bytes - bytes) {
         oldest = NULL;
-        for (i = 0; i < s->n_shards; i++)
-            if (s->shards[i].n > 0 && (!oldest || s->shards[i].records[s->shards[i].first]->sequence <
-                                                      oldest->records[oldest->first]->sequence))
-                oldest = &s->shards[i];
+        for (shard = s->shards; shard < s->shards + s->n_shards; shard++) {
+            const lii_stream_record *first = shard->n > 0 ? shard->records[shard->first] : NULL;
+
+            if (first && (!oldest || first->arrival_ms < oldest->records[oldest->first]->arrival_ms) &&
+                first->sequence <= finished_locked(s, shard))
+                oldest = shard;
+        }
         if (!oldest)
-            return;
+            return LI_E_FULL;
         trim_first(s, oldest);
     }
+    return LI_OK;
 }
 
 size_t lii_shard_find(const lii_shard *shard, uint64_t sequence)
@@ -289,23 +343,24 @@ lii_shard *lii_stream_shard_of(const li_local_stream *s, li_slice key)
 li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put)
 {
     uint64_t *last = s->kind->is_log ? &shard->sequence : &s->sequence;
-    lii_stream_record *r = record_new(s, shard, key, data, *last + 1);
-    li_status status = r ? append(s, shard, r) : LI_E_NOMEM;
+    lii_stream_record *r = record_new(s, shard, key, data, *last + 1, li_engine_now_ms(s->engine));
+    li_status status;
 
+    lii_stream_trim_locked(s);
+    status = r ? make_room_locked(s, weight(r)) : LI_E_NOMEM;
+    if (status == LI_OK)
+        status = reserve(s, shard);
+    if (status == LI_OK)
+        status = lii_stream_store_record(s, r, key, data);
     if (status != LI_OK) {
         lii_free(s->allocator, r);
         return status;
     }
+    append(s, shard, r);
     ++*last;
     *put = r;
     lii_stream_tell_locked(s, LI_SOURCE_READY);
     return LI_OK;
-}
-
-void lii_stream_trim_all_locked(li_local_stream *s)
-{
-    lii_stream_trim_locked(s);
-    trim_bytes_locked(s);
 }
 
 li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_len, const char *data, size_t data_len, char sequence[24])
@@ -324,8 +379,6 @@ li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_le
     status = lii_stream_put(s, lii_stream_shard_of(s, k), k, d, &r);
     if (status == LI_OK && sequence)
         memcpy(sequence, r->sequence_text, sizeof r->sequence_text);
-    if (status == LI_OK)
-        lii_stream_trim_all_locked(s);
     pthread_mutex_unlock(&s->lock);
     return status;
 }
@@ -335,6 +388,16 @@ li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_le
 static lii_shard *open_one(const li_local_stream *s, uint32_t shard)
 {
     return shard < s->n_shards && !s->shards[shard].is_closed ? &s->shards[shard] : NULL;
+}
+
+/* Store the shards from number n_old on, or take them back. */
+static li_status commit_shards_locked(li_local_stream *s, size_t n_old, li_status status)
+{
+    if (status == LI_OK)
+        status = lii_stream_store_shards(s);
+    while (status != LI_OK && s->n_shards > n_old)
+        lii_free(s->allocator, s->shards[--s->n_shards].id);
+    return status;
 }
 
 li_status li_local_stream_split(li_local_stream *s, uint32_t shard)
@@ -354,12 +417,13 @@ li_status li_local_stream_split(li_local_stream *s, uint32_t shard)
     else if (s->n_shards + 2 > LII_SHARDS_MOST)
         status = LI_E_FULL;
     if (status == LI_OK) {
+        size_t n_old = s->n_shards;
+
         middle = old->low + (old->high - old->low) / 2;
-        status = open_shard(s, old->low, middle, old, NULL);
-        if (status == LI_OK && open_shard(s, middle + 1, old->high, old, NULL) != LI_OK) {
-            lii_free(s->allocator, s->shards[--s->n_shards].id);
-            status = LI_E_NOMEM;
-        }
+        status = lii_stream_open_shard(s, old->low, middle, old, NULL);
+        if (status == LI_OK)
+            status = lii_stream_open_shard(s, middle + 1, old->high, old, NULL);
+        status = commit_shards_locked(s, n_old, status);
     }
     if (status == LI_OK) {
         old->is_closed = 1;
@@ -386,7 +450,9 @@ li_status li_local_stream_merge(li_local_stream *s, uint32_t shard, uint32_t nei
     else if (s->n_shards + 1 > LII_SHARDS_MOST)
         status = LI_E_FULL;
     if (status == LI_OK)
-        status = open_shard(s, a->low < b->low ? a->low : b->low, a->high > b->high ? a->high : b->high, a, b);
+        status = lii_stream_open_shard(s, a->low < b->low ? a->low : b->low, a->high > b->high ? a->high : b->high, a, b);
+    if (status == LI_OK)
+        status = commit_shards_locked(s, s->n_shards - 1, status);
     if (status == LI_OK) {
         a->is_closed = b->is_closed = 1;
         lii_stream_tell_locked(s, LI_SOURCE_LANES);

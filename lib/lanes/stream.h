@@ -1,7 +1,7 @@
 /* stream.h - local streams: what stream.c keeps, and stream_source.c reads of it for mappings.
  *
  * A stream has shards, and a shard its records in order. A record is one block of memory with its bytes and the JSON that a function
- * gets of it; it lives until it is trimmed and nobody holds it. The stream's lock is held for moves of pointers, and taken before the
+ * gets of it; it lives until it is trimmed and nobody holds it. The stream's lock is held for moves of pointers and writes to the store, and taken before the
  * registry's, when sources are told that there is more. */
 #ifndef LII_LANES_STREAM_H
 #define LII_LANES_STREAM_H
@@ -31,14 +31,16 @@ typedef struct lii_shard {
     int32_t is_closed;
     int32_t is_away;                   /* of a log: another consumer has it */
     uint64_t sequence;                 /* of a log: its last one */
+    uint64_t finished;                 /* the last record that any mapping has finished or skipped */
     lii_stream_record **records;       /* n of them, from first on */
     size_t first, n, cap;
 } lii_shard;
 
 typedef struct lii_reader_place {
     uint64_t after;                    /* the last record that was given */
+    uint64_t finished;                 /* the mapping does not need this record and earlier ones again */
     int32_t is_told;                   /* where the lane begins */
-    int32_t reserved;
+    int32_t is_started;
 } lii_reader_place;
 
 /* Of a log: how far a mapping has finished each partition, though it may be read by another source now. The stream's lock guards it. */
@@ -79,12 +81,15 @@ struct li_local_stream {
     atomic_uint refs;                  /* the registry's, and one a source */
     uint32_t reserved;
     uint64_t retention_ms, max_bytes;
+    const atomic_llong *setting;       /* limits.local_stream_bytes, which replaces the default of max_bytes; NULL: it does not */
     char arn[400];
     const char *name;                  /* in arn */
+    char table[144];                   /* of its rows in the store; "": it is in memory only */
     char end[900];                     /* of a stream: with what all of its records close */
     pthread_mutex_t lock;              /* for all below */
     uint64_t sequence;                 /* the last one */
     size_t bytes;
+    lii_buf trimmed;                   /* keys of the rows that are still to be removed */
     lii_shard *shards;                 /* room for LII_SHARDS_MOST: they stay where they are */
     size_t n_shards;
     lii_stream_reader *readers;
@@ -95,7 +100,7 @@ size_t lii_write_digits(uint64_t number, char out[24]);     /* ends in NUL; how 
 void lii_stream_release(li_local_stream *stream);
 void lii_stream_record_release(const li_local_stream *stream, lii_stream_record *record);
 void lii_stream_trim_locked(li_local_stream *stream);       /* what is too old */
-void lii_stream_trim_all_locked(li_local_stream *stream);   /* and what is too much */
+size_t lii_stream_unread_locked(const li_local_stream *stream, const lii_shard *shard);    /* records that a mapping may still need */
 li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn);     /* NULL: there is none */
 size_t lii_shard_find(const lii_shard *shard, uint64_t sequence);   /* index of the first record behind it; n: there is none */
 
@@ -103,6 +108,19 @@ li_status lii_stream_make(li_engine *engine, const li_local_stream_options *opti
                           li_error *err);
 li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put); /* locked */
 lii_shard *lii_stream_shard_of(const li_local_stream *stream, li_slice key);
+
+li_status lii_stream_open_shard(li_local_stream *stream, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other);
+void lii_stream_drop_shards(li_local_stream *stream);
+li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms);
+
+/* ---- stream_store.c: with the stream's lock. These do nothing for a stream that is in memory only */
+li_status lii_stream_store_open(li_local_stream *stream, li_error *err);    /* of a new stream: read its shards and records */
+li_status lii_stream_store_shards(const li_local_stream *stream);
+li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record, li_slice key, li_slice data);
+void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
+li_status lii_log_store_commit(const lii_stream_reader *reader, const lii_shard *partition, uint64_t offset);
+/* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records after a restart. */
+li_status lii_log_store_start(const lii_stream_reader *reader, const lii_shard *partition, uint64_t first);
 
 /* ---- locals.c */
 uint32_t lii_stream_last_shards(li_engine *engine, li_slice name);  /* how many it was made with last; 1: never */
@@ -114,6 +132,7 @@ li_status lii_stream_source_new(li_local_stream *stream, const char *consumer, l
 void lii_stream_tell_locked(li_local_stream *stream, int32_t event);        /* LI_SOURCE_READY or LI_SOURCE_LANES */
 lii_log_group *lii_log_group_of(li_local_stream *log, const char *name);    /* log.c: locked; NULL: no memory */
 li_status lii_reader_open(void *self, const li_source_host *host, li_error *err);
+void lii_reader_finished(lii_stream_reader *reader, const li_source_lane *lane, li_slice position);   /* its checkpoint has advanced */
 void lii_reader_close(void *self);
 li_status lii_reader_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n);
 void lii_reader_free(void *self);

@@ -116,21 +116,45 @@ static li_status reserve(lii_stream_reader *r, size_t n)
     return LI_OK;
 }
 
+/* The number in a position: a sequence number, or the offset of a Kafka topic, which is one less. */
+static uint64_t sequence_of(const li_local_stream *s, li_slice position)
+{
+    char text[24] = "";
+
+    if (position.len > 0 && position.len < sizeof text)
+        memcpy(text, position.ptr, position.len);
+    return strtoull(text, NULL, 10) + (s->kind->is_log != 0);
+}
+
+static void finish_locked(lii_stream_reader *r, lii_shard *shard, uint64_t sequence)
+{
+    r->at[shard - r->stream->shards].finished = sequence;
+    if (sequence > shard->finished)
+        shard->finished = sequence;
+}
+
+void lii_reader_finished(lii_stream_reader *r, const li_source_lane *lane, li_slice position)
+{
+    lii_shard *shard = lii_reader_shard(r->stream, lane);
+
+    pthread_mutex_lock(&r->stream->lock);
+    if ((size_t)(shard - r->stream->shards) < r->n_at)
+        finish_locked(r, shard, sequence_of(r->stream, position));
+    pthread_mutex_unlock(&r->stream->lock);
+}
+
 li_status lii_reader_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
     lii_stream_reader *r = self;
     li_local_stream *s = r->stream;
-    const lii_shard *shard = lii_reader_shard(s, lane);
-    char text[24] = "";
+    lii_shard *shard = lii_reader_shard(s, lane);
     uint64_t after = 0, last;
     li_status status;
 
     pthread_mutex_lock(&s->lock);
     last = s->kind->is_log ? shard->sequence : s->sequence;
-    if (from->kind == LI_POSITION_STORED && from->stored.len < sizeof text) {
-        if (from->stored.len > 0)
-            memcpy(text, from->stored.ptr, from->stored.len);
-        after = strtoull(text, NULL, 10) + (s->kind->is_log != 0);
+    if (from->kind == LI_POSITION_STORED) {
+        after = sequence_of(s, from->stored);
         after = after > last ? 0 : after;              /* of another life, whose records are gone: what is there is new */
     } else if (from->kind == LI_POSITION_LATEST) {
         after = last;
@@ -138,11 +162,15 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
         after = before_time(shard, last, from->time_ms);
     }
     status = reserve(r, s->n_shards);
+    if (status == LI_OK && r->group)
+        status = lii_log_store_start(r, shard, after);
     if (status == LI_OK) {
         if (from->kind != LI_POSITION_STORED && r->group && r->group->committed[shard - s->shards] != UINT64_MAX)
             after = r->group->committed[shard - s->shards];                 /* its own place wins (ESM-143) */
         r->at[shard - s->shards].after = after;
         r->at[shard - s->shards].is_told = 0;
+        r->at[shard - s->shards].is_started = 1;
+        finish_locked(r, shard, after);
     }
     pthread_mutex_unlock(&s->lock);
     return status;

@@ -265,6 +265,36 @@ static void queue_start(void *self, uint64_t token, uint32_t starts)
     pthread_mutex_unlock(&q->starts.lock);
 }
 
+/* This uses the connection of queue_start, so that it cannot overtake the statement that it undoes. */
+static void queue_interrupt(void *self)
+{
+    lii_pg *q = self;
+    lii_pg_call calls[2];
+    uint32_t i;
+
+    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
+    pthread_mutex_lock(&q->lock);
+    for (i = 1; i < q->locked.n_slots; i++) {
+        const lii_pg_event *e = q->locked.slots[i].event;
+        int is_connected;
+
+        if (!e)
+            continue;
+        lii_pg_call_init(&calls[1], LII_PG_INTERRUPT);
+        lii_pg_add_number(&calls[1], e->key);
+        lii_pg_add_number(&calls[1], e->lease);
+        pthread_mutex_unlock(&q->lock);
+        pthread_mutex_lock(&q->starts.lock);
+        lii_pg_send(q, &q->starts, calls, 2);
+        is_connected = q->starts.conn != NULL;
+        pthread_mutex_unlock(&q->starts.lock);
+        if (!is_connected)
+            return;              /* each further attempt to connect would delay the shutdown */
+        pthread_mutex_lock(&q->lock);
+    }
+    pthread_mutex_unlock(&q->lock);
+}
+
 /* ---- counts */
 
 static void queue_stats(void *self, uint32_t number, li_queue_stats *stats)
@@ -412,5 +442,5 @@ static void queue_free(void *self)
 const li_queue_ops lii_pg_queue_ops = {
     sizeof(li_queue_ops), 1, LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_SHARED, "postgresql", queue_open, queue_lane, queue_lanes, queue_put,
     lii_pg_take, lii_pg_next_due, queue_ack, queue_delay, queue_resolve, queue_extend, queue_stats, queue_close, queue_free,
-    lii_pg_take_id, lii_pg_each, queue_drive, queue_flush, queue_start, NULL, NULL, NULL, lii_pg_borrow
+    lii_pg_take_id, lii_pg_each, queue_drive, queue_flush, queue_start, NULL, NULL, NULL, lii_pg_borrow, queue_interrupt
 };

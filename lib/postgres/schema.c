@@ -109,6 +109,7 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_EACH] = "SELECT id, accepted, due, starts::bigint, failures::bigint, throttles::bigint, octet_length(payload)::bigint, "
                     "coalesce(octet_length(tail), 0)::bigint, (NOT " IS_FREE("$4", "$5") ")::int::bigint, key FROM @.event "
                     "WHERE lane = $1::bigint AND (due, key) > ($2::bigint, $3::bigint) ORDER BY due, key LIMIT 1000",
+    [LII_PG_INTERRUPT] = "UPDATE @.event SET is_entered = false WHERE key = $1::bigint AND lease = $2::bigint",
     [LII_PG_START] = "UPDATE @.event SET starts = $3::bigint, is_entered = true WHERE key = $1::bigint AND lease = $2::bigint",
     [LII_PG_GET] = "SELECT value FROM @.setting WHERE tab = $1::bytea AND key = $2::bytea AND owner IN (0, $3::bigint) AND value IS NOT NULL",
     [LII_PG_ROWS] = "SELECT key, value FROM @.setting WHERE tab = $1::bytea AND owner IN (0, $2::bigint) AND value IS NOT NULL ORDER BY key",

@@ -306,6 +306,13 @@ static void faulty_borrow(void *self, const char *function, uint64_t reserved, u
     q->ops.borrow(q->inner, function, reserved, timeout_ms);
 }
 
+static void faulty_interrupt(void *self)
+{
+    faulty_queue *q = self;
+
+    q->ops.interrupt(q->inner);
+}
+
 static void fill_table(faulty_queue *q)
 {
     li_queue_ops *own = &q->own;
@@ -333,6 +340,7 @@ static void fill_table(faulty_queue *q)
     own->flush = q->ops.flush ? faulty_flush : NULL;
     own->check = q->ops.check ? faulty_check : NULL;
     own->borrow = q->ops.borrow ? faulty_borrow : NULL;
+    own->interrupt = q->ops.interrupt ? faulty_interrupt : NULL;
 }
 
 li_status li_faulty_queue(li_faulty *faulty, const li_queue *inner, li_queue *out)

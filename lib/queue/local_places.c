@@ -13,6 +13,12 @@ li_status lii_local_room_locked(li_local_queue *q)
     return lii_heap_reserve(&q->locked.ready, (size_t)q->locked.count + 1 - q->locked.ready.count);
 }
 
+int lii_local_fits_locked(const li_local_queue *q, const message *m)
+{
+    return q->locked.count < q->locked.max_messages &&
+           (!q->host.max_bytes || q->locked.bytes + m->row.len <= (uint64_t)atomic_load_explicit(q->host.max_bytes, memory_order_relaxed));
+}
+
 void lii_local_add_locked(li_local_queue *q, message *m)
 {
     m->sequence = ++q->locked.sequence;
@@ -24,6 +30,7 @@ void lii_local_add_locked(li_local_queue *q, message *m)
         q->locked.first = m;
     q->locked.last = m;
     q->locked.count++;
+    q->locked.bytes += m->row.len;
 }
 
 void lii_local_forget_receipt_locked(li_local_queue *q, message *m)
@@ -46,6 +53,7 @@ void lii_local_remove_locked(li_local_queue *q, message *m)
     else
         q->locked.last = m->prev;
     q->locked.count--;
+    q->locked.bytes -= m->row.len;
     q->locked.looked_at = NULL;
 }
 

@@ -2,6 +2,8 @@
 #ifndef LII_QUEUE_LOCAL_QUEUE_H
 #define LII_QUEUE_LOCAL_QUEUE_H
 
+#include <stdatomic.h>
+
 #include <lambdainvoke/local_queue.h>
 #include <lambdainvoke/store.h>
 
@@ -18,6 +20,7 @@ typedef struct lii_local_host {
     void *store_self;
     void (*submitted)(void *owner);           /* something waits for the store */
     int32_t is_restored;                      /* 1: queues that are made now are of an earlier life */
+    const atomic_llong *max_bytes;            /* of all messages of one queue; NULL: no limit */
 } lii_local_host;
 
 /* name and ranges are checked here (LI_E_VALIDATION); dead_letter (may be NULL) is where redriven messages go. */

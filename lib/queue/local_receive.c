@@ -25,7 +25,7 @@ static int redrive_locked(li_local_queue *q, message *m, lii_local_rows *rows, m
     if (to == NULL || q->locked.max_receive_count == 0 || m->shown.receive_count < q->locked.max_receive_count)
         return 0;
     pthread_mutex_lock(&to->lock);
-    is_moved = to->locked.count < to->locked.max_messages && lii_local_room_locked(to) == LI_OK;
+    is_moved = lii_local_fits_locked(to, m) && lii_local_room_locked(to) == LI_OK;
     if (is_moved) {
         lii_local_rows_remove(rows, q->name, m);
         lii_local_remove_locked(q, m);

@@ -45,7 +45,7 @@ static li_status begin(li_local_queue *q, uint64_t delay_ms, li_slice body, cons
         m->visible_ms = now_ms + delay_ms;
     }
     pthread_mutex_lock(&q->lock);
-    status = q->locked.count < q->locked.max_messages ? lii_local_room_locked(q) : LI_E_FULL;
+    status = lii_local_fits_locked(q, m) ? lii_local_room_locked(q) : LI_E_FULL;
     if (status == LI_OK)
         lii_local_add_locked(q, m);
     pthread_mutex_unlock(&q->lock);

@@ -33,6 +33,7 @@ struct li_local_queue {
         lii_heap hidden;
         lii_table receipts;
         uint64_t count;
+        uint64_t bytes;          /* of their rows */
         uint64_t sequence;
         lii_local_message *looked_at;      /* where peek was last, and its number; NULL: nowhere */
         size_t looked_at_index;
@@ -55,6 +56,7 @@ static inline uint64_t lii_local_now(const li_local_queue *queue)
 /* ---- local_places.c: with the queue's lock */
 lii_local_message *lii_local_message_of(lii_heap_node *node);
 li_status lii_local_room_locked(li_local_queue *queue);                               /* for one more message */
+int lii_local_fits_locked(const li_local_queue *queue, const lii_local_message *message); /* within the queue's limits */
 /* As the youngest, where there is room for it. It can be received when it is in its heap. */
 void lii_local_add_locked(li_local_queue *queue, lii_local_message *message);
 void lii_local_remove_locked(li_local_queue *queue, lii_local_message *message);

@@ -169,6 +169,7 @@ li_mapping *lii_mapping_take(lii_mappings *r)
     pthread_mutex_unlock(&r->lock);
     if (m) {
         m->more = m->properties = NULL;
+        m->is_volatile = 0;
         m->locked.hidden_ms = UINT64_MAX;
         lii_buf_clear(&m->filters);
         return m;

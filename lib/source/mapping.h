@@ -108,6 +108,8 @@ struct li_mapping {
     const char *name;                  /* NAME or NAME:QUALIFIER, interned */
     uint64_t sequence;                 /* of creation */
     int32_t is_local;
+    int32_t is_volatile;               /* its source is a local stream or FIFO queue that is in memory only */
+    int32_t is_stopped;                /* the poller's own: the engine shuts down, so this turn starts no batch */
     int32_t is_replacing;              /* it was made in the place of another */
     li_mapping_info info;              /* what li_mapping_describe gives, but for state and reason; registry lock: its counters */
     lii_source_batch *waiting;         /* the poller's own: batches that were refused */
@@ -145,6 +147,7 @@ struct lii_mappings {
 #define LII_MAPPING_SEAM(F, V)                                                                                          \
     F(const li_allocator *, lii_engine_allocator, (const li_engine *engine), (engine))                                  \
     F(const li_logger *, lii_engine_logger, (const li_engine *engine), (engine))                                        \
+    F(const atomic_llong *, lii_engine_setting, (li_engine *engine, const char *name), (engine, name))                  \
     F(uint64_t, lii_engine_now_ns, (const li_engine *engine), (engine))                                                 \
     F(uint64_t, lii_engine_ns_of_ms, (const li_engine *engine, uint64_t unix_ms), (engine, unix_ms))                    \
     V(lii_engine_new_id, (li_engine *engine, li_id *id), (engine, id))                                                  \
@@ -172,6 +175,7 @@ struct lii_mappings {
     F(int, lii_invocation_goes_on, (const li_invocation *invocation), (invocation))                                     \
     F(_Atomic(void *) *, lii_invocation_turn, (li_invocation *invocation), (invocation))                                \
     F(const li_id *, lii_invocation_id, (const li_invocation *invocation, const char **binding), (invocation, binding)) \
+    V(lii_engine_await, (li_engine *engine, int change), (engine, change))                                              \
     F(li_status, lii_event_move, (li_engine *engine, const li_id *id, uint64_t due_ms), (engine, id, due_ms))           \
     V(lii_event_ids, (li_engine *engine, const char *name, void (*take)(void *, const li_id *), void *user), (engine, name, take, user)) \
     F(li_status, lii_invoke_give, (li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, \

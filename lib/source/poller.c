@@ -99,9 +99,10 @@ static uint64_t turn(li_mapping *m, lii_source_batch *finished, int is_wanted)
     int can_call;
     li_status status;
 
+    m->is_stopped = !lii_engine_starts_work(m->engine, m->is_volatile || (m->is_local && !lii_store_is_given(m->engine)));
     if (kinds)
         return kinds->turn(m, is_wanted);
-    can_call = is_wanted && lii_function_timeout(m->engine, m->name, &timeout_ms) == LI_OK;
+    can_call = is_wanted && !m->is_stopped && lii_function_timeout(m->engine, m->name, &timeout_ms) == LI_OK;
     status = m->source.ops || !is_wanted ? LI_OK : lii_mapping_open(m);
     if (!m->source.ops)
         return status == LI_OK || status == LI_E_NOTSUP ? UINT64_MAX : li_engine_now_ms(m->engine) + UNKNOWN_READY_MS;

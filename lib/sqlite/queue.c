@@ -544,6 +544,22 @@ static void queue_start(void *self, uint64_t token, uint32_t starts)
     pthread_mutex_unlock(&q->lock);
 }
 
+/* A mark that equals the count in the event's row says that no start was lost (count_lost in load.c). */
+static void queue_interrupt(void *self)
+{
+    lii_sq *q = self;
+    uint32_t i;
+
+    pthread_mutex_lock(&q->lock);
+    for (i = 1; i < q->locked.n_slots; i++) {
+        const lii_sq_event *e = q->locked.slots[i].event;
+
+        if (e)
+            lii_sq_note_start(q, i, e->seq, e->header.starts);
+    }
+    pthread_mutex_unlock(&q->lock);
+}
+
 /* ---- the end */
 
 static li_status queue_drive(void *self, int32_t is_threaded)
@@ -580,5 +596,5 @@ static void queue_free(void *self)
 const li_queue_ops lii_sq_queue_ops = {
     sizeof(li_queue_ops), 1, LI_QUEUE_DURABLE | LI_QUEUE_ORDERED, "sqlite", queue_open, queue_lane, queue_lanes, queue_put,
     queue_take, queue_next_due, queue_ack, queue_delay, queue_resolve, queue_extend, lii_sq_stats, queue_close, queue_free,
-    queue_take_id, lii_sq_each, queue_drive, queue_flush, queue_start, NULL, NULL, lii_sq_check, NULL
+    queue_take_id, lii_sq_each, queue_drive, queue_flush, queue_start, NULL, NULL, lii_sq_check, NULL, queue_interrupt
 };

@@ -143,7 +143,20 @@ static int wrong(lii_request *request, const char *why)
     return -1;
 }
 
-static const char too_large[] = "A record has 10 MiB at most, with its key.";
+static const char too_large[] = "A record has 10 MiB at most, with its key, and must fit into limits.local_stream_bytes.";
+static const char full[] = "The stream or topic is full of unread records. Retry when its mappings have caught up, or raise limits.local_stream_bytes.";
+
+static int refuse_record(lii_request *request, li_status status)
+{
+    lii_buf_clear(&request->out);
+    if (status == LI_E_TOO_LARGE)
+        return wrong(request, too_large);
+    if (status == LI_E_FULL)
+        lii_reply_error(request, 429, "TooManyRequestsException", "User", "%s", full);
+    else
+        lii_reply_plain(request, status, NULL);
+    return -1;
+}
 
 /* Base64 of a text, in its place. -1: answered. */
 static int decode(lii_request *request, const cJSON *text, li_slice *bytes)
@@ -166,13 +179,8 @@ static int put_record(lii_request *request, li_local_stream *stream, lii_json_wr
 
     if (status == LI_E_VALIDATION)
         return wrong(request, "A PartitionKey has 1 to 256 characters.");
-    if (status == LI_E_TOO_LARGE)
-        return wrong(request, too_large);
-    if (status != LI_OK) {
-        lii_buf_clear(&request->out);
-        lii_reply_plain(request, status, NULL);
-        return -1;
-    }
+    if (status != LI_OK)
+        return refuse_record(request, status);
     lii_json_open(w, '{');
     lii_json_member_string(w, "SequenceNumber", sequence, LI_Z);
     lii_json_close(w, '}');
@@ -208,24 +216,44 @@ static int check_all(lii_request *request, const cJSON *records)
     return 0;
 }
 
+/* As in PutRecords, each record has a result of its own. All records after a refused one are refused too, so that a retry keeps their order.
+ * If none was put, the request fails. */
 static int put_all(lii_request *request, li_local_stream *stream, lii_json_writer *w, const cJSON *records)
 {
-    const cJSON *record, *data;
+    li_status status = LI_OK;
+    uint64_t n_failed = 0;
+    const cJSON *record;
+    char sequence[24];
+    lii_buf results;
 
     if (check_all(request, records) != 0)
         return -1;
-    lii_json_open(w, '{');
-    lii_json_member_u64(w, "FailedRecordCount", 0);
-    lii_json_key(w, "Records");
-    lii_json_open(w, '[');
+    lii_buf_init(&results, &lii_malloc_allocator);
+    lii_json_begin(w, &results);
     cJSON_ArrayForEach(record, records) {
-        data = cJSON_GetObjectItemCaseSensitive(record, "Data");
-        if (put_record(request, stream, w, lii_measured(lii_body_text(record, "PartitionKey")), lii_slice(data->valuestring, (size_t)data->valuedouble)) != 0)
-            return -1;
+        const cJSON *data = cJSON_GetObjectItemCaseSensitive(record, "Data");
+        li_slice key = lii_body_text(record, "PartitionKey");
+
+        if (status == LI_OK)
+            status = li_local_stream_put(stream, key.ptr, key.len, data->valuestring, (size_t)data->valuedouble, sequence);
+        if (status != LI_OK && record == records->child)
+            return refuse_record(request, status);
+        lii_json_open(w, '{');
+        if (status == LI_OK) {
+            lii_json_member_string(w, "SequenceNumber", sequence, LI_Z);
+        } else {
+            n_failed++;
+            lii_json_member_string(w, "ErrorCode", status == LI_E_FULL ? "ProvisionedThroughputExceededException" : "InternalFailure", LI_Z);
+            lii_json_member_string(w, "ErrorMessage", status == LI_E_FULL ? full : li_strerror(status), LI_Z);
+        }
+        lii_json_close(w, '}');
     }
-    lii_json_close(w, ']');
-    lii_json_close(w, '}');
-    return 0;
+    lii_buf_addf(&request->out, "{\"FailedRecordCount\":%llu,\"Records\":[", (unsigned long long)n_failed);
+    lii_buf_add(&request->out, results.data, results.len);
+    lii_buf_add_z(&request->out, "]}");
+    status = results.status;
+    lii_buf_fini(&results);
+    return status == LI_OK ? 0 : refuse_record(request, status);
 }
 
 static cJSON *object_of(li_slice body)
@@ -298,10 +326,8 @@ static void put_log_record(lii_request *request)
     cJSON_Delete(body);
     if (status == LI_E_NOT_FOUND)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The log has no partition %d", (int)partition);
-    else if (status == LI_E_TOO_LARGE)
-        wrong(request, too_large);
     else if (status != LI_OK)
-        lii_reply_plain(request, status, NULL);
+        refuse_record(request, status);
     if (status != LI_OK)
         return;
     lii_buf_addf(&request->out, "{\"Partition\":%d,\"Offset\":%llu}", (int)partition, (unsigned long long)offset);

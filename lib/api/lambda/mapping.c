@@ -192,8 +192,11 @@ static void create_mapping(lii_request *request)
     if (read_new(request, body, &x) == 0 && !runs_too_long(request, &x.spec) && !is_overlapping(request, &x.spec)) {
         x.spec.is_disabled = x.enabled == 0;
         status = li_mapping_create(request->engine, &x.spec, &mapping, &err);
-        if (status == LI_OK && cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(body, "Tags")))
-            lii_mapping_tag(request->engine, li_mapping_get_uuid(mapping), cJSON_GetObjectItemCaseSensitive(body, "Tags"), &err);
+        if (status == LI_OK && cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(body, "Tags"))) {
+            status = lii_mapping_tag(request->engine, li_mapping_get_uuid(mapping), cJSON_GetObjectItemCaseSensitive(body, "Tags"), &err);
+            if (status != LI_OK)         /* so that a retry does not find a mapping without its tags */
+                li_mapping_remove(request->engine, li_mapping_get_uuid(mapping), LI_Z, NULL);
+        }
         if (status != LI_OK)
             reply_wrong(request, status, &err, &x.spec);
         else if (x.spec.is_disabled && lii_is_queue_arn(x.spec.source_arn))
@@ -216,13 +219,18 @@ static void get_mapping(lii_request *request)
 static void delete_mapping(lii_request *request)
 {
     const char *uuid = request->parts[0].ptr;
+    li_error err = LI_ERROR_INIT;
+    li_status status;
 
     if (lii_mapping_is_changing(request, uuid) || write_answer(request, uuid, "Deleting") != 0)
         return;
-    if (li_mapping_remove(request->engine, uuid, LI_Z, NULL) != LI_OK) {
+    status = li_mapping_remove(request->engine, uuid, LI_Z, &err);
+    if (status == LI_E_NOT_FOUND)
         no_such_mapping(request);
+    else if (status != LI_OK)
+        lii_reply_status(request, status, &err);
+    if (status != LI_OK)
         return;
-    }
     lii_mapping_changed(request, uuid, "Deleting");
     lii_reply(request, 202);
 }

@@ -57,6 +57,12 @@ enum { LII_DETOUR_SAMPLES = 1,   /* there is a metrics sink */
        LII_DETOUR_RECORDS = 32,  /* outcomes.records: of events alone, as the next */
        LII_DETOUR_ENDS = 64 };   /* a fault can strike what comes after a success */
 
+/* How far a shutdown has come (stop.c). */
+enum { LII_PHASE_RUNNING = 0,
+       LII_PHASE_DRAINING,       /* li_engine_drain: calls are accepted, and stored work is not started */
+       LII_PHASE_STOPPING,       /* li_engine_stop: only running work may call, and no queued work is started */
+       LII_PHASE_JOINING };      /* all work has finished, and the threads exit */
+
 struct li_engine {
     pthread_mutex_t lock;        /* of `locked`. It is first, and so are other locks: taking one needs no address but the owner's */
 
@@ -71,7 +77,7 @@ struct li_engine {
     lii_clock_reader now;
     atomic_uint detours;         /* LII_DETOUR_* */
     atomic_uint n_blocked;       /* lanes that wait for a slot; changed by event/lane.c */
-    atomic_int is_stopping;
+    atomic_int phase;            /* LII_PHASE_*; changed under lock */
     atomic_int is_threaded;
     void *queue;
 
@@ -184,6 +190,7 @@ struct li_engine {
             lii_thread threads[LII_THREADS];
         } workers;
         uint64_t deliveries;     /* event/delivery.c: records on their way */
+        int64_t n_awaited;       /* stop.c: callers that wait for the end of a durable execution */
         li_metrics sums;         /* all rooms add to it */
     } locked;
     pthread_cond_t work;             /* lock: something to do */
@@ -243,6 +250,21 @@ static inline int lii_is_telling(const li_engine *engine)
     return lii_frames && lii_frames->depth == LII_TELLING && lii_frames->engine == engine;
 }
 
+static inline int lii_phase(const li_engine *engine)
+{
+    return atomic_load_explicit(&engine->phase, memory_order_relaxed);
+}
+
+/* Whether queued work may be started. is_volatile: the work would be lost when the process exits. */
+static inline int lii_starts_work(const li_engine *engine, int is_volatile)
+{
+    int phase = lii_phase(engine);
+
+    return phase == LII_PHASE_RUNNING || (phase == LII_PHASE_DRAINING && is_volatile);
+}
+
+/* Whether a shutdown refuses an invocation of this type (LI_EVENT, ...) from the calling thread. */
+int lii_stop_refuses(const li_engine *engine, int32_t type);
 int lii_is_shut(const li_engine *engine);                    /* whether a call from here is turned away; lii_shut says why */
 li_status lii_forked(li_error *err);                         /* LI_E_FORKED with its text */
 li_status lii_stopped(li_error *err);                        /* LI_E_CLOSED with its text */

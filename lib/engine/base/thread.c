@@ -16,6 +16,18 @@ li_status lii_forked(li_error *err)
                      "the engine belongs to the process that made it; a forked child may exec, exit or call li_engine_abandon");
 }
 
+/* A running handler may still invoke functions. Callbacks and timers may only queue events, as a destination does: a callback that
+ * begins the next call would never let the engine become idle. */
+int lii_stop_refuses(const li_engine *engine, int32_t type)
+{
+    int phase = lii_phase(engine);
+    uint32_t depth;
+
+    if (phase != LII_PHASE_STOPPING)
+        return phase == LII_PHASE_JOINING;
+    return type == LI_EVENT ? !lii_inside(engine) : !lii_current(engine, &depth);
+}
+
 li_status lii_stopped(li_error *err)
 {
     return lii_error(err, LI_E_CLOSED, LI_DETAIL_NONE, NULL, "the engine is being stopped");

@@ -189,7 +189,7 @@ static li_status begin(const call *asked, const char *name, size_t name_len, con
     status = lii_call_check(engine, o, &err);
     if (status == LI_OK)
         status = lii_function_find(engine, name, name_len, o->qualifier, &target, &err);
-    if (status == LI_OK && atomic_load(&engine->is_stopping))
+    if (status == LI_OK && lii_stop_refuses(engine, o->type))
         status = lii_stopped(&err);
     if (status == LI_OK)
         status = lii_call_payload(engine, target.function, target.qualifier, &payload, &payload_len, o, &err);

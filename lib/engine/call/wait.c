@@ -394,7 +394,7 @@ li_status lii_wait_by_handle(li_function *function, const char *payload, size_t 
         !(o->flags & ~(uint32_t)LI_INVOKE_TRUSTED)) {
         if (!atomic_load_explicit(&function->exists, memory_order_relaxed))
             return lii_not_there(function, "", err);
-        if (atomic_load_explicit(&function->engine->is_stopping, memory_order_relaxed))
+        if (lii_stop_refuses(function->engine, o->type))
             return lii_stopped(err);
         return invoke_found(function, "", payload, payload_len, o, result, err);
     }
@@ -421,7 +421,7 @@ li_status lii_wait_by_name(li_engine *engine, const char *name, size_t name_len,
         status = lii_call_check(engine, o, err);
     if (status == LI_OK)
         status = lii_function_find(engine, name, name_len, o->qualifier, &target, err);
-    if (status == LI_OK && atomic_load_explicit(&engine->is_stopping, memory_order_relaxed))
+    if (status == LI_OK && lii_stop_refuses(engine, o->type))
         status = lii_stopped(err);
     if (status != LI_OK)
         return status;

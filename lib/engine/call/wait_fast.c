@@ -123,7 +123,7 @@ li_status li_function_invoke(li_function *function, const char *payload, size_t 
 
     if (function && o->size == sizeof *o && (!result || result->size >= sizeof *result) &&
         !lii_is_forked(function->latest.engine) &&
-        !atomic_load_explicit(&function->latest.engine->is_stopping, memory_order_relaxed) &&
+        lii_phase(function->latest.engine) == LII_PHASE_RUNNING &&
         call(function, payload, payload_len, o, result, err, &status))
         return status;
     return lii_wait_by_handle(function, payload, payload_len, options, result, err);

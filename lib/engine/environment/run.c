@@ -439,6 +439,7 @@ static LII_COLD void abandon(li_invocation *inv)
     atomic_store(&inv->is_cancelled, 1);
     atomic_store(&inv->state, LII_INV_ABANDONED);
     inv->env->state = LII_ENV_ABANDONED;
+    inv->env->is_abandoned = 1;
 }
 
 /* Nobody has answered in time. The caller is told now; the environment goes when the late answer comes, or at once when nobody

@@ -65,8 +65,7 @@ static int has_surplus_locked(const li_engine *engine)
 /* One thing of the worker's two kinds, in turns; 0: nothing was due. */
 static int work_locked(li_engine *engine)
 {
-    int stopping = atomic_load(&engine->is_stopping);
-    int timer = !stopping && lii_timers_due_locked(engine) <= lii_now_ns(engine);
+    int timer = lii_phase(engine) != LII_PHASE_JOINING && lii_timers_due_locked(engine) <= lii_now_ns(engine);
     int job = engine->locked.workers.jobs_first != NULL;
 
     if (!timer && !job)
@@ -87,7 +86,7 @@ static int work_locked(li_engine *engine)
 int lii_worker_is_alone_locked(li_engine *engine, uint64_t now_ns)
 {
     return engine->locked.workers.n_alive - engine->locked.workers.n_away == 1 && !engine->locked.workers.jobs_first &&
-           lii_timers_due_locked(engine) > now_ns && !atomic_load_explicit(&engine->is_stopping, memory_order_relaxed);
+           lii_timers_due_locked(engine) > now_ns && lii_phase(engine) == LII_PHASE_RUNNING;
 }
 
 _Thread_local lii_thread *lii_self __attribute__((tls_model("initial-exec")));
@@ -107,7 +106,7 @@ static void *worker_main(void *argument)
             has_worked = 1;
             continue;
         }
-        if (atomic_load(&engine->is_stopping))
+        if (lii_phase(engine) == LII_PHASE_JOINING)
             break;
         if (has_worked) {        /* more may come at once, and to be woken costs more than to look again */
             has_worked = 0;
@@ -132,7 +131,7 @@ static void *keeper_main(void *argument)
     li_engine *engine = self->engine;
 
     pthread_mutex_lock(&engine->lock);
-    while (!atomic_load(&engine->is_stopping) || engine->locked.workers.n_alive > 0) {
+    while (lii_phase(engine) != LII_PHASE_JOINING || engine->locked.workers.n_alive > 0) {
         uint64_t now = lii_now_ns(engine), due = lii_deadlines_due_locked(engine), runs_out;
 
         if (due <= now) {
@@ -186,7 +185,7 @@ static int spawn_worker_locked(li_engine *engine)
 
 void lii_worker_replace_locked(li_engine *engine)
 {
-    if (!atomic_load(&engine->is_threaded) || atomic_load(&engine->is_stopping))
+    if (!atomic_load(&engine->is_threaded) || lii_phase(engine) == LII_PHASE_JOINING)
         return;
     if (engine->locked.workers.n_alive - engine->locked.workers.n_away < engine->locked.workers.n_wanted &&
         (int64_t)engine->locked.workers.n_alive < LII_CONFIG(engine, max_threads))
@@ -252,6 +251,24 @@ static void join_ended_locked(li_engine *engine)
         }
 }
 
+int lii_workers_end_locked(li_engine *engine, const struct timespec *deadline)
+{
+    atomic_store(&engine->phase, LII_PHASE_JOINING);
+    pthread_cond_broadcast(&engine->work);
+    pthread_cond_broadcast(&engine->deadline_work);
+    while (threads_locked(engine, LII_THREAD_ALIVE) > 0)
+        if (!deadline)
+            pthread_cond_wait(&engine->changed, &engine->lock);
+        else if (pthread_cond_timedwait(&engine->changed, &engine->lock, deadline) != 0)
+            break;
+    join_ended_locked(engine);
+    if (threads_locked(engine, LII_THREAD_ALIVE) > 0)
+        return 0;
+    atomic_store(&engine->is_threaded, 0);
+    pthread_cond_broadcast(&engine->changed);
+    return 1;
+}
+
 li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
 {
     li_status status = LI_OK;
@@ -274,98 +291,22 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "the queue's thread cannot be made");
     }
     engine->locked.workers.n_wanted = n_workers;
-    atomic_store(&engine->is_stopping, 0);
     atomic_store(&engine->is_threaded, 1);
     if (spawn_locked(engine, keeper_main) != 0)
         status = LI_E_NOMEM;
     for (i = 0; status == LI_OK && i < n_workers; i++)
         if (spawn_worker_locked(engine) != 0)
             status = LI_E_NOMEM;
+    if (status != LI_OK) {       /* no thread has had the lock yet, so none has work */
+        lii_workers_end_locked(engine, NULL);
+        atomic_store(&engine->phase, LII_PHASE_RUNNING);
+    }
     pthread_mutex_unlock(&engine->lock);
     if (status != LI_OK) {
-        li_engine_stop(engine, 60000, NULL, NULL);
+        if (engine->queue_ops.drive)
+            engine->queue_ops.drive(engine->queue, 0);
         return lii_error(err, status, LI_DETAIL_NONE, NULL, "threads cannot be made");
     }
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "start");
-    return LI_OK;
-}
-
-static void report_running(li_engine *engine, void (*report)(void *user, const li_id *id, const char *function), void *user)
-{
-    const lii_env *env;
-    li_function *function;
-    size_t i = 0, n = 0, k;
-    struct {
-        li_id id;
-        const char *function;
-    } list[LII_THREADS];
-
-    pthread_mutex_lock(&engine->lock);
-    while ((function = lii_function_next_locked(engine, &i)) != NULL) {
-        const lii_version *version = &function->latest;
-
-        for (; version; version = version->next)
-            for (env = version->locked.all; env && n < LII_THREADS; env = env->next_all)
-                if (env->invocation && env->invocation->in_handler) {
-                    list[n].id = env->invocation->id;
-                    list[n++].function = env->function->name;
-                }
-    }
-    pthread_mutex_unlock(&engine->lock);
-    for (k = 0; k < n; k++)
-        report(user, &list[k].id, list[k].function);
-}
-
-li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
-                         void (*report)(void *user, const li_id *id, const char *function), void *user)
-{
-    struct timespec until;
-    int left;
-
-    if (engine && lii_is_forked(engine))
-        return LI_E_FORKED;
-    if (!engine)
-        return LI_E_INVALID;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    if (deadline_ms > UINT64_C(31536000000))
-        deadline_ms = UINT64_C(31536000000);
-    until.tv_sec += (time_t)(deadline_ms / 1000);
-    until.tv_nsec += (long)(deadline_ms % 1000) * 1000000;
-    if (until.tv_nsec >= 1000000000) {
-        until.tv_sec++;
-        until.tv_nsec -= 1000000000;
-    }
-    pthread_mutex_lock(&engine->lock);
-    if (!atomic_load(&engine->is_threaded)) {
-        pthread_mutex_unlock(&engine->lock);
-        return LI_OK;
-    }
-    atomic_store(&engine->is_stopping, 1);
-    pthread_cond_broadcast(&engine->work);
-    pthread_cond_broadcast(&engine->deadline_work);
-    pthread_cond_broadcast(&engine->changed);
-    if (lii_inside(engine)) {
-        pthread_mutex_unlock(&engine->lock);
-        return LI_OK;
-    }
-    while (threads_locked(engine, LII_THREAD_ALIVE) > 0)
-        if (pthread_cond_timedwait(&engine->changed, &engine->lock, &until) != 0)
-            break;
-    join_ended_locked(engine);
-    left = threads_locked(engine, LII_THREAD_ALIVE);
-    if (left == 0) {
-        atomic_store(&engine->is_threaded, 0);
-        atomic_store(&engine->is_stopping, 0);
-        pthread_cond_broadcast(&engine->changed);
-    }
-    pthread_mutex_unlock(&engine->lock);
-    if (left == 0 && engine->queue_ops.drive)
-        engine->queue_ops.drive(engine->queue, 0);
-    if (left > 0) {
-        if (report)
-            report_running(engine, report, user);
-        return LI_E_TIMEOUT;
-    }
-    lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "stop");
     return LI_OK;
 }

@@ -472,7 +472,7 @@ li_status li_event_submit_batch(li_engine *engine, const li_event_request *reque
         return lii_forked(err);
     if (!engine || !requests || n == 0 || n > 1000000)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "a batch has 1 to 1000000 requests");
-    if (atomic_load_explicit(&engine->is_stopping, memory_order_relaxed))
+    if (lii_phase(engine) != LII_PHASE_RUNNING && lii_stop_refuses(engine, LI_EVENT))
         return lii_stopped(err);
     if (n == 1 && lii_accept_fast(engine, requests, ids, on_accepted, user))
         return LI_OK;

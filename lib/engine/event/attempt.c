@@ -417,7 +417,8 @@ static LII_COLD const char *qualifier_of(const lii_lane *lane, const li_lease *l
 {
     const lii_turns *turns = lane->engine->turns;
     const char *qualifier = lane->qualifier;
-    int has_begun = lease->header->function_failures == LII_TURNS || lease->lost_starts > 0;
+    int has_begun = lease->header->function_failures == LII_TURNS || lease->header->starts > 0 ||
+                    lease->header->accepted_ms < lane->engine->open_ms;      /* a clean shutdown may have interrupted it */
 
     if (!has_begun || !turns || !qualifier[0] || qualifier[0] == '$' || lii_qualifier_is_version(lii_slice(qualifier, LI_Z)))
         return qualifier;
@@ -496,7 +497,7 @@ void lii_batch_run(lii_batch *batch, int what)
             attempt_gone(lane, lease);
         } else if (what == LII_LANE_ZERO) {
             end_zero(lane, lease);
-        } else if (has_slots) {
+        } else if (has_slots && lii_batch_goes_on(batch)) {
             has_slots = attempt(lane, lease);
         } else {                 /* behind one that found none: as it was */
             li_event_header header = *lease->header;

@@ -220,7 +220,7 @@ void lii_attempt_fast(lii_batch *batch)
     f.ms_ends_ns = 0;
     read_clock(&f);
     batch->fast = &f;
-    while (batch->at < batch->n && run_one(&f, &batch->leases[batch->at]))
+    while (batch->at < batch->n && lii_batch_goes_on(batch) && run_one(&f, &batch->leases[batch->at]))
         batch->at++;
     if (f.is_watched)
         lii_watch_rest();

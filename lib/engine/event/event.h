@@ -37,6 +37,7 @@ struct lii_lane {                    /* engine.lock */
     atomic_ullong typical_ns;        /* of a handler's run, for the size of a batch; relaxed: a hint */
     lii_event_config tombstone;      /* looked at while its function, version or alias is gone */
     int32_t is_blocked;
+    int32_t is_stopped;              /* a shutdown has kept it from looking at the queue */
     int32_t is_recovered;        /* its events were there at open; until its function is known they are parked; 2: that was said */
     char qualifier[136];             /* as requested; "" for none */
     char name[216];                  /* NAME or NAME:QUALIFIER */
@@ -113,6 +114,7 @@ void lii_lane_block_locked(lii_lane *lane);                   /* async.throttle_
 void lii_lane_unblock_locked(lii_lane *lane);
 int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code);
 const lii_event_config *lii_event_config_locked(const lii_lane *lane);
+void lii_lanes_wake_locked(li_engine *engine);                /* the phase has changed: lanes that it affects look again */
 void lii_lanes_free(li_engine *engine);
 extern const lii_slot_users lii_lane_slot_users;
 
@@ -141,6 +143,12 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->lease_token = lease->token;
     inv->lease_payload = lease->payload;
     inv->on_settled = lii_attempt_done;
+}
+
+/* During a shutdown, events that were taken but not started go back, and their lane decides again. */
+static inline int lii_batch_goes_on(const lii_batch *batch)
+{
+    return batch->at == 0 || lii_phase(batch->lane->engine) == LII_PHASE_RUNNING;
 }
 
 void lii_batch_run(lii_batch *batch, int what);      /* what: LII_LANE_RUNS, LII_LANE_GONE or LII_LANE_ZERO */

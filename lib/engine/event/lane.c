@@ -107,7 +107,7 @@ static size_t batch_size(const lii_lane *lane, uint64_t capacity)
 
     if (atomic_load_explicit(&lane->engine->is_threaded, memory_order_relaxed))
         size = typical_ns > 0 ? 200 * LI_US_NS / typical_ns : 1;
-    if (size < 1)
+    if (size < 1 || lii_phase(lane->engine) != LII_PHASE_RUNNING)
         size = 1;
     if (size > LII_BATCH)
         size = LII_BATCH;
@@ -122,6 +122,31 @@ int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code)
     return lane->is_recovered && !lane->function->was_removed && !lane->function->is_stored;
 }
 
+/* During a shutdown, a durable function still runs while a caller waits for the end of an execution. */
+static int may_start_locked(const lii_lane *lane, const lii_code *code)
+{
+    const li_engine *engine = lane->engine;
+
+    return lii_starts_work(engine, !(engine->queue_ops.caps & LI_QUEUE_DURABLE)) ||
+           (engine->locked.n_awaited > 0 && code && (code->flags & LI_FUNCTION_DURABLE));
+}
+
+LII_COLD void lii_lanes_wake_locked(li_engine *engine)
+{
+    size_t i;
+
+    for (i = 0; i < engine->locked.lanes.n; i++) {
+        lii_lane *lane = engine->locked.lanes.by_number[i];
+
+        if (!lane || (!lane->is_stopped && lane->blocked_until_ns == 0))
+            continue;
+        if (lii_phase(engine) == LII_PHASE_DRAINING)
+            lane->blocked_until_ns = 0;      /* the backoff after a throttle may be longer than the shutdown */
+        lane->is_stopped = 0;
+        lii_lane_arm_locked(lane, lii_now_ns(engine));
+    }
+}
+
 /* What can be done with the lane now, and how many events at once. */
 static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
 {
@@ -130,6 +155,9 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
 
     *max = LII_BATCH;
     if (lii_lane_is_parked_locked(lane, code))
+        return LII_LANE_WAITS;
+    lane->is_stopped = !may_start_locked(lane, code);
+    if (lane->is_stopped)
         return LII_LANE_WAITS;
     if (!code)
         return LII_LANE_GONE;
@@ -290,7 +318,7 @@ LII_COLD void lii_lane_block_locked(lii_lane *lane)
 {
     li_engine *engine = lane->engine;
 
-    if (!LII_CONFIG(engine, throttle_wake) || lane->is_blocked)
+    if ((!LII_CONFIG(engine, throttle_wake) && lii_phase(engine) == LII_PHASE_RUNNING) || lane->is_blocked)
         return;
     lane->is_blocked = 1;
     lane->next_blocked = NULL;

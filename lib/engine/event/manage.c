@@ -223,6 +223,14 @@ static li_status lease_in(lii_lane *lane, const li_id *id, void *user)
     return status;
 }
 
+/* A queue commits acknowledgements in its own time. A caller who is told that an event is gone must not see it again after a crash. */
+static li_status commit_removals(li_engine *engine, li_error *err)
+{
+    if (engine->queue_ops.flush)
+        engine->queue_ops.flush(engine->queue);
+    return li_engine_check(engine, NULL) == LI_E_IO ? li_engine_check(engine, err) : LI_OK;
+}
+
 li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err)
 {
     char text[LI_ID_TEXT_SIZE];
@@ -238,9 +246,11 @@ li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err)
         return cannot("lease an event by its id", err);
     status = in_lanes(engine, id, lease_in, &ending, &state);
     li_id_format(id, text);
-    if (status == LI_OK)
+    if (status == LI_OK) {
         lii_outcome_final(engine, &ending, LI_EVENT_DROPPED, LI_DROP_CANCELLED, NULL, 0);
-    else if (status == LI_E_STATE)
+        return commit_removals(engine, err);
+    }
+    if (status == LI_E_STATE)
         lii_error(err, status, LI_DETAIL_EVENT_RUNS, text, "the event runs, or its record is being delivered");
     else if (status == LI_E_NOT_FOUND && state >= LI_EVENT_SUCCEEDED)
         status = lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_ENDED, text, "the event has ended");
@@ -339,5 +349,7 @@ li_status li_function_purge(li_engine *engine, const char *name, size_t name_len
         *n_purged = n;
     if (n > 0)
         lii_journal(engine, LI_STEP_FUNCTION, NULL, target.function->name, 0, "purged");
-    return status == LI_OK ? LI_OK : lii_failed(err, status);
+    if (status != LI_OK)
+        return lii_failed(err, status);
+    return n > 0 ? commit_removals(engine, err) : LI_OK;
 }

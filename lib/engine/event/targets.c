@@ -326,6 +326,7 @@ void lii_local_queues_keep(li_engine *engine, const li_store_ops *store, void *s
     host->new_id = owner_new_id;
     host->owner = engine;
     host->mark = engine->mark;
+    host->max_bytes = &engine->config.local_queue_bytes;
     host->store = store->submit ? store : NULL;
     host->store_self = self;
     host->submitted = owner_submitted;

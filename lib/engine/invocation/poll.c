@@ -190,13 +190,13 @@ li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t
         if (status == LI_OK)
             *out = poll_pop_locked(function);
         now = real_ms();
-        if (status != LI_OK || *out || now >= until || (driven && engine->is_virtual) || atomic_load(&engine->is_stopping))
+        if (status != LI_OK || *out || now >= until || (driven && engine->is_virtual) || lii_phase(engine) >= LII_PHASE_STOPPING)
             break;
         wait_changed_locked(engine, driven && until - now > 20 ? 20 : until - now);
         pthread_mutex_unlock(&engine->lock);
     }
     pthread_mutex_unlock(&engine->lock);
-    if (status == LI_OK && !*out && atomic_load(&engine->is_stopping))
+    if (status == LI_OK && !*out && lii_phase(engine) >= LII_PHASE_STOPPING)
         return LI_E_CLOSED;
     if (*out)
         lii_journal(engine, LI_STEP_START, &(*out)->id, (*out)->function->name, (*out)->attempt, "poll");

@@ -1,0 +1,194 @@
+/* stop.c - graceful shutdown: li_engine_drain and li_engine_stop.
+ *
+ * An engine passes through the phases LII_PHASE_* of base/state.h. Timers keep running until the last phase, because they deliver
+ * the results of pending handlers, acknowledge batches and send records to destinations. Only the places that start work look at the
+ * phase: event/lane.c, source/poller.c, and the entry points for calls and events. */
+#include "engine/base/journal.h"
+#include "engine/base/timers.h"
+#include "engine/event/event.h"
+
+/* Not every kind of work signals engine.changed when it ends: a call on the fast path takes no lock. */
+enum { POLL_MS = 5 };
+
+static struct timespec after_ms(uint64_t ms)
+{
+    const uint64_t year_ms = UINT64_C(31536000000);
+    struct timespec t;
+
+    ms = ms < year_ms ? ms : year_ms;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    t.tv_nsec += (long)(ms % 1000) * 1000000;
+    t.tv_sec += (time_t)(ms / 1000) + t.tv_nsec / 1000000000;
+    t.tv_nsec %= 1000000000;
+    return t;
+}
+
+static int is_before(const struct timespec *a, const struct timespec *b)
+{
+    return a->tv_sec != b->tv_sec ? a->tv_sec < b->tv_sec : a->tv_nsec < b->tv_nsec;
+}
+
+/* An invocation that has timed out does not count: its caller has the result, and its handler may never complete. */
+static int has_invocations_locked(li_function *function)
+{
+    uint64_t busy = lii_function_busy_locked(function);
+    const lii_version *version;
+    const lii_env *env;
+
+    for (version = &function->latest; version && busy > 0; version = version->next)
+        for (env = version->locked.all; env && busy > 0; env = env->next_all)
+            busy -= (uint64_t)env->is_abandoned;
+    return busy > 0;
+}
+
+static int has_work_locked(li_engine *engine)
+{
+    uint64_t now_ns = lii_now_ns(engine);
+    li_function *function;
+    size_t i = 0;
+
+    if (engine->locked.timers.n_running > 0 || engine->locked.deliveries > 0 || engine->locked.postponed ||
+        atomic_load(&engine->external) > 0 || lii_timers_due_locked(engine) <= now_ns || lii_deadlines_due_locked(engine) <= now_ns)
+        return 1;
+    while ((function = lii_function_next_locked(engine, &i)) != NULL)
+        if (has_invocations_locked(function))
+            return 1;
+    return 0;
+}
+
+/* Returns 0 if there is still work at the deadline. */
+static int wait_until_idle_locked(li_engine *engine, const struct timespec *deadline)
+{
+    while (lii_phase(engine) == LII_PHASE_STOPPING && has_work_locked(engine)) {
+        struct timespec now = after_ms(0), next = after_ms(POLL_MS);
+
+        if (!is_before(&now, deadline))
+            return 0;
+        pthread_cond_timedwait(&engine->changed, &engine->lock, is_before(&next, deadline) ? &next : deadline);
+    }
+    return 1;
+}
+
+static int is_running(const lii_env *env)
+{
+    const li_invocation *inv = env->invocation;
+    uint32_t state = inv ? atomic_load(&inv->state) : LII_INV_IDLE;
+
+    if (inv && inv->in_handler)
+        return 1;
+    return state != LII_INV_IDLE && state != LII_INV_SETTLED && state != LII_INV_ABANDONED && inv->on_settled;
+}
+
+typedef struct running {
+    li_id id;
+    const char *function;        /* lives as long as the engine */
+} running;
+
+static void report_running(li_engine *engine, void (*report)(void *user, const li_id *id, const char *function), void *user)
+{
+    const lii_version *version;
+    const lii_env *env;
+    li_function *function;
+    running one;
+    lii_buf list;
+    size_t i = 0;
+
+    lii_buf_init(&list, &engine->allocator);
+    pthread_mutex_lock(&engine->lock);
+    while ((function = lii_function_next_locked(engine, &i)) != NULL)
+        for (version = &function->latest; version; version = version->next)
+            for (env = version->locked.all; env; env = env->next_all)
+                if (is_running(env)) {
+                    one = (running){ env->invocation->id, function->name };
+                    lii_buf_add(&list, &one, sizeof one);
+                }
+    pthread_mutex_unlock(&engine->lock);
+    for (i = 0; i < list.len; i += sizeof one) {
+        memcpy(&one, list.data + i, sizeof one);
+        report(user, &one.id, one.function);
+    }
+    lii_buf_fini(&list);
+}
+
+/* The process will probably exit next. Finished work must not be repeated, and unfinished work must not look like a crash. */
+static void prepare_for_exit(li_engine *engine)
+{
+    if (engine->queue_ops.interrupt)
+        engine->queue_ops.interrupt(engine->queue);
+    if (engine->queue_ops.flush)
+        engine->queue_ops.flush(engine->queue);
+}
+
+li_status li_engine_drain(li_engine *engine)
+{
+    int has_work;
+
+    if (!engine)
+        return LI_E_INVALID;
+    if (lii_is_shut(engine))
+        return lii_shut(engine, NULL);
+    pthread_mutex_lock(&engine->lock);
+    if (lii_phase(engine) == LII_PHASE_RUNNING) {
+        atomic_store(&engine->phase, LII_PHASE_DRAINING);
+        lii_lanes_wake_locked(engine);
+    }
+    has_work = has_work_locked(engine);
+    pthread_mutex_unlock(&engine->lock);
+    return has_work ? LI_E_BUSY : LI_OK;
+}
+
+li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
+                         void (*report)(void *user, const li_id *id, const char *function), void *user)
+{
+    struct timespec deadline = after_ms(deadline_ms);
+    int is_threaded, is_stopped;
+
+    if (!engine)
+        return LI_E_INVALID;
+    if (lii_is_forked(engine))
+        return LI_E_FORKED;
+    pthread_mutex_lock(&engine->lock);
+    is_threaded = atomic_load(&engine->is_threaded);
+    if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING) {
+        atomic_store(&engine->phase, LII_PHASE_STOPPING);
+        pthread_cond_broadcast(&engine->changed);        /* for li_next */
+    }
+    if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
+        pthread_mutex_unlock(&engine->lock);
+        return LI_OK;
+    }
+    is_stopped = is_threaded ? wait_until_idle_locked(engine, &deadline) && lii_workers_end_locked(engine, &deadline)
+                             : !has_work_locked(engine);
+    if (is_stopped) {
+        atomic_store(&engine->phase, LII_PHASE_RUNNING);
+        lii_lanes_wake_locked(engine);
+    }
+    pthread_mutex_unlock(&engine->lock);
+    if (!is_stopped) {
+        if (deadline_ms > 0)
+            prepare_for_exit(engine);
+        if (report)
+            report_running(engine, report, user);
+        return LI_E_TIMEOUT;
+    }
+    if (engine->queue_ops.drive)
+        engine->queue_ops.drive(engine->queue, 0);
+    lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "stop");
+    return LI_OK;
+}
+
+/* ---- for the layers above (extend.h) */
+
+int lii_engine_starts_work(const li_engine *engine, int is_volatile)
+{
+    return lii_starts_work(engine, is_volatile);
+}
+
+void lii_engine_await(li_engine *engine, int change)
+{
+    pthread_mutex_lock(&engine->lock);
+    engine->locked.n_awaited += change;
+    if (change > 0 && engine->locked.n_awaited == 1 && lii_phase(engine) != LII_PHASE_RUNNING)
+        lii_lanes_wake_locked(engine);
+    pthread_mutex_unlock(&engine->lock);
+}
