@@ -92,11 +92,31 @@ static li_status send_notification(const feed *f, const char *name, cJSON *sns)
     return status;
 }
 
-static li_status publish(const feed *f, const char *text)
+static void published(void *invocation, const li_trigger_answer *a)
 {
-    const li_member members[] = { li_member_text("topic", f->target), li_member_text("message", text) };
+    if (a->refusal == LI_OK)
+        li_invocation_respond(invocation, NULL, 0);
+    else
+        li_invocation_fail(invocation, "Feed", li_strerror(a->refusal));
+    li_invocation_release(invocation);
+}
 
-    return li_trigger_occur_with(f->engine, "sns", LI_Z, members, 2, NULL, NULL, NULL, NULL);
+/* LI_OK: the invocation is completed when the events for the topic's subscriptions are stored. */
+static li_status publish(const feed *f, li_invocation *invocation, const char *text)
+{
+    cJSON *message = cJSON_CreateObject();
+    char *json = cJSON_AddStringToObject(message, "topic", f->target) && cJSON_AddStringToObject(message, "message", text)
+                     ? cJSON_PrintUnformatted(message) : NULL;
+    li_status status = LI_E_NOMEM;
+
+    li_invocation_retain(invocation);
+    if (json)
+        status = li_trigger_publish(f->engine, "sns", LI_Z, json, LI_Z, published, invocation, NULL);
+    if (status != LI_OK)
+        li_invocation_release(invocation);
+    cJSON_free(json);
+    cJSON_Delete(message);
+    return status;
 }
 
 static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
@@ -106,18 +126,19 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
     const char *payload = li_invocation_get_payload(invocation, &len), *name = strrchr(f->target, ':') + 1;
     cJSON *event = cJSON_ParseWithLength(payload, len), *sns;
     char *text = strndup(payload, len);
+    int is_topic = strstr(f->target, ":sns:") != NULL;
     li_status status = LI_E_NOMEM;
 
     (void)environment;
     sns = cJSON_GetObjectItemCaseSensitive(cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(event, "Records"), 0), "Sns");
-    if (text && strstr(f->target, ":sns:"))
-        status = publish(f, text);
+    if (text && is_topic)
+        status = publish(f, invocation, text);
     else if (text)
         status = sns ? send_notification(f, name, sns) : send(f, name, "events", text, NULL, 0);
     cJSON_Delete(event);
     free(text);
     if (status == LI_OK)
-        return LI_DONE;
+        return is_topic ? LI_PENDING : LI_DONE;
     li_invocation_fail(invocation, "Feed", li_strerror(status));
     return LI_FAILED;
 }

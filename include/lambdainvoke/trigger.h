@@ -135,12 +135,14 @@ typedef struct li_trigger_answer {
     li_id request_id;          /* of the first one; all zero when nothing was invoked */
     int32_t status;            /* as HTTP has it; 202: accepted, asynchronous */
     int32_t function_error;    /* LI_FUNCTION_ERROR_* of the answer */
+    li_status refusal;         /* of li_trigger_publish: LI_OK, or why an event was not stored. Since 0.3 */
+    uint32_t reserved;
 } li_trigger_answer;
 
 /* Called once; everything is borrowed for the call. From any thread, perhaps before the call that asked returns. */
 typedef void (*li_trigger_answered)(void *user, const li_trigger_answer *answer);
 
-/* li_trigger_occur that tells what the service answers: at once for asynchronous kinds, when the function has answered (or
+/* li_trigger_occur that tells what the service answers: when the queue has accepted or refused the events of asynchronous kinds, when the function has answered (or
  * the service has given up) for the others; of a CloudFormation custom resource (kind "cfn", an occurrence without a
  * responseURL of its own) when the operation has ended: verdict "SUCCESS" or "FAILED" with the answer as body, "timeout",
  * "invalid", "refused" or "nobody".
@@ -148,6 +150,16 @@ typedef void (*li_trigger_answered)(void *user, const li_trigger_answer *answer)
  * Threads: any, also inside a handler. Spec: TRG-8, 90, 91, 99, 100, 110, 111, 117, 123, 205. Since 0.1. */
 LI_API li_status li_trigger_occur_begin(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                                         size_t occurrence_len, li_trigger_answered done, void *user, li_error *err);
+
+/* Like li_trigger_occur_begin, for a caller that acknowledges the source event to a client of its own. done is called when the events for
+ * all matching asynchronous triggers are committed to the queue or refused.
+ * If the queue cannot take an event now (LI_E_FULL, LI_E_NOSPC, LI_E_IO, ...), the service does not retry, because its retries would be
+ * in memory only. Instead, answer->refusal has the reason, and the caller must retry. The events for other triggers may have been stored, so
+ * a retry can deliver duplicates to them. For a PutEvents request, the body has ErrorCode "ThrottlingException" or "InternalFailure" for
+ * each such entry. Permanent errors, such as a missing function, go to the trigger's dead-letter queue as usual.
+ * Errors: as li_trigger_occur_begin. Threads: any, also inside a handler. Since 0.3. */
+LI_API li_status li_trigger_publish(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence, size_t occurrence_len,
+                                    li_trigger_answered done, void *user, li_error *err);
 
 /* One member of an occurrence: by name and type, instead of JSON made by hand. Kinds and their members: li_trigger_kind_form. */
 enum { LI_MEMBER_TEXT = 0,       /* value is text; escaped by the library */

@@ -142,13 +142,35 @@ li_slice lii_bus_short_name(li_slice name)
 
 /* ---- a bus as a destination */
 
+typedef struct record_put {
+    const li_allocator *allocator;
+    li_destination_done done;
+    void *user;
+} record_put;
+
+/* The record counts as delivered only now, when the events that it caused are in the queue. */
+static void put_answered(void *user, const li_trigger_answer *answer)
+{
+    record_put p = *(record_put *)user;
+
+    (void)answer;
+    lii_free(p.allocator, user);
+    p.done(p.user, LI_OK);
+}
+
 static li_status put(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
 {
-    li_status status = lii_events_put_record(self, record);
+    const li_allocator *allocator = lii_engine_allocator(((lii_bus *)self)->engine);
+    record_put *p = lii_alloc(allocator, sizeof *p);
+    li_status status;
 
     (void)err;
-    if (status == LI_OK)
-        done(user, LI_OK);
+    if (!p)
+        return LI_E_NOMEM;
+    *p = (record_put){ allocator, done, user };
+    status = lii_events_put_record(self, record, put_answered, p);
+    if (status != LI_OK)
+        lii_free(allocator, p);
     return status;
 }
 

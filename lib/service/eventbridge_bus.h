@@ -44,10 +44,10 @@ int lii_events_is_event(lii_json_value object);      /* as targets get them */
 li_status lii_events_read(lii_occurrence *o, li_error *err);
 void lii_events_forget(lii_occurrence *o);
 /* ---- eventbridge_s3.c: an object's event on the default bus (TRG-39). */
-void lii_events_of_s3(const lii_occurrence *o);
+li_status lii_events_of_s3(const lii_occurrence *o, li_trigger_answered done, void *user);
 
 /* ---- eventbridge_put.c */
 /* A record of an asynchronous event, put on the bus (INV-232). */
-li_status lii_events_put_record(lii_bus *bus, const li_record *record);
+li_status lii_events_put_record(lii_bus *bus, const li_record *record, li_trigger_answered done, void *user);
 
 #endif

@@ -261,17 +261,12 @@ void lii_events_forget(lii_occurrence *o)
 
 /* ---- putting */
 
-static li_status put_one(li_engine *engine, lii_json_value object, li_trigger_answered done, void *user, li_id *id,
-                         uint64_t *n_matched, li_error *err)
+static li_status put_one(li_engine *engine, lii_json_value object, li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
 {
     lii_occasion *o = NULL;
     li_status status = lii_occasion_new(engine, &lii_events_kind, object.ptr, object.len, &o, err);
 
-    if (status != LI_OK)
-        return status;
-    if (id)
-        *id = lii_occasion_occurrence(o)->ids[0];
-    return lii_occasion_run(o, done, user, n_matched, err);
+    return status == LI_OK ? lii_occasion_run(o, done, user, n_matched, err) : status;
 }
 
 /* One event that a service reports: what is wrong with it is the caller's mistake. */
@@ -284,7 +279,7 @@ static li_status begin_one(li_engine *engine, lii_json_value object, li_trigger_
 
     read_entry(object, form, &e);
     if (!refuse(&e, 0, lii_engine_allocator(engine), &text))
-        return put_one(engine, object, done, user, NULL, n_matched, err);
+        return put_one(engine, object, done, user, n_matched, err);
     return lii_occurrence_wrong(!is_text(e.source)                  ? "source"
                                 : !is_text(e.detail_type)           ? form == DELIVERED ? "detail-type" : "detailType"
                                 : !are_texts(e.resources)           ? "resources"
@@ -310,45 +305,101 @@ static void write_result(lii_json_writer *w, const char *code, const char *text,
     lii_json_close(w, '}');
 }
 
+/* A PutEvents request. It is answered when the queue has accepted or refused the events of all its entries. */
 typedef struct putting {
     li_engine *engine;
-    lii_json_writer results;
-    uint64_t n_failed;
+    li_trigger_answered done;    /* may be NULL */
+    void *user;
+    atomic_uint open;            /* entries without a result, and one while entries are being put */
     uint64_t n_matched;
+    lii_buf body;
+    size_t n;
+    struct put_result {
+        struct putting *request;
+        const char *code;        /* NULL: the entry succeeded */
+        li_error why;
+        uint64_t n_refused;
+        li_id id;
+    } results[LII_QUOTA_PUT_ENTRIES];
 } putting;
+
+static void answer(putting *p)
+{
+    li_trigger_answer a = { .size = sizeof a, .n_matched = p->n_matched, .status = 200 };
+    const struct put_result *r;
+    lii_json_writer w;
+    size_t n_failed = 0;
+
+    for (r = p->results; r < p->results + p->n; r++) {
+        n_failed += r->code != NULL;
+        a.n_refused += r->n_refused;
+        if (a.refusal == LI_OK && r->code && r->n_refused > 0)
+            a.refusal = r->why.status;
+    }
+    lii_buf_addf(&p->body, "{\"FailedEntryCount\":%zu,\"Entries\":[", n_failed);
+    lii_json_begin(&w, &p->body);
+    for (r = p->results; r < p->results + p->n; r++)
+        write_result(&w, r->code, r->why.text, &r->id);
+    lii_buf_add_z(&p->body, "]}");
+    a.verdict = n_failed > 0 ? "partial" : "ok";
+    a.body = p->body.data;
+    a.body_len = p->body.len;
+    p->done(p->user, &a);
+}
+
+static void putting_settle(putting *p)
+{
+    const li_allocator *allocator = lii_engine_allocator(p->engine);
+
+    if (atomic_fetch_sub(&p->open, 1) != 1)
+        return;
+    if (p->done)
+        answer(p);
+    lii_buf_fini(&p->body);
+    lii_free(allocator, p);
+}
+
+static void entry_answered(void *user, const li_trigger_answer *a)
+{
+    struct put_result *r = user;
+
+    r->n_refused = a->n_refused;
+    if (a->refusal != LI_OK) {
+        r->code = a->refusal == LI_E_FULL ? "ThrottlingException" : "InternalFailure";
+        lii_fail(&r->why, a->refusal, LI_DETAIL_NONE, NULL, 0, "The event could not be stored: %s", li_strerror(a->refusal));
+    }
+    putting_settle(r->request);
+}
 
 static void put_entry(putting *p, lii_json_value object)
 {
-    const char *text = NULL, *code;
+    struct put_result *r = &p->results[p->n++];
+    const char *text = "an entry is an object";
+    lii_occasion *o = NULL;
+    li_status status;
     uint64_t n = 0;
-    li_error err = LI_ERROR_INIT;
-    li_id id;
     entry e;
 
-    memset(&id, 0, sizeof id);
+    r->request = p;
+    r->why.size = sizeof r->why;
     read_entry(object, PUT, &e);
-    code = object.type == LII_JSON_OBJECT ? refuse(&e, 1, lii_engine_allocator(p->engine), &text) : "InvalidArgument";
-    if (!code && put_one(p->engine, object, NULL, NULL, &id, &n, &err) != LI_OK) {
-        code = err.status == LI_E_JSON || err.status == LI_E_DEPTH ? "MalformedDetail" : "InternalFailure";
-        text = err.text;
+    r->code = object.type == LII_JSON_OBJECT ? refuse(&e, 1, lii_engine_allocator(p->engine), &text) : "InvalidArgument";
+    if (r->code) {
+        lii_fail(&r->why, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s", text);
+        return;
     }
-    write_result(&p->results, code, text ? text : "an entry is an object", &id);
-    p->n_failed += code != NULL;
+    atomic_fetch_add(&p->open, 1);
+    status = lii_occasion_new(p->engine, &lii_events_kind, object.ptr, object.len, &o, &r->why);
+    if (status == LI_OK) {
+        r->id = lii_occasion_occurrence(o)->ids[0];
+        lii_occasion_occurrence(o)->caller_retries = lii_caller_retries(p->done, p->user);
+        status = lii_occasion_run(o, entry_answered, r, &n, &r->why);
+    }
     p->n_matched += n;
-}
-
-static void answer(const putting *p, const lii_buf *body, li_trigger_answered done, void *user)
-{
-    li_trigger_answer a;
-
-    memset(&a, 0, sizeof a);
-    a.size = sizeof a;
-    a.verdict = p->n_failed > 0 ? "partial" : "ok";
-    a.body = body->data;
-    a.body_len = body->len;
-    a.n_matched = p->n_matched;
-    a.status = 200;
-    done(user, &a);
+    if (status == LI_OK)
+        return;
+    r->code = status == LI_E_JSON || status == LI_E_DEPTH ? "MalformedDetail" : "InternalFailure";
+    atomic_fetch_sub(&p->open, 1);
 }
 
 static size_t length(lii_json_value value)
@@ -374,9 +425,8 @@ static size_t size_of(lii_json_value object)
 static li_status begin_put(li_engine *engine, lii_json_value entries, li_trigger_answered done, void *user, uint64_t *n_matched,
                            li_error *err)
 {
-    putting p = { .engine = engine };
     lii_json_value value;
-    lii_buf results, body;
+    putting *p;
     size_t at = 0, n = 0, bytes = 0;
 
     while (lii_json_next(entries, &at, NULL, &value)) {
@@ -388,28 +438,23 @@ static li_status begin_put(li_engine *engine, lii_json_value entries, li_trigger
     if (bytes >= LII_QUOTA_PUT_BYTES)
         return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_OCCURRENCE, "Entries", LI_Z,
                         "Total size of the entries in the request is over the limit.");
-    lii_buf_init(&results, lii_engine_allocator(engine));
-    lii_buf_init(&body, lii_engine_allocator(engine));
+    p = lii_calloc(lii_engine_allocator(engine), 1, sizeof *p);
+    if (p)
+        lii_buf_init(&p->body, lii_engine_allocator(engine));
     /* The answer's memory is got before anything is put: what was put is always told. */
-    lii_buf_reserve(&results, LII_QUOTA_PUT_ENTRIES * (TEXT_MAX + 128));
-    lii_buf_reserve(&body, LII_QUOTA_PUT_ENTRIES * (TEXT_MAX + 128) + 64);
-    if (results.status == LI_OK && body.status == LI_OK) {
-        lii_json_begin(&p.results, &results);
-        for (at = 0; lii_json_next(entries, &at, NULL, &value);)
-            put_entry(&p, value);
-        lii_buf_addf(&body, "{\"FailedEntryCount\":%llu,\"Entries\":[%.*s]}", (unsigned long long)p.n_failed, (int)results.len,
-                     results.data);
-    }
-    if (results.status != LI_OK || body.status != LI_OK)
-        n = 0;
-    else if (done)
-        answer(&p, &body, done, user);
-    lii_buf_fini(&results);
-    lii_buf_fini(&body);
-    if (n == 0)
+    if (!p || lii_buf_reserve(&p->body, LII_QUOTA_PUT_ENTRIES * (TEXT_MAX + 128) + 64) != LI_OK) {
+        lii_free(lii_engine_allocator(engine), p);
         return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for events; nothing was put");
+    }
+    p->engine = engine;
+    p->done = done;
+    p->user = user;
+    atomic_init(&p->open, 1);
+    for (at = 0; lii_json_next(entries, &at, NULL, &value);)
+        put_entry(p, value);
     if (n_matched)
-        *n_matched = p.n_matched;
+        *n_matched = p->n_matched;
+    putting_settle(p);
     return LI_OK;
 }
 
@@ -422,7 +467,7 @@ li_status lii_events_begin(li_engine *engine, lii_json_value object, li_trigger_
                                           : begin_one(engine, object, done, user, n_matched, err);
 }
 
-li_status lii_events_put_record(lii_bus *bus, const li_record *record)
+li_status lii_events_put_record(lii_bus *bus, const li_record *record, li_trigger_answered done, void *user)
 {
     int64_t is_new_name = 0;
     lii_json_writer w;
@@ -450,7 +495,7 @@ li_status lii_events_put_record(lii_bus *bus, const li_record *record)
     status = text.status;
     object = lii_json_root(text.data, text.len);
     if (status == LI_OK)
-        status = put_one(bus->engine, object, NULL, NULL, NULL, NULL, NULL);
+        status = put_one(bus->engine, object, done, user, NULL, NULL);
     lii_buf_fini(&text);
     return status;
 }

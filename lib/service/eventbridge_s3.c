@@ -121,7 +121,7 @@ static void write_detail(lii_json_writer *w, const lii_occurrence *o, const stru
     lii_json_close(w, '}');
 }
 
-void lii_events_of_s3(const lii_occurrence *o)
+li_status lii_events_of_s3(const lii_occurrence *o, li_trigger_answered done, void *user)
 {
     const li_s3_occurrence *s3 = o->state;
     const struct change *c = change_of(s3->event_name);
@@ -130,7 +130,7 @@ void lii_events_of_s3(const lii_occurrence *o)
     lii_buf text, arn;
 
     if (!c)
-        return;
+        return LI_E_NOTSUP;
     lii_buf_init(&text, lii_engine_allocator(o->engine));
     lii_buf_init(&arn, lii_engine_allocator(o->engine));
     lii_buf_addf(&arn, "arn:%s:s3:::%.*s", li_engine_get_partition(o->engine), (int)s3->bucket.len, s3->bucket.ptr);
@@ -147,9 +147,10 @@ void lii_events_of_s3(const lii_occurrence *o)
     lii_json_close(&w, '}');
     status = text.status == LI_OK ? arn.status : text.status;
     if (status == LI_OK)
-        status = lii_events_begin(o->engine, lii_json_root(text.data, text.len), NULL, NULL, NULL, NULL);
+        status = lii_events_begin(o->engine, lii_json_root(text.data, text.len), done, user, NULL, NULL);
     if (status != LI_OK)
         lii_engine_journal(o->engine, LI_STEP_TRIGGER, NULL, "", 0, "bus-not-told");
     lii_buf_fini(&text);
     lii_buf_fini(&arn);
+    return status;
 }

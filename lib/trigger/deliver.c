@@ -123,6 +123,12 @@ static void refused(lii_trigger_delivery *d, li_status status)
         t->kind->code->refused(t, status);
     if (d->occasion && !d->is_told)
         atomic_fetch_add(&d->occasion->n_refused, 1);
+    if (d->occasion && d->occasion->occurrence.caller_retries && !lii_is_client_error(status)) {
+        atomic_fetch_add_explicit(&t->failures, 1, memory_order_relaxed);
+        lii_occasion_refuse(d->occasion, status);
+        delivery_free(d);
+        return;
+    }
     if (t->type == LI_EVENT && lii_service_wait(retry, status, d->attempts, li_engine_now_ms(t->engine) - d->first_ms,
                                                 &wait_ms) &&
         wait_for_next(d, wait_ms))
@@ -347,6 +353,8 @@ void lii_deliveries_free(lii_triggers *r)
     while ((d = r->locked.waiting) != NULL) {
         lii_timer_cancel(r->engine, &d->timer);
         unlink_waiting(r, d);
+        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN, "%s: an event of trigger %s is lost: it was waiting in memory for a retry after %s",
+                d->trigger->journal_name, d->trigger->id, atomic_load(&d->trigger->last_result));
         delivery_free(d);
     }
     while ((t = r->locked.tries) != NULL) {

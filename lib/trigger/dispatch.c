@@ -94,7 +94,20 @@ static void tell(lii_occasion *o)
     told.request_id = o->request_id;
     told.status = a->status;
     told.function_error = o->function_error;
+    told.refusal = atomic_load(&o->refusal);
+    if (told.refusal != LI_OK) {
+        told.status = told.refusal == LI_E_FULL ? 429 : 500;
+        told.verdict = "refused";
+    }
     o->done(o->user, &told);
+}
+
+void lii_occasion_refuse(lii_occasion *o, li_status status)
+{
+    int none = LI_OK;
+
+    if (o->occurrence.caller_retries)
+        atomic_compare_exchange_strong(&o->refusal, &none, status);
 }
 
 void lii_occasion_settle(lii_occasion *o)
@@ -240,15 +253,79 @@ static int is_refused(lii_occasion *o)
     return code && code->refuse && code->refuse(&o->occurrence, &o->answer);
 }
 
+/* ---- an occasion that waits for others */
+
+static void part_answered(void *whole, const li_trigger_answer *answer)
+{
+    lii_occasion *o = whole;
+
+    atomic_fetch_add(&o->n_refused, answer->n_refused);
+    if (answer->refusal != LI_OK)
+        lii_occasion_refuse(o, answer->refusal);
+    lii_occasion_settle(o);
+}
+
+static void part_begin(lii_occasion *whole)
+{
+    atomic_fetch_add(&whole->refs, 1);
+    atomic_fetch_add(&whole->open, 1);
+}
+
+void lii_published(void *publisher, const li_trigger_answer *answer)
+{
+    lii_publisher p = *(lii_publisher *)publisher;
+
+    lii_free(p.allocator, publisher);
+    p.done(p.user, answer);
+}
+
+int lii_caller_retries(li_trigger_answered done, const void *user)
+{
+    return done == lii_published || (done == part_answered && ((const lii_occasion *)user)->occurrence.caller_retries);
+}
+
+void lii_occasion_begin(lii_occasion *o, li_trigger_answered done, void *user)
+{
+    o->done = done;
+    o->user = user;
+    o->occurrence.caller_retries |= lii_caller_retries(done, user);
+}
+
+li_status lii_occasion_run_part(lii_occasion *whole, lii_occasion *part, uint64_t *n_matched, li_error *err)
+{
+    li_status status;
+
+    part_begin(whole);
+    status = lii_occasion_run(part, part_answered, whole, n_matched, err);
+    if (status != LI_OK)
+        lii_occasion_settle(whole);
+    return status;
+}
+
+void lii_occasion_end(lii_occasion *o, uint64_t n_matched)
+{
+    o->n_matched = n_matched;
+    answer_at_once(o, n_matched);
+    lii_occasion_settle(o);
+}
+
 /* What occurs in a bucket may also be an event on the default bus (TRG-39). */
-static void tell_bus(const lii_occurrence *o)
+static void tell_bus(lii_occasion *o)
 {
     const lii_trigger_kind *events = NULL;
     int64_t is_on = 0;
+    li_status status;
 
-    if (o->kind == &lii_s3_kind && li_config_get(o->engine, "s3.event_bridge", &is_on) == LI_OK && is_on &&
-        lii_kind_known(o->engine, LII_S("events"), &events, NULL) == LI_OK)
-        events->code->hears_s3(o);
+    if (o->occurrence.kind != &lii_s3_kind || li_config_get(o->engine, "s3.event_bridge", &is_on) != LI_OK || !is_on ||
+        lii_kind_known(o->engine, LII_S("events"), &events, NULL) != LI_OK)
+        return;
+    part_begin(o);
+    status = events->code->hears_s3(&o->occurrence, part_answered, o);
+    if (status == LI_OK)
+        return;
+    if (status == LI_E_NOMEM)
+        lii_occasion_refuse(o, status);
+    lii_occasion_settle(o);
 }
 
 static li_status no_memory(li_error *err)
@@ -282,6 +359,7 @@ static void deliver_to(lii_occasion *o, li_trigger *const *list, size_t n)
         if (lii_deliver(list[i], o, i == 0) == LI_OK)
             continue;
         lii_trigger_failed(list[i], LI_E_NOMEM);
+        lii_occasion_refuse(o, LI_E_NOMEM);
         atomic_fetch_add(&o->n_refused, 1);
         lii_occasion_settle(o);
         lii_trigger_release(list[i]);
@@ -308,15 +386,14 @@ li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user
         lii_occasion_release(o);
         return status;
     }
-    o->done = done;
-    o->user = user;
+    lii_occasion_begin(o, done, user);
     o->n_matched = n;
     answer_at_once(o, n);
     deliver_to(o, list, n);
     lii_free(r->allocator, list);
     if (n_matched)
         *n_matched = n;
-    tell_bus(&o->occurrence);
+    tell_bus(o);
     lii_occasion_settle(o);
     return LI_OK;
 }

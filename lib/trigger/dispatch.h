@@ -16,11 +16,12 @@ struct lii_occasion {
     lii_reaction answer;           /* of the first trigger */
     li_id request_id;
     int32_t function_error;
-    int32_t reserved;
+    atomic_int refusal;          /* li_trigger_answer.refusal: the first one */
     char text[];                 /* the occurrence's own bytes */
 };
 
 void lii_occasion_release(lii_occasion *o);
+void lii_occasion_refuse(lii_occasion *o, li_status status);   /* an event was not stored; this counts only if the caller retries */
 /* One thing less to wait for; the last one tells the answer. Releases a reference. */
 void lii_occasion_settle(lii_occasion *o);
 /* One event to one trigger; takes over a reference to each, unless there is no memory. */

@@ -45,6 +45,24 @@ li_status li_trigger_occur_begin(li_engine *engine, const char *kind, size_t kin
     return begin(engine, kind, kind_len, occurrence, occurrence_len, done, user, NULL, err);
 }
 
+li_status li_trigger_publish(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence, size_t occurrence_len,
+                             li_trigger_answered done, void *user, li_error *err)
+{
+    li_status status = engine && done ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine or done");
+    lii_publisher *p;
+
+    if (status != LI_OK)
+        return status;
+    p = lii_alloc(lii_engine_allocator(engine), sizeof *p);
+    if (!p)
+        return lii_no_memory(err, "the occurrence");
+    *p = (lii_publisher){ lii_engine_allocator(engine), done, user };
+    status = begin(engine, kind, kind_len, occurrence, occurrence_len, lii_published, p, NULL, err);
+    if (status != LI_OK)
+        lii_free(lii_engine_allocator(engine), p);
+    return status;
+}
+
 static li_status write_member(lii_json_writer *w, const li_member *m, li_error *err)
 {
     li_slice value = lii_measured(m->value);

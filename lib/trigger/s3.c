@@ -304,35 +304,27 @@ static li_status read_occurrence(lii_occurrence *o, li_error *err)
 
 /* ---- events as functions get them, and as servers that speak S3 send them: each record occurs */
 
-static void tell(li_trigger_answered done, void *user, uint64_t n_matched)
-{
-    li_trigger_answer a;
-
-    memset(&a, 0, sizeof a);
-    a.size = sizeof a;
-    a.status = n_matched ? 202 : 200;
-    a.verdict = n_matched ? "accepted" : "nobody";
-    a.n_matched = n_matched;
-    done(user, &a);
-}
-
 /* First all are read, then all occur: one that is wrong stops the others, too. A test event has none. */
 static li_status occur_records(li_engine *engine, lii_json_value records, li_trigger_answered done, void *user, uint64_t *n_matched,
                                li_error *err)
 {
     uint64_t n = 0, n_all = 0, n_this;
     li_status status = LI_OK;
+    lii_occasion *whole = NULL;
     lii_json_value record;
     int is_real;
     size_t at;
 
+    if (lii_occasion_new(engine, &lii_s3_kind, NULL, 0, &whole, err) != LI_OK)
+        return LI_E_NOMEM;
+    lii_occasion_begin(whole, done, user);
     for (is_real = 0; is_real < 2; is_real++)
         for (at = 0; status == LI_OK && lii_json_next(records, &at, NULL, &record);) {
             lii_occasion *o = NULL;
 
             status = lii_occasion_new(engine, &lii_s3_kind, record.ptr, record.len, &o, err);
             if (status == LI_OK && is_real) {
-                status = lii_occasion_run(o, n == 1 ? done : NULL, user, &n_this, err);
+                status = n == 1 ? lii_occasion_run(o, done, user, &n_this, err) : lii_occasion_run_part(whole, o, &n_this, err);
                 n_all += status == LI_OK ? n_this : 0;
             } else if (status == LI_OK) {
                 status = read_occurrence(lii_occasion_occurrence(o), err);
@@ -342,8 +334,9 @@ static li_status occur_records(li_engine *engine, lii_json_value records, li_tri
         }
     if (status == LI_OK && n_matched)
         *n_matched = n_all;
-    if (status == LI_OK && done && n != 1)
-        tell(done, user, n_all);
+    if (status != LI_OK || n == 1)       /* the caller gets an error, or the answer of the only record */
+        lii_occasion_begin(whole, NULL, NULL);
+    lii_occasion_end(whole, n_all);
     return status;
 }
 

@@ -43,6 +43,7 @@
     F(li_status, lii_occasion_new, (li_engine *engine, const lii_trigger_kind *kind, const char *text, size_t len,      \
                                     lii_occasion **out, li_error *err), (engine, kind, text, len, out, err))            \
     F(lii_occurrence *, lii_occasion_occurrence, (lii_occasion *occasion), (occasion))                                  \
+    F(int, lii_caller_retries, (li_trigger_answered done, const void *user), (done, user))                              \
     V(lii_occasion_free, (lii_occasion *occasion), (occasion))                                                          \
     F(li_status, lii_occasion_run, (lii_occasion *occasion, li_trigger_answered done, void *user, uint64_t *n_matched,  \
                                     li_error *err), (occasion, done, user, n_matched, err))                             \

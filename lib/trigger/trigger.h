@@ -100,7 +100,7 @@ typedef struct lii_kind_code {
     li_status (*begin)(li_engine *engine, lii_json_value object, li_trigger_answered done, void *user, uint64_t *n_matched,
                        li_error *err);
     /* Of kind events: something happened in a bucket, and the setting s3.event_bridge is 1. */
-    void (*hears_s3)(const lii_occurrence *o);
+    li_status (*hears_s3)(const lii_occurrence *o, li_trigger_answered done, void *user);     /* LI_OK: done is called once */
     /* The answer to an event of kinds whose functions send it another way; token: what the event named. */
     li_status (*respond)(li_engine *engine, li_slice token, li_slice answer, li_error *err);
 } lii_kind_code;
@@ -226,7 +226,7 @@ struct lii_occurrence {
     li_id ids[4];
     void *state;                 /* of kind->code */
     uint32_t attempt;            /* of kinds that count, which have one delivery an occurrence; 0: the first */
-    uint32_t reserved;
+    int32_t caller_retries;      /* of li_trigger_publish: an event that the queue cannot take now is reported, not retried */
 };
 
 /* Members by name; dots go down. */
@@ -338,6 +338,18 @@ void lii_occasion_free(lii_occasion *occasion);      /* one that is not run */
 /* Read, matched, delivered; releases the occasion. done is called once, when LI_OK is returned. */
 li_status lii_occasion_run(lii_occasion *occasion, li_trigger_answered done, void *user, uint64_t *n_matched,
                            li_error *err);
+/* Run an occasion as a part of another one, which is not answered before this one is. Releases the part. */
+li_status lii_occasion_run_part(lii_occasion *whole, lii_occasion *part, uint64_t *n_matched, li_error *err);
+void lii_occasion_end(lii_occasion *whole, uint64_t n_matched);    /* all parts have been run; releases it */
+void lii_occasion_begin(lii_occasion *whole, li_trigger_answered done, void *user);    /* before its parts; it has no triggers of its own */
+/* The callback of li_trigger_publish, with a lii_publisher. Occasions recognize such a caller by it. */
+typedef struct lii_publisher {
+    const li_allocator *allocator;
+    li_trigger_answered done;
+    void *user;
+} lii_publisher;
+void lii_published(void *publisher, const li_trigger_answer *answer);
+int lii_caller_retries(li_trigger_answered done, const void *user);
 /* The trigger that would have it, with a reference more; NULL: nobody. Of kinds whose occurrences need no reading first. */
 li_status lii_occurrence_taker(const lii_occurrence *o, li_trigger **taker);
 li_status lii_trigger_allowed(const li_trigger *t);  /* LI_E_DENIED: the policy is enforced and says nothing of it */

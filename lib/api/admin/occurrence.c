@@ -9,6 +9,10 @@ static void occurred(void *user, const li_trigger_answer *a)
     lii_json_writer w;
     size_t i;
 
+    if (a->refusal != LI_OK) {
+        lii_reply_status(request, a->refusal, NULL);
+        return;
+    }
     lii_json_begin(&w, &request->out);
     lii_json_open(&w, '{');
     lii_json_member_u64(&w, "Matched", a->n_matched);
@@ -66,7 +70,7 @@ static void occur(lii_request *request)
         status = longer.status;
     }
     if (status == LI_OK)
-        status = li_trigger_occur_begin(request->engine, kind.ptr, kind.len, body.ptr, body.len, occurred, request, &err);
+        status = li_trigger_publish(request->engine, kind.ptr, kind.len, body.ptr, body.len, occurred, request, &err);
     lii_buf_fini(&longer);
     if (status != LI_OK)
         lii_reply_plain(request, status == LI_E_NOT_FOUND ? LI_E_INVALID : status, &err);

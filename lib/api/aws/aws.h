@@ -35,7 +35,8 @@ typedef struct lii_aws_queue {
     int32_t is_by_content;       /* messages without a deduplication id have the sum of their body */
 } lii_aws_queue;
 const char *lii_aws_text(const struct cJSON *map, const char *name);      /* "": there is none */
-/* Send what SendMessage has, and add the members of its answer. An error: its code and text. */
+/* Send what SendMessage has, and add the members of its answer. An error: its code and text; *code is NULL if the message is valid
+ * and could not be stored. */
 li_status lii_aws_message_send(const lii_aws_queue *q, const struct cJSON *message, lii_json_writer *w, const char **code, const char **why);
 
 /* Answer with what is in out, JSON. */
@@ -45,6 +46,10 @@ void lii_aws_form_reply(const lii_aws_call *call);
 struct cJSON *lii_aws_form_read(li_slice form);
 /* Answer with an error in the words of the service's protocol. */
 void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Answer that a message could not be stored, with an error that the SDKs retry: a throttle for LI_E_FULL, and 500 otherwise. */
+void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status);
+const char *lii_aws_unstored_code(const char *service, li_status status);
+const char *lii_aws_unstored_text(li_status status);
 /* Add text between two marks of XML. */
 void lii_aws_xml(lii_buf *out, const char *text, size_t len);
 

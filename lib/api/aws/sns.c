@@ -64,6 +64,17 @@ static void write_attributes(li_slice form, char *room, lii_json_writer *w)
     lii_json_close(w, '}');
 }
 
+/* The response was written before the message was published. */
+static void published(void *user, const li_trigger_answer *answer)
+{
+    lii_aws_call call = { user, "sns", "Publish", LII_AWS_QUERY };
+
+    if (answer->refusal != LI_OK)
+        lii_aws_refuse_unstored(&call, answer->refusal);
+    else
+        lii_reply_raw(call.request, 200, "text/xml", call.request->out.data, call.request->out.len);
+}
+
 static void publish(const lii_aws_call *call)
 {
     lii_request *request = call->request;
@@ -93,17 +104,18 @@ static void publish(const lii_aws_call *call)
         lii_json_close(&w, '}');
         status = occurrence.status;
     }
-    if (status == LI_OK)
-        status = li_trigger_occur(request->engine, "sns", LI_Z, occurrence.data, occurrence.len, NULL, &err);
-    lii_free(&lii_malloc_allocator, room);
-    lii_buf_fini(&occurrence);
-    if (status != LI_OK) {
-        lii_aws_refuse(call, status == LI_E_NOMEM ? 500 : 400, status == LI_E_NOMEM ? "InternalError" : "InvalidParameter", "Invalid parameter: %s", err.text);
-        return;
-    }
     lii_buf_addf(&request->out, "<PublishResponse xmlns=\"http://sns.amazonaws.com/doc/2010-03-31/\"><PublishResult><MessageId>%s</MessageId></PublishResult>"
                  "<ResponseMetadata><RequestId>%s</RequestId></ResponseMetadata></PublishResponse>", id_text, id_text);
-    lii_reply_raw(request, 200, "text/xml", request->out.data, request->out.len);
+    if (status == LI_OK)
+        status = request->out.status;
+    if (status == LI_OK)
+        status = li_trigger_publish(request->engine, "sns", LI_Z, occurrence.data, occurrence.len, published, request, &err);
+    lii_free(&lii_malloc_allocator, room);
+    lii_buf_fini(&occurrence);
+    if (status == LI_E_NOMEM)
+        lii_aws_refuse_unstored(call, status);
+    else if (status != LI_OK)
+        lii_aws_refuse(call, 400, "InvalidParameter", "Invalid parameter: %s", err.text);
 }
 
 const lii_aws_operation lii_sns_operations[] = { { "sns", "Publish", publish }, { NULL, NULL, NULL } };

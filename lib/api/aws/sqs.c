@@ -56,16 +56,20 @@ static void send_message(const lii_aws_call *call)
     cJSON *body = read_body(call);
     const char *code, *why;
     lii_json_writer w;
+    li_status status;
     lii_aws_queue q;
 
     if (body && find(call, body, &q)) {
         lii_json_begin(&w, &call->request->out);
         lii_json_open(&w, '{');
-        if (lii_aws_message_send(&q, body, &w, &code, &why) == LI_OK) {
-            lii_json_close(&w, '}');
+        status = lii_aws_message_send(&q, body, &w, &code, &why);
+        lii_json_close(&w, '}');
+        if (status == LI_OK)
             lii_aws_reply(call);
-        } else
+        else if (code)
             lii_aws_refuse(call, 400, code, "%s", why);
+        else
+            lii_aws_refuse_unstored(call, status);
     }
     cJSON_Delete(body);
 }
@@ -76,7 +80,7 @@ static void send_each(const lii_aws_call *call, const lii_aws_queue *q, const cJ
     li_status results[BATCH_MAX];
     const cJSON *each;
     lii_json_writer w;
-    int i = 0;
+    int i = 0, n_unstored = 0;
 
     lii_json_begin(&w, &call->request->out);
     lii_json_open(&w, '{');
@@ -91,10 +95,15 @@ static void send_each(const lii_aws_call *call, const lii_aws_queue *q, const cJ
         lii_json_member_string(&w, "Id", lii_aws_text(each, "Id"), LI_Z);
         results[i] = lii_aws_message_send(q, each, &w, &codes[i], &whys[i]);
         lii_json_close(&w, '}');
+        n_unstored += results[i] != LI_OK && !codes[i];
         if (results[i++] != LI_OK) {             /* it stands among the others */
             call->request->out.len = len;
             w = before;
         }
+    }
+    if (i > 0 && n_unstored == i) {              /* the SDKs retry a failed request, but not the failed entries of a successful one */
+        lii_aws_refuse_unstored(call, results[0]);
+        return;
     }
     lii_json_close(&w, ']');
     lii_json_key(&w, "Failed");
@@ -105,8 +114,8 @@ static void send_each(const lii_aws_call *call, const lii_aws_queue *q, const cJ
             lii_json_open(&w, '{');
             lii_json_member_string(&w, "Id", lii_aws_text(each, "Id"), LI_Z);
             lii_json_key(&w, "SenderFault");
-            lii_json_bool(&w, 1);
-            lii_json_member_string(&w, "Code", strchr(codes[i - 1], '#') + 1, LI_Z);
+            lii_json_bool(&w, codes[i - 1] != NULL);
+            lii_json_member_string(&w, "Code", codes[i - 1] ? strchr(codes[i - 1], '#') + 1 : lii_aws_unstored_code("sqs", results[i - 1]), LI_Z);
             lii_json_member_string(&w, "Message", whys[i - 1], LI_Z);
             lii_json_close(&w, '}');
         }

@@ -179,8 +179,8 @@ li_status lii_aws_message_send(const lii_aws_queue *q, const cJSON *message, lii
     }
     if (status != LI_OK) {
         if (status != LI_E_VALIDATION) {
-            *code = "com.amazonaws.sqs#InvalidMessageContents";
-            *why = li_strerror(status);
+            *code = status == LI_E_TOO_LARGE ? "com.amazonaws.sqs#InvalidMessageContents" : NULL;
+            *why = lii_aws_unstored_text(status);
         }
         return status;
     }
