@@ -139,6 +139,8 @@ static li_status set_up(host *h, generation *g, li_error *err)
         status = template_apply(h, g, err);
     if (status == LI_OK)
         status = runtimes_attach(h, g, err);
+    if (status == LI_OK && !h->current)
+        h->current = g;          /* a stored event can start a runtime process at once, which looks for its code there */
     if (status == LI_OK && h->options.clock == CLOCK_REAL)
         status = li_engine_start(g->engine, h->options.workers, err);
     return status;

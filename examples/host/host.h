@@ -259,7 +259,7 @@ int modules_load(host *h);
 int module_load(const char *file, li_module *module);
 
 /* ---- generation.c */
-generation *generation_new(host *h);                       /* NULL: said on stderr */
+generation *generation_new(host *h);                       /* NULL: said on stderr. The first becomes the current one */
 generation *generation_take(host *h);                      /* the current one; it stays until its n_requests is less by one */
 int generation_try(host *h);                               /* 0, or -1 and said: the template cannot be made */
 int generation_free(const host *h, generation *g, uint64_t deadline_ms);   /* 1: gone; 0: something still runs */

@@ -62,8 +62,7 @@ static int start(host *h)
         return -1;
     if (clock_start(h) != 0 || runtimes_start(h) != 0)
         return -1;
-    h->current = generation_new(h);
-    if (!h->current || http_start(h) != 0)
+    if (!generation_new(h) || http_start(h) != 0)
         return -1;
     return o->port_file ? write_port_file(o) : 0;
 }
