@@ -341,6 +341,24 @@ def map_page(headers):
     return page
 
 
+def constant(path: str, name: str) -> int:
+    """The value of a constant in a C file. NAME:N is the Nth unsigned number in the initializer NAME."""
+    name, _, place = name.partition(":")
+    text = read(path).replace("\\\n", " ")
+    if place:
+        return int(re.findall(r"(\d+)u", re.search(rf"#define {name} (.*)", text)[1])[int(place) - 1])
+    number, shift = re.search(rf"\b{name} (?:= |UINT64_C\()?(\d+)(?: << (\d+))?", text).groups()
+    return int(number) << int(shift or 0)
+
+
+def fixed_limits() -> list[str]:
+    lines = [".Sh FIXED LIMITS", "No setting changes the following limits.", "The limits on connections and requests are options of",
+             ".Xr lambdainvoked 8 ,", "and those on the options of triggers are in", ".Xr lambdainvoke-triggers 7 ."]
+    for row in (line.split("\t") for line in read("man", "fixed-limits.tsv").splitlines() if not line.startswith("#")):
+        lines += [".Ss " + row[0]] if len(row) == 1 else fill(row[2].format(constant(row[0], row[1])))
+    return lines
+
+
 def limits_page():
     rows = re.findall(r'X\((\w+), "([^"]+)", (.*?), (.*?), (.*?),\s*"([^"]+)"\)',
                       read("lib", "engine", "base", "limits.h").replace("\\\n", "\n"), re.S)
@@ -359,7 +377,7 @@ def limits_page():
         if name in counted:
             page += ["What is in use is counted; beyond it " + ("the oldest goes." if counted[name] == "LI_OK" else
                                                                  "the newest gets\n.Er " + counted[name] + " .")]
-    return page + [".El", ".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", ".Xr lambdainvoke-engine 3"]
+    return page + [".El", *fixed_limits(), ".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", ".Xr lambdainvoke-engine 3"]
 
 
 def option_type(field):
