@@ -241,9 +241,12 @@ int cli_read_options(const char *command, const cli_option *options, int argc, c
         table[n].val = FIRST + n;
     }
     optind = 1;
-    while ((c = getopt_long(argc, argv, "", table, NULL)) != -1) {
+    while ((c = getopt_long(argc, argv, ":", table, NULL)) != -1) {    /* getopt's own message would not be redacted */
         if (c < FIRST) {
-            cli_usage(command, "see above", NULL);
+            const char letter[] = { '-', (char)optopt, '\0' };
+
+            cli_usage(command, c == ':' ? "this option requires an argument" : "unrecognized or ambiguous option",
+                      optopt > 0 && optopt < FIRST ? letter : argv[optind - 1]);
             return -1;
         }
         if (options[c - FIRST].text)

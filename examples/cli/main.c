@@ -1,10 +1,13 @@
 /* main.c - lambdainvoke: the library's tools on the command line. A command is a row here and a file beside. */
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <lambdainvoke/lambdainvoke.h>
 
 #include "cli.h"
+
+enum { MESSAGE = 16384 };
 
 static const cli_command *const commands[] = {
     &cli_queue,
@@ -27,23 +30,39 @@ static const cli_command *find(const char *name)
     return NULL;
 }
 
+static char **arguments;
+
+/* Any argument may be a URI with a password, and so may the endpoint in the environment. */
+static const char *redacted(char *text, size_t size)
+{
+    int i;
+
+    for (i = 1; arguments[i]; i++)
+        li_uri_redact(text, size, arguments[i], LI_Z);
+    li_uri_redact(text, size, getenv("LAMBDAINVOKE_ENDPOINT"), LI_Z);
+    return text;
+}
+
 int cli_usage(const char *command, const char *what, const char *value)
 {
-    fprintf(stderr, "lambdainvoke%s%s: %s%s%s\nTry: lambdainvoke%s%s --help\n", command ? " " : "", command ? command : "", what,
-            value ? ": " : "", value ? value : "", command ? " " : "", command ? command : "");
+    char text[MESSAGE];
+
+    snprintf(text, sizeof text, "%s%s%s", what, value ? ": " : "", value ? value : "");
+    fprintf(stderr, "lambdainvoke%s%s: %s\nTry: lambdainvoke%s%s --help\n", command ? " " : "", command ? command : "",
+            redacted(text, sizeof text), command ? " " : "", command ? command : "");
     return CLI_USAGE;
 }
 
 int cli_fail(const char *command, const char *format, ...)
 {
+    char text[MESSAGE];
     va_list args;
 
     fflush(stdout);
-    fprintf(stderr, "lambdainvoke %s: ", command);
     va_start(args, format);
-    vfprintf(stderr, format, args);
+    vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    fputc('\n', stderr);
+    fprintf(stderr, "lambdainvoke %s: %s\n", command, redacted(text, sizeof text));
     return CLI_FAILED;
 }
 
@@ -79,6 +98,7 @@ int main(int argc, char **argv)
 {
     const cli_command *command;
 
+    arguments = argv;
     if (argc < 2)
         return cli_usage(NULL, "a command is needed", NULL);
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0)

@@ -101,6 +101,8 @@ li_status endpoints_connect(const host_options *o, li_engine *engine, const li_p
             refuse_all(parts, n_parts, endpoints[i].service, err);
             status = LI_E_NOTSUP;
         }
+    for (i = 0; status != LI_OK && i < o->n_endpoints; i++)    /* without NAME=, a part of the URI is taken for the name */
+        li_uri_redact(err->text, sizeof err->text, o->endpoints[i], LI_Z);
     return status;
 }
 

@@ -91,13 +91,48 @@ static const struct number {
 
 enum { N_NUMBERS = sizeof numbers / sizeof numbers[0] };
 
+static char **arguments;        /* any of them may be a URI with a password */
+
 /* Returns the exit status of a wrong command line. */
 static int refuse(const char *what, const char *value)
 {
-    if (what)
-        fprintf(stderr, "lambdainvoked: %s%s%s\n", what, value ? ": " : "", value ? value : "");
-    fprintf(stderr, "Try: lambdainvoked --help\n");
+    char text[2000];
+    int i;
+
+    snprintf(text, sizeof text, "%s%s%s", what, value ? ": " : "", value ? value : "");
+    for (i = 1; arguments[i]; i++)
+        li_uri_redact(text, sizeof text, arguments[i], LI_Z);
+    fprintf(stderr, "lambdainvoked: %s\nTry: lambdainvoked --help\n", text);
     return 2;
+}
+
+/* The shell splits an unquoted password at its spaces, so a stray argument is redacted together with its neighbours. */
+static int refuse_stray(const char *what, const char *argument)
+{
+    char text[2000], line[8000] = "";
+    char **given;
+
+    for (given = arguments + 1; *given; given++)
+        snprintf(line + strlen(line), sizeof line - strlen(line), "%s ", *given);
+    snprintf(text, sizeof text, "%s", argument);
+    li_uri_redact(text, sizeof text, line, LI_Z);
+    return refuse(what, text);
+}
+
+/* Later messages quote the values of these options, so a URI with a secret that was given to one of them by mistake is refused here. */
+static int is_misplaced_uri(int option, const char *value)
+{
+    int is_input = option == HANDLERS || option == TEMPLATE || option == ENV_VARS || option == CREDENTIALS || option == ENDPOINT_KEYS ||
+                   option == TLS_CERT || option == TLS_KEY || option == ACCOUNT || option == REGION || option == CONFIG_ENV;
+    int is_other = option == DATA || option == PORT_FILE || option == CODE || option == NAMES || option == ATTACH;
+    char given[2000], text[sizeof given];
+
+    if (!is_input && !(is_other && strstr(value, "://")))
+        return 0;
+    snprintf(given, sizeof given, "%s", value);
+    memcpy(text, given, sizeof text);
+    li_uri_redact(text, sizeof text, value, LI_Z);
+    return strcmp(text, given) != 0 && access(value, F_OK) != 0;
 }
 
 /* A whole number and nothing else: 0, or -1. */
@@ -178,6 +213,8 @@ static int take(host_options *o, int option, const char *value)
     static const char *const logs[] = { "text", "json", NULL };
     static const char *const levels[] = { "", "error", "warning", "info", "debug", NULL }; /* by LI_LOG_* */
 
+    if (is_misplaced_uri(option, value))
+        return refuse("only --queue and --endpoint take a URI, and there is no file of this name", value);
     switch (option) {
     case LISTEN:
         return read_listen(o->address, &o->port, value) == 0 ? 0 : refuse("--listen takes ADDRESS:PORT, not", value);
@@ -269,8 +306,7 @@ static int take(host_options *o, int option, const char *value)
         o->tls_key = value;
         return 0;
     default:
-        return option >= NUMBER ? take_number(o, &numbers[option - NUMBER], value)
-                                : refuse(NULL, NULL);    /* getopt has said what is wrong */
+        return take_number(o, &numbers[option - NUMBER], value);
     }
 }
 
@@ -365,14 +401,23 @@ int options_read(host_options *o, int argc, char **argv)
         { "version", no_argument, NULL, VERSION },
     };
     struct option *row = table;
-    int option, exit_status, i;
+    const char *stray = NULL;
+    int option, exit_status, at, i;
 
     while (row->name)
         row++;
     for (i = 0; i < N_NUMBERS; i++)                  /* the last row stays empty */
         *row++ = (struct option){ numbers[i].name, required_argument, NULL, NUMBER + i };
     set_defaults(o);
-    while ((option = getopt_long(argc, argv, "", table, NULL)) != -1) {
+    arguments = argv;
+    /* "-" keeps the arguments in order. ":" silences getopt, which would quote an unknown --option=URI with its password. */
+    for (at = optind; (option = getopt_long(argc, argv, "-:", table, NULL)) != -1; at = optind) {
+        if (option == '?' || option == ':')
+            return refuse_stray(option == ':' ? "this option requires an argument" : "unrecognized or ambiguous option", argv[at]);
+        if (option == 1) {
+            stray = stray ? stray : optarg;
+            continue;
+        }
         if (option == HELP) {
             printf("%s%s", help, help_limits);
             return 0;
@@ -384,8 +429,9 @@ int options_read(host_options *o, int argc, char **argv)
         if (option != 0 && (exit_status = take(o, option, optarg)) != 0)     /* 0: a flag, which is set already */
             return exit_status;
     }
-    if (optind < argc)
-        return refuse(strpbrk(argv[optind], "./") ? "not an option; templates are named by --template" : "not an option", argv[optind]);
+    stray = stray ? stray : argv[optind];
+    if (stray)
+        return refuse_stray(strpbrk(stray, "./") ? "not an option; templates are named by --template" : "not an option", stray);
     if (!o->log_level)           /* whoever works on functions wants to see what they say */
         o->log_level = o->template ? LOG_PROJECT : LI_LOG_INFO;
     return check(o);

@@ -4,6 +4,7 @@
 #ifndef LAMBDAINVOKE_PART_H
 #define LAMBDAINVOKE_PART_H
 
+#include <lambdainvoke/engine.h>
 #include <lambdainvoke/queue.h>
 #include <lambdainvoke/source.h>
 #include <lambdainvoke/store.h>
@@ -74,6 +75,20 @@ LI_API li_status li_part_open(const li_part *const *parts, size_t n_parts, const
  *         directory cannot be made; LI_E_INVALID a new one has a blank behind its name. Threads: any. Since 0.1. */
 LI_API li_status li_part_open_data(const li_part *const *parts, size_t n_parts, const char *queue_uri, const char *directory,
                                    const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
+
+/* Write one line to the engine's logger, for a part that has no caller to return an error to. level is one of LI_LOG_*. Nothing happens if
+ * engine is NULL or has no logger. Threads: any. Since 0.3. */
+LI_API void li_part_log(const li_engine *engine, int32_t level, const char *text);
+
+/* Replace the secrets of a URI with *** wherever they appear in a message. To print the URI itself, copy it into text first.
+ *
+ * Secrets are the password before the last @, a port that is not a number, and the values of parameters with names such as password, secret,
+ * token or key. The URI may be malformed, lack its scheme, follow NAME= or be a keyword string of libpq. If a secret contains a delimiter such as
+ * @, /, ? or a space, each of its words is replaced too, because a parser may have taken that word for a host or an option.
+ *   text  a C string in a buffer of size bytes; changed in place, and truncated if it no longer fits
+ *   uri   borrowed, and not inside text; may be NULL; uri_len may be LI_Z
+ * Threads: any. Since 0.3. */
+LI_API void li_uri_redact(char *text, size_t size, const char *uri, size_t uri_len);
 
 #ifdef __cplusplus
 }

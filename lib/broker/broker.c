@@ -1,6 +1,8 @@
 /* broker.c - the life of a queue's source: how it is made, and what its mapping hears of its connections. */
 #include "broker/broker.h"
 
+#include <stdio.h>
+
 #include "base/error.h"
 
 enum { CONNECT_MS = 10000, FETCH_MOST = 10000, NAME_MOST = 255, AGAIN_FIRST_MS = 250, AGAIN_MOST_MS = 4000, DENIED_MOST_MS = 60000 };
@@ -159,11 +161,16 @@ void lii_broker_failed(lii_broker *b, li_status status, const char *reason, cons
 {
     uint64_t wait_ms = (uint64_t)AGAIN_FIRST_MS << (b->troubles < 10 ? b->troubles : 10);
     uint64_t most_ms = status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS;
+    char text[600], uri[4000];
 
+    /* An unescaped @ or / in a password puts the rest of it into the host or the virtual host, which the client library then quotes. */
+    snprintf(uri, sizeof uri, "%s:%s@%s/%s", b->user, b->password, b->hosts, b->virtual_host);
+    snprintf(text, sizeof text, "%s", why ? why : "");
+    li_uri_redact(text, sizeof text, uri, LI_Z);
     turn(b);
     b->troubles++;
     b->again_ms = lii_broker_now_ms(b) + (wait_ms < most_ms ? wait_ms : most_ms);
-    b->host->state(b->host->host, status, reason ? reason : "the broker does not answer", why);
+    b->host->state(b->host->host, status, reason ? reason : "the broker does not answer", why ? text : NULL);
 }
 
 void lii_broker_lost(lii_broker *b)

@@ -6,8 +6,9 @@
 
 #include <lambdainvoke/part.h>
 
-#include "base/error.h"
-#include "base/slice.h"
+#include "base/log.h"
+#include "base/redact.h"
+#include "engine/extend.h"
 
 static li_status open_memory(const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err)
 {
@@ -42,9 +43,16 @@ li_status li_part_open(const li_part *const *parts, size_t n_parts, const char *
     for (i = 0; i < n_parts; i++)
         for (k = 0; k < parts[i]->n_schemes; k++)
             if (lii_slice_is(scheme, parts[i]->schemes[k].scheme))
-                return parts[i]->schemes[k].open(text, allocator, queue, store, err);
-    return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, text.ptr, text.len,
-                    "no part knows \"%.*s:\"; there is memory: and what parts bring, like sqlite:FILE", LII_TEXT(scheme));
+                return lii_redact_error(err, parts[i]->schemes[k].open(text, allocator, queue, store, err), text);
+    lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, text.ptr, text.len,
+             "no part knows \"%.*s:\"; there is memory: and what parts bring, like sqlite:FILE", LII_TEXT(scheme));
+    return lii_redact_error(err, LI_E_NOTSUP, text);
+}
+
+void li_part_log(const li_engine *engine, int32_t level, const char *text)
+{
+    if (engine && text)
+        lii_log(lii_engine_logger(engine), level, "%s", text);
 }
 
 li_status li_part_open_data(const li_part *const *parts, size_t n_parts, const char *queue_uri, const char *directory,
@@ -61,11 +69,13 @@ li_status li_part_open_data(const li_part *const *parts, size_t n_parts, const c
     *store = no_store;
     if (directory) {
         if (len > 0 && (unsigned char)directory[len - 1] <= ' ' && access(directory, F_OK) != 0)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, directory, len,
-                            "\"%.200s\": the name of a new directory has a blank behind it", directory);
-        if (mkdir(directory, 0700) != 0 && errno != EEXIST)
-            return lii_error(err, errno == EACCES || errno == EROFS ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, directory,
-                             "%.300s cannot be made: %s", directory, strerror(errno));
+            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, directory, len,
+                              "\"%.200s\": the name of a new directory has a blank behind it", directory);
+        else if (mkdir(directory, 0700) != 0 && errno != EEXIST)
+            status = lii_error(err, errno == EACCES || errno == EROFS ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, directory,
+                               "%.300s cannot be made: %s", directory, strerror(errno));
+        if (status != LI_OK)           /* --data may have been given a URI that was meant for --queue */
+            return lii_redact_error(err, status, lii_slice(directory, len));
         n = snprintf(uri, sizeof uri, "sqlite:%s/lambdainvoke.db", directory);
         if (n < 0 || (size_t)n >= sizeof uri)
             return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "directory", "the directory's name is too long");

@@ -4,7 +4,7 @@
 
 #include <lambdainvoke/sources.h>
 
-#include "base/error.h"
+#include "base/redact.h"
 #include "json/scan.h"
 #include "json/write.h"
 #include "kafka/kafka.h"
@@ -13,6 +13,7 @@ enum { SERVERS_MOST = 2000, SETTINGS_MOST = 32, ACCESS_MOST = 23, SECRET_SIZE = 
 
 typedef struct cluster {
     char *target, *servers, *text;    /* text: the settings, cut into names and values */
+    char *uri;                        /* to redact the messages of librdkafka */
     const char *settings[2 * SETTINGS_MOST + 1];
     char secret[SECRET_SIZE];         /* {"username":…,"password":…}; empty: none was given */
 } cluster;
@@ -31,6 +32,7 @@ static void clusters_free(void *self)
         free(c->all[c->n].target);
         free(c->all[c->n].servers);
         free(c->all[c->n].text);
+        free(c->all[c->n].uri);
         memset(c->all[c->n].secret, 0, SECRET_SIZE);
     }
     free(c);
@@ -90,7 +92,8 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
     c->target = strndup(target.ptr, target.len);
     c->servers = strndup(uri.ptr + sizeof scheme - 1, len - (sizeof scheme - 1));
     c->text = rest ? strndup(rest + 1, (size_t)(end - rest - 1)) : NULL;
-    if (!c->target || !c->servers || (rest && !c->text))
+    c->uri = strndup(uri.ptr, uri.len);
+    if (!c->target || !c->servers || !c->uri || (rest && !c->text))
         return lii_no_memory(err, "an endpoint");
     write_secret(c, e);
     return read_settings(c, err);
@@ -219,7 +222,7 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     o.settings = c->settings;
     o.access = access;
     status = read_access(c, properties, access, types, &o.n_access, err);
-    return status == LI_OK ? li_kafka_source_new(&o, source, err) : status;
+    return status == LI_OK ? lii_redact_error(err, li_kafka_source_new(&o, source, err), lii_slice(c->uri, LI_Z)) : status;
 }
 
 /* ---- the part */

@@ -1,4 +1,5 @@
 /* reader.c - the thread of a server: it reads the change streams of all mappings in turn, each as far as changes were asked for. */
+#include <stdio.h>
 #include <time.h>
 
 #include "base/spawn.h"
@@ -86,10 +87,13 @@ static void tell_locked(lii_mongo *s, const bson_error_t *e)
 {
     const char *reason = NULL;
     li_status status = e ? status_of(e, &reason) : LI_OK;
+    char text[sizeof e->message];
 
+    snprintf(text, sizeof text, "%s", e ? e->message : "");
+    li_uri_redact(text, sizeof text, mongoc_uri_get_string(s->server->uri), LI_Z);
     s->is_lost = e && is_lost(e);
     if (status != s->told)
-        s->host->state(s->host->host, status, reason, e && is_strange(e) ? "Lambda failed to authenticate server" : e ? e->message : NULL);
+        s->host->state(s->host->host, status, reason, e && is_strange(e) ? "Lambda failed to authenticate server" : e ? text : NULL);
     s->told = status;
     if (s->is_lost)
         s->host->post_event(s->host->host, LI_SOURCE_FATAL, NULL, 0);

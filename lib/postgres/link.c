@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/redact.h"
 #include "postgres/postgres.h"
 
 uint64_t lii_pg_clock_ms(void)
@@ -181,7 +182,7 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     status = link->conn && PQconnectionNeedsPassword(link->conn) ? LI_E_DENIED : LI_E_IO;
     lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %.*s", q->place, LII_TEXT(why));
     lii_pg_disconnect(link);
-    return status;
+    return lii_redact_error(err, status, lii_slice(q->uri, LI_Z));
 }
 
 int lii_pg_is_error(const PGresult *result, const char *sqlstate)

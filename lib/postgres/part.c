@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/random.h"
+#include "base/redact.h"
 #include "postgres/postgres.h"
 
 enum { LINKS = 7 };
@@ -202,6 +203,7 @@ static li_status name_place(lii_pg *q, li_error *err)
             service = o->val;
     }
     snprintf(q->place, sizeof q->place, "postgresql://%.60s/%.40s", host ? host : service ? service : "", database ? database : "");
+    li_uri_redact(q->place, sizeof q->place, q->uri, LI_Z);    /* libpq takes the rest of a password with @ or / for the host or the database */
     PQconninfoFree(all);
     return LI_OK;
 }
@@ -273,7 +275,7 @@ li_status lii_pg_open(li_slice uri, const li_allocator *given, int may_make, lii
         status = begin(q, err);
     if (status != LI_OK) {
         destroy(q);
-        return status;
+        return lii_redact_error(err, status, uri);
     }
     *out = q;
     return LI_OK;
