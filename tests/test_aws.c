@@ -1,6 +1,6 @@
 /* test_aws.c - queues and streams as event sources, on a server that refuses, lies and stalls (ESM-70..113, 260..281). */
 #define TIMEOUT_MS 30000
-#include "aws/aws.h"
+#include "aws/judge.h"
 #include "support/fixture.h"
 
 #include <lambdainvoke/aws.h>
@@ -48,6 +48,7 @@ static void setup(void)
     int i;
 
     memset(&f, 0, sizeof f);
+    lii_aws_clock_speed = 10;
     fake_start(&fake);
     world_new(&w);
     add_function(w.engine, "keep", keep_event, NULL);
@@ -69,6 +70,7 @@ static void teardown(void)
 {
     world_free(&w);
     fake_stop(&fake);
+    lii_aws_clock_speed = 1;
 }
 
 static void map(const char *arn)
@@ -420,18 +422,19 @@ END_TEST
 static void keep_text(void *host, li_status status, const char *reason, const char *text)
 {
     (void)status, (void)reason;
-    snprintf(host, 60, "%s", text);
+    snprintf(host, 100, "%s", text);
 }
 
 START_TEST(test_esm_20_a_queue_that_is_gone_is_told_by_the_name_of_the_error)
 {
     lii_aws_request gone = { .code = "QueueDoesNotExist" };
-    li_status told = LI_OK;
-    char text[60] = "";
+    lii_aws_health health = { 0, 0 };
+    uint32_t last = 0;
+    char text[100] = "";
     li_source_host host = { .size = sizeof host, .host = text, .state = keep_text };
 
-    lii_aws_tell(&host, &told, &gone, LI_E_NOT_FOUND);
-    ck_assert_str_eq(text, "QueueDoesNotExist");
+    lii_aws_tell(&host, &health, &last, &gone, LI_E_NOT_FOUND);
+    ck_assert_str_eq(text, "PROBLEM: Connection error. The request failed: QueueDoesNotExist");
 }
 END_TEST
 
@@ -521,10 +524,13 @@ END_TEST
 /* A server that keeps nothing was started again, and the stream was made again: sequence numbers of before are none of it. */
 START_TEST(test_a_new_stream_with_the_name_of_one_that_was_deleted_is_read_from_its_first_record)
 {
+    fake_say(&fake, "DescribeStreamSummary", 200, FAKE_WHOLE, "{\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":1000}}");
+    fake_always(&fake, "DescribeStreamSummary", "{\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":2000}}");
     fake_always(&fake, "ListShards", "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"}]}");
-    fake_say(&fake, "GetShardIterator", 200, FAKE_WHOLE, "{\"ShardIterator\":\"i\"}");
-    fake_say(&fake, "GetShardIterator", 400, FAKE_WHOLE, _i ? "{\"__type\":\"InvalidArgumentException\"}" : "{\"__type\":\"ResourceNotFoundException\"}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
+    fake_always(&fake, "Iterator {\"ShardId\":\"shardId-000000000000\",\"ShardIteratorType\":\"A",
+                _i ? "{\"__type\":\"InvalidArgumentException\"}" : "{\"__type\":\"ResourceNotFoundException\"}");
+    fake.answers[fake.n_answers - 1].status = 400;
     fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     fake_say(&fake, "GetRecords", 400, FAKE_WHOLE, "{\"__type\":\"ResourceNotFoundException\"}");
     fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("3") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
@@ -538,7 +544,7 @@ START_TEST(test_a_new_stream_with_the_name_of_one_that_was_deleted_is_read_from_
 END_TEST
 
 #define TWO "{\"Shards\":[{\"ShardId\":\"a\"},{\"ShardId\":\"b\"}]}"
-#define OF_A "GetShardIterator {\"StreamName\":\"clicks\",\"ShardId\":\"a\""
+#define OF_A "GetShardIterator {\"ShardId\":\"a\""
 #define FROM_A "GetRecords {\"ShardIterator\":\"a\""
 
 /* A proxy answers for the server with 404, also when shards are listed. The next list, when b has ended, says nothing of that time. */
@@ -557,9 +563,9 @@ START_TEST(test_esm_109_a_shard_that_was_not_found_for_a_moment_keeps_its_place)
     fake_always(&fake, FROM_A, "{\"Records\":[],\"NextShardIterator\":\"a\",\"MillisBehindLatest\":0}");
     map_stream(CLICKS, NULL);
     wait_for("GetRecords", "\"ShardIterator\":\"a\"", 3);
-    ck_assert_int_eq(fake_count(&fake, "ListShards", "", NULL), 2);
+    wait_for("ListShards", "", 3);     /* the one that failed is retried */
     atomic_store(&fake.is_let, 1);
-    wait_for("ListShards", "", 3);
+    wait_for("ListShards", "", 4);
     wait_for("GetRecords", "\"ShardIterator\":\"a\"", fake_count(&fake, "GetRecords", "\"ShardIterator\":\"a\"", NULL) + 2);     /* its answer was read */
     fake_say(&fake, FROM_A, 400, FAKE_WHOLE, "{\"__type\":\"ExpiredIteratorException\"}");
     wait_for("GetShardIterator", "\"ShardId\":\"a\"", 4);
@@ -573,6 +579,7 @@ START_TEST(test_esm_110_a_stream_without_shards_is_asked_for_them_after_a_while_
 {
     int i;
 
+    lii_aws_clock_speed = 1;
     fake_always(&fake, "DescribeStream", "{\"StreamDescription\":{\"Shards\":[]}}");
     fake.answers[fake.n_answers - 1].status = _i ? 500 : 200;
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
@@ -689,7 +696,7 @@ START_TEST(test_esm_102_esm_271_refused_throughput_is_asked_for_again_and_no_tro
     map_stream(CLICKS, NULL);
     wait_for_runs(1);
     ck_assert_int_eq(f.runs, 1);
-    ck_assert_int_eq(fake_count(&fake, "GetRecords", "\"Limit\":10000}", NULL), fake_count(&fake, "GetRecords", "", NULL));
+    ck_assert_int_eq(fake_count(&fake, "GetRecords", "\"Limit\":10000,", NULL), fake_count(&fake, "GetRecords", "", NULL));
 }
 END_TEST
 
@@ -826,7 +833,7 @@ static const struct {
     { "the server is broken", CLICKS, "GetRecords", 500, FAKE_WHOLE, "" },
     { "the position was trimmed", CLICKS, "GetRecords", 400, FAKE_WHOLE, "{\"__type\":\"TrimmedDataAccessException\"}" },
     { "a queue is refused", ORDERS, "ReceiveMessage", 403, FAKE_WHOLE, "{\"__type\":\"com.amazonaws.sqs#AccessDenied\"}" },
-    { "a message has no body", ORDERS, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[{\"MessageId\":\"a\",\"ReceiptHandle\":\"r\"}]}" },
+    { "a message is not an object", ORDERS, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[3]}" },
     { "messages are no list", ORDERS, "ReceiveMessage", 200, FAKE_WHOLE, "[]" },
 };
 

@@ -1,7 +1,23 @@
 /* aws.h - let mappings and destinations of an engine reach AWS services, or servers that speak like them, at places that you name.
  *
  * This is the part liblambdainvoke-aws: link with pkg-config lambdainvoke-aws. It stands on libcurl, and has one thread an engine for all
- * requests, from the first one on. It needs liblambdainvoke-sources, whose kinds are added to the engine first. */
+ * requests, from the first one on. It needs liblambdainvoke-sources, whose kinds are added to the engine first.
+ *
+ * Shards are listed every 60 seconds while a mapping is enabled, and when a shard ends. A list that fails or lacks the children of an ended shard
+ * is retried with backoff. A shard is polled once per second when the mapping has caught up, and at most five times per second when it is
+ * behind. These are real seconds, even if the engine has a virtual clock.
+ *
+ * Kinesis streams are addressed by StreamARN. The credentials need DescribeStreamSummary, ListShards, GetShardIterator and GetRecords. A position
+ * is discarded only when the stream has a later creation time than the position, or when DynamoDB reports that its records were trimmed. Both are
+ * logged. Without DescribeStreamSummary a stream is still read, but a new stream of the same name is not recognized. A record without a partition
+ * key has an empty partitionKey, and a message without a body has an empty body.
+ *
+ * Requests are signed for the region in the ARN. Requests to S3 are signed for the engine's region, and are repeated once if S3 names another
+ * region. Redirects are not followed. If a bucket needs another host, configure an endpoint for the bucket's ARN.
+ *
+ * Errors are classified as in botocore's retry rules. A failed call is logged with the service's error code and message, once until the cause
+ * changes. The mapping shows the same text in LastProcessingResult until the call succeeds. A mapping of a queue has that member only while a
+ * call fails. A throttled GetRecords is reported at the third attempt. */
 #ifndef LAMBDAINVOKE_AWS_H
 #define LAMBDAINVOKE_AWS_H
 

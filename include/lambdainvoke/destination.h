@@ -38,6 +38,8 @@ typedef struct li_record {
     size_t n_attributes;
     li_slice trace;             /* X-Amzn-Trace-Id to carry on, with its lineage; empty: none */
     li_slice folder;            /* of its object in a bucket; empty: aws/lambda/async/FUNCTION (INV-235, ESM-203). Since 0.2 */
+    char *error;                /* may be NULL; before it reports a failure, a destination may describe it here as a C string. Since 0.3 */
+    size_t error_size;          /* of that buffer. Since 0.3 */
 } li_record;
 
 /* Called once for each put that returned LI_OK, from any thread, perhaps before put returns. LI_OK: it took the record.

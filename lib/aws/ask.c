@@ -39,13 +39,14 @@ static void wait_for(waiting *w)
 
 static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li_error *err)
 {
-    int len = (int)(r->answer.len < 200 ? r->answer.len : 200);
+    char text[LII_AWS_TEXT];
 
     if (r->status == LI_OK)
         return answer && r->answer.len > 0 ? answer->write(answer->self, r->answer.data, r->answer.len) : LI_OK;
     if (strstr(r->code, "InUse") || strstr(r->code, "Exists"))
         return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "it is there already (%s)", r->code);
-    return lii_fail(err, r->status, LI_DETAIL_NONE, r->action, LI_Z, "%s%s%.*s", li_strerror(r->status), len ? ": " : "", len, len ? r->answer.data : "");
+    lii_aws_describe(r, r->status, text);
+    return lii_fail(err, r->status, LI_DETAIL_NONE, r->action, LI_Z, "%s", text);
 }
 
 li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err)

@@ -8,6 +8,7 @@
 #define LII_AWS_AWS_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include <lambdainvoke/aws.h>
 #include <lambdainvoke/destination.h>
@@ -17,7 +18,7 @@
 #include "base/error.h"
 #include "base/slice.h"
 
-enum { LII_AWS_ANSWER_MOST = 33554432, LII_AWS_REGION = 32 };
+enum { LII_AWS_ANSWER_MOST = 33554432, LII_AWS_REGION = 32, LII_AWS_CODE = 64, LII_AWS_MESSAGE = 500 };
 
 typedef struct lii_aws lii_aws;
 
@@ -28,6 +29,8 @@ typedef struct lii_aws_place {
     char *service, *target, *uri;      /* as li_endpoint has them; the URI without a slash at its end */
     char *keys;                        /* KEY:SECRET */
     char *token;                       /* NULL: none */
+    li_engine *engine;                 /* NULL in lii_aws_ask */
+    uint32_t logged;                   /* the key of the last logged delivery failure; only the client's thread uses it */
 } lii_aws_place;
 
 /* A request of its owner, used again and again, by one call at a time. Zeroed and begun once, ended when none is under way. */
@@ -36,17 +39,21 @@ typedef struct lii_aws_request {
     const lii_aws_place *place;
     void *easy, *headers;                          /* libcurl's */
     const char *action;                            /* "AmazonSQS.ReceiveMessage"; NULL: none, path says it */
+    const char *operation;                         /* its name in messages if action is NULL */
     const char *type;                              /* of the content */
     const char *method;                            /* NULL: POST */
     const char *path;                              /* NULL: / */
     char region[LII_AWS_REGION];
     lii_buf body, answer;
-    uint64_t due_ms;                               /* client's clock */
+    _Atomic uint64_t due_ms;                       /* client's clock */
     uint32_t timeout_ms;
     int32_t is_cancelled;                          /* client's lock */
     int32_t is_poll;                               /* the server may take its time, for which the end of the client does not wait */
     li_status status;                              /* what came of it */
-    char code[64];                                 /* of the service's error: "QueueDoesNotExist"; "": none */
+    int32_t http;                                  /* the status of an error response, otherwise 0 */
+    char code[LII_AWS_CODE];                       /* of the service's error: "QueueDoesNotExist"; "": none */
+    char message[LII_AWS_MESSAGE];                 /* of the service's error, or libcurl's */
+    char bucket_region[LII_AWS_REGION];            /* the region that an error response of S3 names, or empty */
     /* Both on the client's thread. prepare may be NULL; 0: there is nothing to send any more, and done is called with LI_E_CANCELLED. */
     int (*prepare)(struct lii_aws_request *request);
     void (*done)(struct lii_aws_request *request);
@@ -60,6 +67,7 @@ typedef struct lii_aws_readers {
 } lii_aws_readers;
 
 /* ---- client.c */
+extern atomic_uint lii_aws_clock_speed;                                    /* 1; tests raise it so that a minute passes quickly */
 lii_aws_readers *lii_aws_readers_of(lii_aws *client);
 lii_aws *lii_aws_new(const li_allocator *allocator);
 void lii_aws_stop(lii_aws *client);                                        /* waits for what is under way, but not for long */
@@ -70,6 +78,7 @@ void lii_aws_request_begin(lii_aws_request *request, const lii_aws_place *place,
 void lii_aws_request_end(lii_aws_request *request);
 /* done is called once, on the client's thread. Any thread, with any lock of a source. */
 void lii_aws_send(lii_aws_request *request, uint64_t delay_ms);
+void lii_aws_hasten(lii_aws_request *request, uint64_t due_ms);            /* moves a delayed request forward, never back */
 void lii_aws_cancel(lii_aws_request *request);                             /* its connection is closed; done is called all the same */
 
 /* ---- place.c */
@@ -82,9 +91,6 @@ typedef struct lii_aws_arn {
     li_slice partition, service, region, account, resource;
 } lii_aws_arn;
 int lii_aws_arn_read(const char *text, size_t len, lii_aws_arn *arn);
-
-/* ---- judge.c: how a source does is told once for each change (ESM-20); *told is what was. Throughput that is refused is no news */
-void lii_aws_tell(const li_source_host *host, li_status *told, const lii_aws_request *request, li_status status);
 
 /* ---- sources */
 li_status lii_sqs_source_make(const lii_aws_place *place, const lii_aws_arn *arn, li_source *source);

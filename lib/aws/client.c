@@ -22,12 +22,17 @@ struct lii_aws {
     size_t n_idle;
 };
 
+_Static_assert(LII_AWS_MESSAGE >= CURL_ERROR_SIZE, "a request's message is libcurl's error buffer");
+
+atomic_uint lii_aws_clock_speed = 1;
+
+/* Quotas and retention of a service follow real time, so this clock runs even when the engine's clock is virtual. */
 uint64_t lii_aws_now_ms(void)
 {
     struct timespec t;
 
     clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return ((uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000) * lii_aws_clock_speed;
 }
 
 /* ---- lists of the thread */
@@ -55,12 +60,36 @@ static size_t keep(char *data, size_t size, size_t n, void *user)
     return lii_buf_add(&((lii_aws_request *)user)->answer, data, size * n) == LI_OK ? size * n : 0;
 }
 
+static const char *header_of(const lii_aws_request *r, const char *name)
+{
+    struct curl_header *header;
+
+    return r->easy && curl_easy_header(r->easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : NULL;
+}
+
+/* The region becomes part of the Authorization header, so it is used only if it has the form of a region. */
+static void read_bucket_region(lii_aws_request *r)
+{
+    const char *region = header_of(r, "x-amz-bucket-region");
+    char element[LII_AWS_REGION + 1];
+
+    lii_aws_element(&r->answer, "<Region>", element, sizeof element);
+    region = region ? region : element;
+    if (strlen(region) < LII_AWS_REGION && region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] == '\0')
+        memcpy(r->bucket_region, region, strlen(region) + 1);
+}
+
 static void finish(lii_aws *c, lii_aws_request *r, CURLcode code)
 {
     long http = 0;
 
-    if (r->easy) {
+    if (r->easy)
         curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &http);
+    lii_aws_judge(r, (int)code, http, header_of(r, "x-amzn-ErrorType"));
+    if (r->http)
+        read_bucket_region(r);
+    if (r->easy) {
+        curl_easy_setopt(r->easy, CURLOPT_ERRORBUFFER, NULL);
         curl_multi_remove_handle(c->multi, r->easy);
         if (c->n_idle < sizeof c->idle / sizeof c->idle[0])
             c->idle[c->n_idle++] = r->easy;
@@ -69,7 +98,8 @@ static void finish(lii_aws *c, lii_aws_request *r, CURLcode code)
         curl_slist_free_all(r->headers);
         r->easy = r->headers = NULL;
     }
-    lii_aws_judge(r, (int)code, http);
+    if (r->status == LI_OK)            /* libcurl may have recovered from an error, such as a stale connection */
+        r->message[0] = '\0';
     r->done(r);
 }
 
@@ -124,6 +154,7 @@ static CURLcode describe(lii_aws_request *r)
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, keep);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, r);
     curl_easy_setopt(h, CURLOPT_PRIVATE, r);
+    curl_easy_setopt(h, CURLOPT_ERRORBUFFER, r->message);
     return code;
 }
 
@@ -132,7 +163,7 @@ static void start(lii_aws *c, lii_aws_request *r)
     CURLcode code;
 
     lii_buf_clear(&r->answer);
-    r->code[0] = '\0';
+    r->code[0] = r->message[0] = r->bucket_region[0] = '\0';
     if (r->prepare && !r->prepare(r)) {
         finish(c, r, CURLE_ABORTED_BY_CALLBACK);
         return;
@@ -205,15 +236,17 @@ static int start_due(lii_aws *c)
     lii_aws_request *r, *next;
 
     for (r = c->waiting; r; r = next) {
+        uint64_t due_ms = r->due_ms;
+
         next = r->next;
-        if (r->due_ms <= now) {
+        if (due_ms <= now) {
             take(r);
             start(c, r);
-        } else if (r->due_ms < next_ms) {
-            next_ms = r->due_ms;
+        } else if (due_ms < next_ms) {
+            next_ms = due_ms;
         }
     }
-    return (int)(next_ms - now);
+    return (int)((next_ms - now + lii_aws_clock_speed - 1) / lii_aws_clock_speed);
 }
 
 static void finish_done(lii_aws *c)
@@ -370,6 +403,14 @@ void lii_aws_send(lii_aws_request *r, uint64_t delay_ms)
         c->has_thread = lii_spawn(&c->thread, client_main, c) == 0;
     pthread_mutex_unlock(&c->lock);
     curl_multi_wakeup(c->multi);
+}
+
+void lii_aws_hasten(lii_aws_request *r, uint64_t due_ms)
+{
+    if (due_ms >= r->due_ms)
+        return;
+    r->due_ms = due_ms;
+    curl_multi_wakeup(r->place->client->multi);
 }
 
 void lii_aws_cancel(lii_aws_request *r)

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "aws/judge.h"
 #include "base/base64.h"
+#include "base/crc.h"
 #include "base/time.h"
 #include "json/write.h"
 
@@ -13,20 +15,62 @@ typedef struct delivery {
     lii_aws_request request;
     li_destination_done done;
     void *user;
+    lii_aws_place *place;
+    li_slice target;
+    char *error;                       /* li_record.error */
+    size_t error_size;
+    int is_redirected;
     char path[1400];
 } delivery;
 
-/* A server that is not to be reached now, or has a fault, may take the record later. */
+/* PutEvents responds with 200 even if it rejects the entry. */
+static li_status status_of(lii_aws_request *r)
+{
+    lii_json_value entry;
+    size_t at = 0;
+
+    if (r->status == LI_OK && strcmp(r->place->service, "events") == 0 && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0 &&
+        lii_json_next(lii_json_get(lii_json_root(r->answer.data, r->answer.len), "Entries", LI_Z), &at, NULL, &entry) &&
+        lii_json_get(entry, "ErrorCode", LI_Z).type == LII_JSON_STRING)
+        return lii_aws_judge_entry(r, entry);
+    return r->status;
+}
+
+/* A failure is logged once, until the endpoint accepts a record or fails in another way. */
+static void report(const delivery *d, li_status status)
+{
+    const lii_aws_request *r = &d->request;
+    uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status) + 2 * lii_crc32(d->target.ptr, d->target.len);
+    char failure[LII_AWS_TEXT], text[LII_AWS_TEXT + 400];
+
+    if (status != LI_OK) {
+        lii_aws_describe(r, status, failure);
+        snprintf(text, sizeof text, "destination %.*s: %s%s%s", (int)(d->target.len < 300 ? d->target.len : 300), d->target.ptr, failure,
+                 r->bucket_region[0] ? " The bucket is in " : "", r->bucket_region);
+        if (d->error)
+            snprintf(d->error, d->error_size, "%s", text);
+        if (key != d->place->logged)
+            li_part_log(d->place->engine, LI_LOG_WARN, text);
+    }
+    d->place->logged = key;
+}
+
+/* When S3 names another region, the request is signed for that region and sent once more to the same endpoint. The host that a redirect
+ * names is never contacted (REL-82). A server that is unreachable or has an internal error may accept the record later. */
 static void delivered(lii_aws_request *r)
 {
     delivery *d = r->user;
     const li_allocator *allocator = lii_aws_allocator(r->place->client);
-    li_status status = r->status == LI_E_IO || r->status == LI_E_TIMEOUT ? LI_E_BUSY : r->status;
+    li_status status = status_of(r);
 
-    if (r->status == LI_OK && r->place->service[0] == 'e' && !memmem(r->answer.data, r->answer.len, "\"FailedEntryCount\":0", 20) &&
-        memmem(r->answer.data, r->answer.len, "ErrorCode", 9))
-        status = LI_E_BUSY;            /* a bus says of each event what became of it */
-    d->done(d->user, status);
+    if (r->path && r->bucket_region[0] && strcmp(r->bucket_region, r->region) != 0 && !d->is_redirected) {
+        d->is_redirected = 1;
+        memcpy(r->region, r->bucket_region, sizeof r->region);
+        lii_aws_send(r, 0);
+        return;
+    }
+    report(d, status);
+    d->done(d->user, status == LI_E_IO || status == LI_E_TIMEOUT ? LI_E_BUSY : status);
     lii_aws_request_end(r);
     lii_free(allocator, d);
 }
@@ -122,6 +166,7 @@ static void write_topic(const li_record *record, const lii_aws_arn *arn, deliver
     size_t i;
 
     (void)arn;
+    d->request.operation = "Publish";
     d->request.type = "application/x-www-form-urlencoded";
     add_field(out, "Action", LII_S("Publish"));
     add_field(out, "Version", LII_S("2010-03-31"));
@@ -173,6 +218,7 @@ static void write_object(const li_record *record, const lii_aws_arn *arn, delive
     lii_date_read(record->time_ms, &t);
     li_id_format(&record->id, id);
     d->request.type = "application/octet-stream";
+    d->request.operation = "PutObject";
     d->request.method = "PUT";
     d->request.path = d->path;
     snprintf(d->path, sizeof d->path, "/%.*s/%s%.*s/%04d/%02d/%02d/%04d-%02d-%02dT%02d.%02d.%02d-%s", LII_TEXT(arn->resource),
@@ -185,7 +231,7 @@ static void write_object(const li_record *record, const lii_aws_arn *arn, delive
 static li_status put(const li_record *record, void *self, void (*write)(const li_record *, const lii_aws_arn *, delivery *),
                      li_destination_done done, void *user)
 {
-    const lii_aws_place *place = self;
+    lii_aws_place *place = self;
     const li_allocator *allocator = lii_aws_allocator(place->client);
     char region[LII_AWS_REGION];
     lii_aws_arn arn;
@@ -197,7 +243,13 @@ static li_status put(const li_record *record, void *self, void (*write)(const li
     if (!d)
         return LI_E_NOMEM;
     snprintf(region, sizeof region, "%.*s", (int)arn.region.len, arn.region.ptr);
-    lii_aws_request_begin(&d->request, place, region);
+    lii_aws_request_begin(&d->request, place, region[0] ? region : li_engine_get_region(place->engine));   /* a bucket's ARN has no region */
+    d->place = place;
+    d->target = lii_measured(record->target);
+    if (record->size >= offsetof(li_record, error_size) + sizeof record->error_size) {
+        d->error = record->error;
+        d->error_size = record->error_size;
+    }
     d->request.done = delivered;
     d->request.user = d;
     d->done = done;

@@ -3,8 +3,6 @@
 
 #include <stdlib.h>
 
-#include "json/write.h"
-
 static void ask_list(const lii_shard_source *s, lii_buf *body)
 {
     lii_json_writer w;
@@ -17,6 +15,11 @@ static void ask_list(const lii_shard_source *s, lii_buf *body)
     lii_json_close(&w, '}');
 }
 
+static uint64_t created_ms(lii_json_value answer)
+{
+    return lii_shards_time_ms(lii_json_get(lii_json_get(answer, "StreamDescription", LI_Z), "CreationRequestDateTime", LI_Z));
+}
+
 static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, lii_aws_shard *shard)
 {
     lii_json_value stream = lii_json_get(answer, "StreamDescription", LI_Z), shards = lii_json_get(stream, "Shards", LI_Z), one,
@@ -25,6 +28,7 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
     if (shards.type == LII_JSON_ARRAY && lii_json_next(shards, at, NULL, &one)) {
         lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
         lii_shards_text(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
+        shard->is_closed = lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type == LII_JSON_STRING;
         return 1;
     }
     lii_shards_keep(&s->page, last);
@@ -92,9 +96,9 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
     size_t at = out->len, next = 0;
 
     (void)shard;
-    if (change.type != LII_JSON_OBJECT || sequence.type != LII_JSON_STRING)
+    if (record.type != LII_JSON_OBJECT || change.type == LII_JSON_ARRAY)     /* every member of a record is optional */
         return LI_E_JSON;
-    r->arrival_ms = lii_shards_time_ms(lii_json_get(change, "ApproximateCreationDateTime", LI_Z));
+    r->arrival_ms = lii_shards_arrival_ms(lii_json_get(change, "ApproximateCreationDateTime", LI_Z));
     lii_buf_add_byte(out, '{');
     while (lii_json_next(record, &next, &name, &value)) {
         if (lii_json_text_is(name, "dynamodb", LI_Z) || lii_json_text_is(name, "eventSourceARN", LI_Z))
@@ -116,8 +120,9 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
     r->data_end = out->len - at;
     lii_buf_addf(out, "\"eventSourceARN\":\"%s\"}", s->arn);
     r->len = out->len - at;
-    r->sequence = lii_slice((const char *)(uintptr_t)out->len, sequence.len - 2);
-    lii_buf_add(out, sequence.ptr + 1, sequence.len - 2);
+    r->sequence = lii_slice((const char *)(uintptr_t)out->len, sequence.type == LII_JSON_STRING ? sequence.len - 2 : 0);
+    if (r->sequence.len > 0)
+        lii_buf_add(out, sequence.ptr + 1, r->sequence.len);
     r->key = lii_slice((const char *)(uintptr_t)out->len, keys.type == LII_JSON_OBJECT ? keys.len : 0);
     lii_buf_add(out, keys.ptr, r->key.len);
     return out->status;
@@ -149,6 +154,9 @@ static const li_source_traits traits = { .size = sizeof traits,
 
 static const li_source_ops ops = { LII_SHARDS_METHODS, .name = "dynamodb", .data = &filtered, .view = view, .traits = &traits, .describe = describe };
 
-const lii_shards_service lii_dynamodb = { &ops, "application/x-amz-json-1.0", "DynamoDBStreams_20120810.DescribeStream",
-                                          "DynamoDBStreams_20120810.GetShardIterator", "DynamoDBStreams_20120810.GetRecords", 1000, ask_list,
-                                          next_shard, ask_iterator, write_record };
+const lii_shards_service lii_dynamodb = {
+    .ops = &ops, .type = "application/x-amz-json-1.0", .list = "DynamoDBStreams_20120810.DescribeStream",
+    .iterator = "DynamoDBStreams_20120810.GetShardIterator", .records = "DynamoDBStreams_20120810.GetRecords", .at_once = 1000,
+    .has_optional_records = 1, .ask_list = ask_list, .created_ms = created_ms, .next_shard = next_shard, .ask_iterator = ask_iterator,
+    .write = write_record
+};

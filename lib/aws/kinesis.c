@@ -5,8 +5,27 @@
 #include <stdlib.h>
 
 #include "base/base64.h"
-#include "json/write.h"
 
+/* The ARN of a mapping may be that of a consumer, …:stream/NAME/consumer/NAME:TIME. */
+static void name_stream(const lii_shard_source *s, lii_json_writer *w)
+{
+    lii_json_member_string(w, "StreamARN", s->arn, strcspn(s->arn, "/") + 1 + strlen(s->name));
+}
+
+/* Some stand-in servers know only StreamName. It is sent for the engine's own account alone, because in any other it names another stream. */
+static void name_stream_twice(const lii_shard_source *s, lii_json_writer *w)
+{
+    if (s->place->engine && strcmp(s->account, li_engine_get_account(s->place->engine)) == 0)
+        lii_json_member_string(w, "StreamName", s->name, LI_Z);
+    name_stream(s, w);
+}
+
+static uint64_t created_ms(lii_json_value answer)
+{
+    return lii_shards_time_ms(lii_json_get(lii_json_get(answer, "StreamDescriptionSummary", LI_Z), "StreamCreationTimestamp", LI_Z));
+}
+
+/* Kinesis rejects NextToken together with StreamARN or StreamName. */
 static void ask_list(const lii_shard_source *s, lii_buf *body)
 {
     lii_json_writer w;
@@ -16,7 +35,7 @@ static void ask_list(const lii_shard_source *s, lii_buf *body)
     if (s->page.len > 0)
         lii_json_member_string(&w, "NextToken", s->page.data, s->page.len);
     else
-        lii_json_member_string(&w, "StreamName", s->name, LI_Z);
+        name_stream_twice(s, &w);
     lii_json_close(&w, '}');
 }
 
@@ -28,6 +47,7 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
         lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
         lii_shards_text(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
         lii_shards_text(lii_json_get(one, "AdjacentParentShardId", LI_Z), shard->parents[1], sizeof shard->parents[1]);
+        shard->is_closed = lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type == LII_JSON_STRING;
         return 1;
     }
     lii_shards_keep(&s->page, token);
@@ -41,7 +61,6 @@ static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
 
     lii_json_begin(&w, body);
     lii_json_open(&w, '{');
-    lii_json_member_string(&w, "StreamName", shard->source->name, LI_Z);
     lii_json_member_string(&w, "ShardId", shard->id, LI_Z);
     lii_json_member_string(&w, "ShardIteratorType", shard->is_latest  ? "LATEST"
                                                     : place[0] == '@' ? "AT_TIMESTAMP"
@@ -55,6 +74,7 @@ static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
     } else if (!shard->is_latest && place[0]) {
         lii_json_member_string(&w, "StartingSequenceNumber", place, LI_Z);
     }
+    name_stream_twice(shard->source, &w);
     lii_json_close(&w, '}');
 }
 
@@ -76,11 +96,14 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
                    data = lii_json_get(record, "Data", LI_Z);
     size_t at = out->len, len;
 
-    if (key.type != LII_JSON_STRING || sequence.type != LII_JSON_STRING || data.type != LII_JSON_STRING)
+    if (sequence.type != LII_JSON_STRING || data.type != LII_JSON_STRING)
         return LI_E_JSON;
-    r->arrival_ms = lii_shards_time_ms(lii_json_get(record, "ApproximateArrivalTimestamp", LI_Z));
+    r->arrival_ms = lii_shards_arrival_ms(lii_json_get(record, "ApproximateArrivalTimestamp", LI_Z));
     lii_buf_add_z(out, "{\"kinesis\":{\"kinesisSchemaVersion\":\"1.0\",\"partitionKey\":");
-    lii_buf_add(out, key.ptr, key.len);
+    if (key.type == LII_JSON_STRING)
+        lii_buf_add(out, key.ptr, key.len);
+    else                               /* a stream with the AUTO distribution strategy has records without a key */
+        lii_buf_add_z(out, "\"\"");
     lii_buf_add_z(out, ",\"sequenceNumber\":");
     lii_buf_add(out, sequence.ptr, sequence.len);
     r->data_at = out->len - at;
@@ -134,5 +157,8 @@ static const li_source_traits traits = { .size = sizeof traits,
 
 static const li_source_ops ops = { LII_SHARDS_METHODS, .name = "kinesis", .data = &filtered, .view = view, .traits = &traits, .describe = describe };
 
-const lii_shards_service lii_kinesis = { &ops, "application/x-amz-json-1.1", "Kinesis_20131202.ListShards", "Kinesis_20131202.GetShardIterator",
-                                         "Kinesis_20131202.GetRecords", 10000, ask_list, next_shard, ask_iterator, write_record };
+const lii_shards_service lii_kinesis = {
+    .ops = &ops, .type = "application/x-amz-json-1.1", .list = "Kinesis_20131202.ListShards", .iterator = "Kinesis_20131202.GetShardIterator",
+    .records = "Kinesis_20131202.GetRecords", .summary = "Kinesis_20131202.DescribeStreamSummary", .at_once = 10000, .ask_list = ask_list,
+    .created_ms = created_ms, .next_shard = next_shard, .ask_iterator = ask_iterator, .name_stream = name_stream, .write = write_record
+};

@@ -72,8 +72,11 @@ static li_status connect_to(li_engine *engine, const li_endpoint *endpoints, siz
         lii_free(&lii_malloc_allocator, p);
         return lii_no_memory(err, "a client of AWS services");
     }
-    for (i = 0; status == LI_OK && i < n; i++)
+    for (i = 0; status == LI_OK && i < n; i++) {
         status = lii_aws_place_add(p->client, &p->first, &endpoints[i], err);
+        if (status == LI_OK)
+            p->first->engine = engine;
+    }
     if (status != LI_OK) {
         places_free(p);
         return status;

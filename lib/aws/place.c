@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "base/redact.h"
+
 int lii_aws_arn_read(const char *text, size_t len, lii_aws_arn *arn)
 {
     li_slice *const parts[] = { NULL, &arn->partition, &arn->service, &arn->region, &arn->account };
@@ -50,10 +52,12 @@ li_status lii_aws_place_add(lii_aws *client, lii_aws_place **places, const li_en
 
     if (uri.len > 0 && uri.ptr[uri.len - 1] == '/')
         uri.len--;
-    if (!is_good(uri))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, uri.ptr, uri.len,
-                        "the place of %.*s is like http://127.0.0.1:9324 or https://HOST, not \"%.*s\"", LII_TEXT(lii_measured(e->service)),
-                        LII_TEXT(uri));
+    if (!is_good(uri)) {
+        lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, uri.ptr, uri.len,
+                 "the endpoint of %.*s must be like http://127.0.0.1:9324 or https://HOST, not \"%.*s\"", LII_TEXT(lii_measured(e->service)),
+                 LII_TEXT(uri));
+        return lii_redact_error(err, LI_E_INVALID, uri);
+    }
     p = lii_calloc(allocator, 1, sizeof *p);
     if (!p)
         return lii_no_memory(err, "a place");

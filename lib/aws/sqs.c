@@ -109,7 +109,7 @@ static void setup_done(lii_aws_request *r)
         return;
     }
     s->is_asking = 0;
-    lii_aws_tell(s->host, &s->told, r, s->trouble);
+    lii_aws_tell(s->host, &s->health, &s->failure, r, s->trouble);
     pthread_cond_broadcast(&s->known);
     tell_locked(s);
     lii_sqs_release_locked(s);
@@ -206,6 +206,8 @@ static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint6
     lii_buf_init(&all->text, s->allocator);
     s->trouble = lii_sqs_read(answer, host, all);
     for (i = 0; i < all->n; i++) {
+        if (all->messages[i].sent_ms == 0)
+            all->messages[i].sent_ms = now_ms;
         all->messages[i].until_ms = now_ms + hidden_ms - margin_ms;
         all->messages[i].valid_ms = lii_aws_now_ms() + hidden_ms;
     }
@@ -288,7 +290,7 @@ static void received(lii_aws_request *r)
         n = take_answer_locked(s, &r->answer, x->hidden_ms);
     if (!s->host || s->is_stopped)
         give_back_locked(s);
-    lii_aws_tell(s->host, &s->told, r, r->status == LI_E_TIMEOUT ? r->status : s->trouble);
+    lii_aws_tell(s->host, &s->health, &s->failure, r, r->status == LI_E_TIMEOUT ? r->status : s->trouble);
     if (n == 0)
         s->most_receives = 1;
     else if (n >= x->asked)

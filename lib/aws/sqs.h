@@ -6,7 +6,7 @@
 #ifndef LII_AWS_SQS_H
 #define LII_AWS_SQS_H
 
-#include "aws/aws.h"
+#include "aws/judge.h"
 #include "source/event_sqs.h"
 
 enum { LII_SQS_AT_ONCE = 10, LII_SQS_RECEIVES = 10, LII_SQS_SENDINGS = 10 };
@@ -53,7 +53,7 @@ typedef struct lii_sqs_changes {
     lii_sqs_change *first, **last;
     size_t n, n_called;                /* requests that are about to take ten of them each */
     int32_t is_done;                   /* 1: they are deleted; 0: visible again */
-    int32_t reserved;
+    uint32_t failure;                  /* for lii_aws_tell */
     lii_sqs_sending sendings[LII_SQS_SENDINGS];
 } lii_sqs_changes;
 
@@ -78,7 +78,8 @@ typedef struct lii_sqs_source {
     int32_t is_asking;                 /* setup is under way */
     int32_t is_stopped;                /* what receives bring goes back */
     li_status trouble;                 /* for the next fetch */
-    li_status told;                    /* the one that the mapping knows */
+    lii_aws_health health;
+    uint32_t failure;                  /* of setup and receives, for lii_aws_tell */
     uint64_t visibility_ms;            /* for so long the queue hides messages */
     uint64_t longer_ms;                /* that would be too short for their mapping: for so long; 0: it is not (ESM-82) */
     char name[100], account[20];

@@ -118,6 +118,24 @@ static void call_more_locked(lii_sqs_changes *all)
             call_locked(&all->sendings[i], 0);
 }
 
+/* Reports the failure of the request or of its first failed entry.
+ * Messages are rarely made visible again, so a successful deletion also ends a failure of that call once nothing is left to retry. */
+static void tell_locked(lii_sqs_sending *x, lii_json_value answer)
+{
+    lii_sqs_source *s = x->source;
+    li_status status = x->request.status;
+    lii_json_value entry;
+    size_t at = 0;
+
+    if (status == LI_OK && answer.type != LII_JSON_OBJECT)
+        status = LI_E_JSON;
+    else if (status == LI_OK && lii_json_next(lii_json_get(answer, "Failed", LI_Z), &at, NULL, &entry))
+        status = lii_aws_judge_entry(&x->request, entry) == LI_E_DENIED ? LI_E_DENIED : LI_E_INVALID;
+    lii_aws_tell(s->host, &s->health, &x->all->failure, &x->request, status);
+    if (status == LI_OK && s->returns.n == 0)
+        lii_aws_tell(s->host, &s->health, &s->returns.failure, &x->request, LI_OK);
+}
+
 /* What failed is tried again for as long as its receipt is good; then the message comes back by itself, and is a duplicate. */
 static void done(lii_aws_request *r)
 {
@@ -131,6 +149,7 @@ static void done(lii_aws_request *r)
     if (r->status == LI_OK && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0)
         answer = lii_json_root(r->answer.data, r->answer.len);
     pthread_mutex_lock(&s->lock);
+    tell_locked(x, answer);
     for (c = x->sent; c; c = next) {
         next = c->next;
         c->next = NULL;
@@ -162,8 +181,11 @@ static void done(lii_aws_request *r)
 li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, int is_done, uint64_t delay_ms)
 {
     lii_sqs_changes *all = is_done ? &s->deletes : &s->returns;
-    lii_sqs_change *c = lii_alloc(s->allocator, sizeof *c + m->receipt.len);
+    lii_sqs_change *c;
 
+    if (m->receipt.len == 0)           /* without a receipt handle, the message returns after its visibility timeout */
+        return LI_OK;
+    c = lii_alloc(s->allocator, sizeof *c + m->receipt.len);
     if (!c)
         return LI_E_NOMEM;
     c->next = NULL;

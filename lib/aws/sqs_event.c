@@ -14,6 +14,15 @@ static void member(lii_json_writer *w, const char *name, lii_json_value value)
     lii_json_raw(w, value.ptr, value.len);
 }
 
+/* The service model makes every member of a message optional, but handlers expect these in every record. */
+static void member_or_empty(lii_json_writer *w, const char *name, lii_json_value value)
+{
+    if (value.type == LII_JSON_STRING)
+        member(w, name, value);
+    else
+        lii_json_member_string(w, name, "", 0);
+}
+
 /* Those that all messages have come first; what is of the queue and not of the message stays behind. */
 static void write_attributes(lii_json_writer *w, lii_json_value attributes)
 {
@@ -62,10 +71,10 @@ static void write_record(lii_buf *out, lii_json_value m, const li_source_host *h
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    member(&w, "messageId", lii_json_get(m, "MessageId", LI_Z));
-    member(&w, "receiptHandle", lii_json_get(m, "ReceiptHandle", LI_Z));
+    member_or_empty(&w, "messageId", lii_json_get(m, "MessageId", LI_Z));
+    member_or_empty(&w, "receiptHandle", lii_json_get(m, "ReceiptHandle", LI_Z));
     r->body_at = out->len - at;
-    member(&w, "body", lii_json_get(m, "Body", LI_Z));
+    member_or_empty(&w, "body", lii_json_get(m, "Body", LI_Z));
     r->body_end = out->len - at;
     write_attributes(&w, lii_json_get(m, "Attributes", LI_Z));
     write_message_attributes(&w, lii_json_get(m, "MessageAttributes", LI_Z));
@@ -111,8 +120,7 @@ li_status lii_sqs_read(const lii_buf *answer, const li_source_host *host, lii_sq
         char sent[24] = "";
 
         attributes = lii_json_get(m, "Attributes", LI_Z);
-        if (lii_json_get(m, "MessageId", LI_Z).type != LII_JSON_STRING || lii_json_get(m, "ReceiptHandle", LI_Z).type != LII_JSON_STRING ||
-            lii_json_get(m, "Body", LI_Z).type != LII_JSON_STRING)
+        if (m.type != LII_JSON_OBJECT)
             return LI_E_JSON;
         r->sqs.json = (const char *)(uintptr_t)all->text.len;
         write_record(&all->text, m, host, &r->sqs);

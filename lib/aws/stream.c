@@ -1,4 +1,4 @@
-/* stream.c - a stream as event source: its shards are lanes, which are listed when it is opened and when one has ended (ESM-100..109). */
+/* stream.c - a stream as event source: its shards are lanes (ESM-100..109). */
 #include "aws/stream.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@
 
 enum { WAIT_S = 3, FETCH_BYTES = 10485760 };
 
-static uint64_t real_ms(void)
+uint64_t lii_shards_real_ms(void)
 {
     struct timespec t;
 
@@ -28,6 +28,11 @@ uint64_t lii_shards_time_ms(lii_json_value seconds)
     return (uint64_t)(strtod(text, NULL) * 1000 + 0.5);
 }
 
+uint64_t lii_shards_arrival_ms(lii_json_value seconds)
+{
+    return seconds.type == LII_JSON_NUMBER ? lii_shards_time_ms(seconds) : lii_shards_real_ms();
+}
+
 void lii_shards_text(lii_json_value text, char *out, size_t size)
 {
     size_t len = lii_json_text(text, out, size - 1);
@@ -42,124 +47,7 @@ void lii_shards_keep(lii_buf *to, lii_json_value text)
         to->len = lii_json_text(text, to->data, text.len);
 }
 
-/* ---- the list of shards */
-
-static lii_aws_shard *find_locked(const lii_shard_source *s, li_slice id)
-{
-    lii_aws_shard *shard = s->first;
-
-    while (shard && !lii_slice_is(id, shard->id))
-        shard = shard->next;
-    return shard;
-}
-
-static void ask_list_locked(lii_shard_source *s)
-{
-    lii_buf_clear(&s->listing.body);
-    s->service->ask_list(s, &s->listing.body);
-    lii_aws_send(&s->listing, 0);
-}
-
-void lii_shards_list_locked(lii_shard_source *s)
-{
-    if (s->is_listing)
-        return;
-    s->is_listing = 1;
-    s->refs++;
-    ask_list_locked(s);
-}
-
-/* Shards expire when their last record does. One that was still to be read is over, so that its children begin; others are forgotten. One that is
- * there, and has not the place that was asked for, is of a new stream with the old name: it is read from its first record on. */
-static void end_missing_locked(lii_shard_source *s)
-{
-    lii_aws_shard *shard;
-
-    for (shard = s->first; shard; shard = shard->next) {
-        shard->is_gone = !shard->is_listed;
-        if (shard->is_missing) {
-            shard->is_ended = !shard->is_listed;
-            shard->place[0] = '\0';
-            shard->trouble = LI_OK;
-            s->n_troubled -= shard->is_troubled;
-        }
-        shard->is_troubled &= !shard->is_missing;
-        shard->is_listed = shard->is_missing = 0;
-    }
-}
-
-/* Only when the mapping asks for its lanes: until then it may look at the names that it was given. */
-static void forget_gone_locked(lii_shard_source *s)
-{
-    lii_aws_shard **link = &s->first, *shard;
-
-    while ((shard = *link) != NULL) {
-        if (shard->is_gone && shard->is_stopped && !shard->is_busy) {
-            *link = shard->next;
-            lii_shard_free_locked(shard);
-        } else {
-            link = &shard->next;
-        }
-    }
-    s->last = link;
-}
-
-static void take_list_locked(lii_shard_source *s)
-{
-    const lii_buf *answer = &s->listing.answer;
-    lii_aws_shard found, *shard;
-    size_t at = 0;
-
-    if (lii_json_check(answer->data, answer->len, LII_JSON_DEPTH, NULL) != 0) {
-        s->trouble = LI_E_JSON;
-        return;
-    }
-    for (;;) {
-        memset(&found, 0, sizeof found);
-        if (!s->service->next_shard(s, lii_json_root(answer->data, answer->len), &at, &found))
-            return;
-        found.is_listed = 1;
-        shard = find_locked(s, lii_slice(found.id, LI_Z));
-        if (shard) {
-            shard->is_listed = 1;
-            continue;
-        }
-        shard = lii_alloc(s->allocator, sizeof *shard);
-        if (!shard) {
-            s->trouble = LI_E_NOMEM;
-            return;
-        }
-        *shard = found;
-        lii_shard_begin(s, shard);
-        *s->last = shard;
-        s->last = &shard->next;
-    }
-}
-
-static void listed(lii_aws_request *r)
-{
-    lii_shard_source *s = r->user;
-
-    pthread_mutex_lock(&s->lock);
-    s->trouble = r->status;
-    if (r->status == LI_OK)
-        take_list_locked(s);
-    if (s->host && s->trouble == LI_OK && s->page.len > 0) {
-        ask_list_locked(s);
-        pthread_mutex_unlock(&s->lock);
-        return;
-    }
-    if (s->trouble == LI_OK)
-        end_missing_locked(s);
-    s->is_listing = 0;
-    s->is_listed |= s->trouble == LI_OK && s->first;           /* the stream of a table has none at first */
-    if (s->trouble != LI_OK || s->n_troubled == 0)
-        lii_aws_tell(s->host, &s->told, r, s->trouble);
-    pthread_cond_broadcast(&s->news);
-    if (s->host && s->is_listed)                               /* or the mapping would ask again at once, and not after a while */
-        s->host->post_event(s->host->host, LI_SOURCE_LANES, NULL, 0);
-    lii_shard_source_release_locked(s);
-}
+/* ---- the source */
 
 /* Who makes a mapping is told when there is no such stream, and gets one that has begun. One of the store has nobody who waits. */
 li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
@@ -173,7 +61,7 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
     pthread_mutex_lock(&s->lock);
     s->host = host;
     lii_shards_list_locked(s);
-    while (err && s->is_listing && !is_late)
+    while (err && s->n_lists == 0 && !is_late)
         is_late = pthread_cond_timedwait(&s->news, &s->lock, &end) != 0;
     is_missing = err && s->trouble == LI_E_NOT_FOUND;
     if (is_missing)
@@ -193,9 +81,9 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
     *n = 0;
     pthread_mutex_lock(&s->lock);
     status = s->is_listed ? LI_OK : s->is_listing || s->trouble == LI_OK ? LI_E_BUSY : s->trouble;
-    if (status != LI_OK)
-        lii_shards_list_locked(s);
-    forget_gone_locked(s);
+    lii_shards_forget_locked(s);
+    if (max > 0 || !s->is_listed || !s->first)         /* a disabled mapping only asks how many there are */
+        lii_shards_resume_locked(s);
     for (shard = s->is_listed ? s->first : NULL; shard; shard = shard->next, ++*n) {
         if (*n >= max)
             continue;
@@ -211,13 +99,27 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
 
 /* ---- lanes */
 
+/* A position without a creation time is taken to belong to the present stream. */
+static void restore(lii_aws_shard *shard, li_slice stored)
+{
+    char text[LII_POSITION_TEXT + 1] = "";
+    uint64_t created_ms;
+
+    if (stored.len > 0)
+        memcpy(text, stored.ptr, stored.len < LII_POSITION_TEXT ? stored.len : LII_POSITION_TEXT - 1);
+    snprintf(shard->place, sizeof shard->place, "%.*s", LII_PLACE_TEXT - 1, text);
+    created_ms = strtoull(text + strlen(text) + 1, NULL, 10);
+    if (created_ms > 0)
+        shard->created_ms = created_ms;
+}
+
 li_status lii_shards_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
     lii_shard_source *s = self;
     lii_aws_shard *shard;
 
     pthread_mutex_lock(&s->lock);
-    shard = find_locked(s, lane->id);
+    shard = lii_shards_find_locked(s, lane->id);
     if (!shard)
         lii_shards_list_locked(s);
     if (!shard || shard->is_busy) {                    /* it is still being stopped */
@@ -228,17 +130,17 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     lii_buf_clear(&shard->iterator);
     shard->place[0] = '\0';
     shard->is_latest = from->kind == LI_POSITION_LATEST;
-    shard->is_ended = shard->is_stopped = shard->is_missing = 0;
+    shard->is_ended = shard->is_finished = shard->is_stopped = shard->is_missing = 0;
     shard->trouble = LI_OK;
-    shard->next_ms = 0;
+    shard->created_ms = s->created_ms;
+    shard->skip_ms = 0;
     if (from->kind == LI_POSITION_STORED)
-        snprintf(shard->place, sizeof shard->place, "%.*s", (int)from->stored.len, from->stored.ptr ? from->stored.ptr : "");
+        restore(shard, from->stored);
     else if (from->kind != LI_POSITION_TRIM_HORIZON)
-        snprintf(shard->place, sizeof shard->place, "@%llu", (unsigned long long)(shard->is_latest ? real_ms() : from->time_ms));
-    shard->skip_ms = from->kind == LI_POSITION_STORED && shard->place[0] == '@' ? strtoull(shard->place + 1, NULL, 10) : 0;
+        snprintf(shard->place, sizeof shard->place, "@%llu", (unsigned long long)(shard->is_latest ? lii_shards_real_ms() : from->time_ms));
     shard->is_telling = shard->is_latest;
     if (shard->is_latest) {
-        memcpy(shard->told, shard->place, sizeof shard->told);
+        shard->told_len = lii_shard_position(shard, shard->told);
         lii_shard_read_locked(shard);
     }
     pthread_mutex_unlock(&s->lock);
@@ -251,11 +153,11 @@ void lii_shards_stop(void *self, const li_source_lane *lane)
     lii_aws_shard *shard;
 
     pthread_mutex_lock(&s->lock);
-    shard = lane ? find_locked(s, lane->id) : NULL;
+    shard = lane ? lii_shards_find_locked(s, lane->id) : NULL;
     if (shard) {
         shard->is_stopped = 1;
-        s->n_troubled -= shard->is_troubled;
-        shard->is_troubled = 0;
+        s->is_paused |= !shard->is_finished;
+        lii_aws_tell(s->host, &s->health, &shard->failure, &shard->request, LI_OK);
         lii_shard_drop_locked(shard);
         if (shard->is_busy)
             lii_aws_cancel(&shard->request);
@@ -266,7 +168,8 @@ void lii_shards_stop(void *self, const li_source_lane *lane)
 static void give_item(li_item *item, const lii_shards_record *r)
 {
     memset(item, 0, sizeof *item);
-    item->sequence = item->identifier = r->sequence;
+    item->sequence = r->position;
+    item->identifier = r->sequence;
     item->group = r->key;
     item->arrival_ms = r->arrival_ms;
     item->lease_until_ms = UINT64_MAX;
@@ -296,7 +199,7 @@ li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait
 
     (void)wait_ms;
     pthread_mutex_lock(&s->lock);
-    shard = find_locked(s, lane->id);
+    shard = lii_shards_find_locked(s, lane->id);
     if (!shard) {
         pthread_mutex_unlock(&s->lock);
         return LI_E_NOT_FOUND;
@@ -318,15 +221,17 @@ li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait
             lii_shards_answer_release(s, a);
         }
     } else if (shard->is_telling && status == LI_OK) {
-        fetch->position = lii_slice(shard->told, LI_Z);
+        fetch->position = lii_slice(shard->told, shard->told_len);
     }
     shard->is_telling &= status != LI_OK;
     fetch->behind_ms = shard->behind_ms;
     fetch->seen_ms = shard->first ? 0 : shard->seen_ms;
     fetch->is_end = fetch->max > 0 && status == LI_OK && shard->is_ended && !shard->first;
     if (fetch->is_end) {
-        fetch->position = lii_slice(shard->place, LI_Z);
-        lii_shards_list_locked(s);                     /* its children are there now */
+        shard->is_finished = 1;
+        shard->told_len = lii_shard_position(shard, shard->told);
+        fetch->position = lii_slice(shard->told, shard->told_len);
+        lii_shards_list_locked(s);                     /* to find its children */
     } else if (!shard->first && status == LI_OK && fetch->n < fetch->max)
         lii_shard_read_locked(shard);
     pthread_mutex_unlock(&s->lock);
@@ -358,7 +263,7 @@ void lii_shards_close(void *self)
 
     pthread_mutex_lock(&s->lock);
     s->host = NULL;
-    if (s->is_listing)
+    if (s->is_scheduled)
         lii_aws_cancel(&s->listing);
     for (shard = s->first; shard; shard = shard->next)
         if (shard->is_busy)
@@ -421,8 +326,8 @@ li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *l
     len = snprintf(text, sizeof text,
                    "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%.*s\",\"endSequenceNumber\":\"%.*s\","
                    "\"approximateArrivalOfFirstRecord\":\"%s\",\"approximateArrivalOfLastRecord\":\"%s\",\"batchSize\":%zu,\"streamArn\":\"%s\"",
-                   (int)lane->id.len, lane->id.ptr, (int)items[0]->sequence.len, items[0]->sequence.ptr, (int)items[n - 1]->sequence.len,
-                   items[n - 1]->sequence.ptr, first, last, n, s->arn);
+                   (int)lane->id.len, lane->id.ptr, LII_TEXT(items[0]->identifier), LII_TEXT(items[n - 1]->identifier),
+                   first, last, n, s->arn);
     return out->write(out->self, text, (size_t)len);
 }
 
@@ -454,11 +359,7 @@ li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, 
     snprintf(s->region, sizeof s->region, "%.*s", (int)arn->region.len, arn->region.ptr);
     snprintf(s->account, sizeof s->account, "%.*s", (int)arn->account.len, arn->account.ptr);
     snprintf(s->partition, sizeof s->partition, "%.*s", (int)arn->partition.len, arn->partition.ptr);
-    lii_aws_request_begin(&s->listing, place, s->region);
-    s->listing.type = s->service->type;
-    s->listing.action = s->service->list;
-    s->listing.done = listed;
-    s->listing.user = s;
+    lii_shards_list_begin(s);
     source->ops = s->service->ops;
     source->self = s;
     return LI_OK;

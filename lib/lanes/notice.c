@@ -18,6 +18,7 @@ struct lii_notice {
     lii_buf text;
     char target[LII_ON_FAILURE_MOST + 1];
     char function[sizeof ((li_mapping *)0)->info.function];
+    char error[LII_PROBLEM - 16];      /* li_record.error of the first record */
     awaited answers[];
 };
 
@@ -45,6 +46,14 @@ static lii_notice *notice_new(lii_run *run, size_t n)
     return notice;
 }
 
+static void show_error(li_mapping *m, const char *error)
+{
+    pthread_mutex_lock(&m->registry->lock);
+    snprintf(m->locked.undelivered, sizeof m->locked.undelivered, "PROBLEM: %s", error);
+    m->locked.result = m->locked.undelivered;
+    pthread_mutex_unlock(&m->registry->lock);
+}
+
 /* The last one is the run's answer. */
 static void answered(void *user, li_status status)
 {
@@ -59,6 +68,8 @@ static void answered(void *user, li_status status)
     if (run) {
         run->letters[a->i].is_sent = status == LI_OK;
         run->status = status == LI_OK ? run->status : status;
+        if (status != LI_OK && a == notice->answers && notice->error[0])
+            show_error(run->lane->poller->mapping, notice->error);
         if (is_last)
             lii_run_post(run);
     }
@@ -104,6 +115,10 @@ static void send_letter(const lii_run *run, awaited *a)
     record.function_name = lii_slice(p->mapping->name, strcspn(p->mapping->name, ":"));
     record.function_arn = lii_slice(a->notice->function, LI_Z);
     record.body = lii_slice(run->text.data + letter->at, letter->len);
+    if (a == a->notice->answers) {
+        record.error = a->notice->error;
+        record.error_size = sizeof a->notice->error;
+    }
     if (letter->has_key) {
         a->key.name = lii_slice("key", 3);
         a->key.type = lii_slice("Binary", 6);

@@ -5,8 +5,6 @@
 
 enum { AGAIN_MS = 1000, ORDERS_MOST = 1000 };
 
-static const char unreachable[] = "PROBLEM: Connection error. Please check your event source connection configuration.";
-
 /* ---- what a source gets */
 
 static uint64_t host_now_ms(void *host)
@@ -61,32 +59,16 @@ static li_status host_position_put(void *host, const char *lane, size_t lane_len
     return LI_E_NOT_FOUND;
 }
 
-/* What a mapping shows as its result while its source cannot be read; then what it had before (ESM-148). */
-static void show_locked(lii_poller *p, const char *trouble)
-{
-    if (!p->trouble)
-        p->result = p->mapping->locked.result;
-    if (trouble || p->mapping->locked.result == p->trouble)
-        p->mapping->locked.result = trouble ? trouble : p->result;
-    p->trouble = trouble;
-}
-
 /* A source that is well does not mean that its records can be read. */
 static void host_state(void *host, li_status status, const char *reason, const char *text)
 {
     lii_poller *p = host;
-    const char *said;
 
     if (status == LI_OK && p->is_lacking) {
         status = LI_E_NOTSUP;
         reason = "ESM_CONFIG_NOT_VALID";
         text = "no program decodes by schemas here";
     }
-    said = status == LI_E_DENIED && text ? lii_mapping_intern(p->mapping->registry, lii_slice(text, LI_Z))
-           : status == LI_E_IO || status == LI_E_TIMEOUT || status == LI_E_NOT_FOUND ? unreachable : NULL;
-    pthread_mutex_lock(&p->mapping->registry->lock);
-    show_locked(p, said);
-    pthread_mutex_unlock(&p->mapping->registry->lock);
     lii_source_state(p->mapping, status, reason, text);
 }
 

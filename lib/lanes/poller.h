@@ -126,7 +126,6 @@ struct lii_poller {
         lii_polled_lane **lanes;       /* by which a revoked one is found; changed by the poller alone */
         size_t n_lanes;
     } posted;
-    const char *trouble, *result;      /* the registry's lock: shown as the mapping's result, and what that was before; NULL: none */
 };
 
 /* ---- kinds.c */

@@ -220,7 +220,7 @@ static li_status exists(const li_mapping *m, li_error *err)
 /* A mapping that is there since a life before is made again, or it is changed: what is known by its UUID stays. */
 static void take_place_locked(li_mapping *m, const li_mapping *old)
 {
-    m->locked.result = old->locked.why ? NULL : old->locked.result;    /* its source is asked anew how it does */
+    m->locked.result = old->locked.result == old->locked.undelivered ? NULL : old->locked.result;
     memcpy(m->info.uuid, old->info.uuid, sizeof m->info.uuid);
     m->sequence = old->sequence;
     m->info.created_ms = old->info.created_ms;

@@ -62,6 +62,8 @@ typedef struct lii_source_batch {
     unsigned char failed[];
 } lii_source_batch;
 
+enum { LII_PROBLEM = 800 };
+
 struct li_mapping {
     li_mapping *next;                  /* registry lock: live ones in order of creation, or free ones */
     li_mapping *next_made;             /* registry lock */
@@ -86,7 +88,9 @@ struct li_mapping {
         lii_source_batch *finished, **last_finished;
         li_status trouble;             /* the last error of the source, until it gives records again */
         const char *why;               /* and in its own words; static; NULL: it has none */
-        const char *result;            /* how the last batch ended, as LastProcessingResult says it; interned or static; NULL: there was none */
+        const char *result;            /* how the last batch ended, as LastProcessingResult says it; static, or undelivered; NULL: there was none */
+        char problem[LII_PROBLEM];     /* shown instead of result while the source fails; otherwise empty */
+        char undelivered[LII_PROBLEM]; /* why the on-failure destination rejected the last failure record */
         int32_t is_ended;              /* by its source; 2: and the journal has it */
         int32_t is_restored;           /* of the store, and not made again since */
         int32_t is_open;               /* its source */

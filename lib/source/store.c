@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/utf8.h"
 #include "json/scan.h"
 #include "json/write.h"
 #include "source/mapping.h"
@@ -86,15 +87,17 @@ static void add_result(const li_mapping *m, lii_buf *row)
     lii_json_writer w;
 
     pthread_mutex_lock(&m->registry->lock);
-    result = m->locked.result;
+    result = m->locked.problem[0] ? m->locked.problem : m->locked.result;
+    if (result) {
+        lii_json_begin(&w, row);
+        w.needs_comma = 1;
+        row->len--;
+        lii_json_member_string(&w, "result", result, lii_utf8_end(result, strlen(result)));
+        if (result == m->locked.problem)
+            lii_json_member_u64(&w, "is_source_failing", 1);
+        lii_json_close(&w, '}');
+    }
     pthread_mutex_unlock(&m->registry->lock);
-    if (!result)
-        return;
-    lii_json_begin(&w, row);
-    w.needs_comma = 1;
-    row->len--;
-    lii_json_member_string(&w, "result", result, LI_Z);
-    lii_json_close(&w, '}');
 }
 
 li_status li_mapping_settings(li_engine *engine, const char *uuid, size_t uuid_len,

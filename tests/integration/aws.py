@@ -195,6 +195,12 @@ def certificate(streams, sink):
         before = len(sink.records())
         wait_for("a refusal", lambda: b"EVENT_SOURCE_AUTHN_ERROR" in host.call("GET", "/_lambdainvoke/journal?since=0")[2])
         check("nothing was read", len(sink.records()) == before)
+        wait_for("the cause in the log", lambda: "ListShards failed: TLS error: SSL certificate problem" in host.read_log())
+    with serve("--endpoint", f"sqs=https://127.0.0.1:{streams.tls_port}", clock="real") as host:
+        client = connect(host)
+        uuid = client.create_event_source_mapping(FunctionName="echo", EventSourceArn=f"arn:aws:sqs:us-east-1:{ACCOUNT}:orders")["UUID"]
+        wait_for("the cause in LastProcessingResult",
+                 lambda: "GetQueueUrl failed: TLS error" in client.get_event_source_mapping(UUID=uuid).get("LastProcessingResult", ""))
 
 
 def anonymous(record):

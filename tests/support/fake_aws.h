@@ -17,6 +17,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { FAKE_WHOLE = 0, FAKE_HALF = 1, FAKE_NEVER = 2, FAKE_CLOSES = 3,
@@ -24,9 +25,10 @@ enum { FAKE_WHOLE = 0, FAKE_HALF = 1, FAKE_NEVER = 2, FAKE_CLOSES = 3,
 enum { FAKE_ANSWERS = 64, FAKE_ASKED = 400 };
 
 typedef struct fake_answer {
-    char action[60];             /* what the X-Amz-Target, or the first line, has in it; or a part of the target, a space, and how the body begins */
+    char action[100];             /* what the X-Amz-Target, or the first line, has in it; or a part of the target, a space, and how the body begins */
     int status, how, is_used, is_always;
     const char *body;            /* static */
+    const char *header;          /* one more line of the response, with its CRLF; NULL if there is none */
 } fake_answer;
 
 typedef struct fake_aws {
@@ -36,6 +38,8 @@ typedef struct fake_aws {
     fake_answer answers[FAKE_ANSWERS];
     int n_answers;
     char *asked[FAKE_ASKED];     /* "ACTION BODY" */
+    char regions[FAKE_ASKED][32];        /* that each request was signed for */
+    double times_ms[FAKE_ASKED];         /* when each arrived, by the monotonic clock */
     int n_asked;
     atomic_int n_open, is_let;
 } fake_aws;
@@ -74,13 +78,18 @@ static inline int fake_is_for(const fake_answer *a, const char *action, const ch
     return begin && strncmp(body, begin + 1, strlen(begin + 1)) == 0 && memmem(action, strlen(action), a->action, (size_t)(begin - a->action));
 }
 
-static inline fake_answer fake_answer_to(fake_aws *f, const char *action, const char *body)
+static inline fake_answer fake_answer_to(fake_aws *f, const char *action, const char *body, const char *credential)
 {
-    fake_answer found = { "", 200, FAKE_WHOLE, 0, 0, "{}" };
+    fake_answer found = { "", 200, FAKE_WHOLE, 0, 0, "{}", NULL };
+    struct timespec now;
     int i;
 
+    clock_gettime(CLOCK_MONOTONIC, &now);
     pthread_mutex_lock(&f->lock);
     if (f->n_asked < FAKE_ASKED) {
+        if (credential)
+            sscanf(credential, "Credential=%*[^/]/%*[^/]/%31[^/]", f->regions[f->n_asked]);
+        f->times_ms[f->n_asked] = (double)now.tv_sec * 1e3 + (double)now.tv_nsec / 1e6;
         f->asked[f->n_asked] = malloc(strlen(action) + strlen(body) + 2);
         sprintf(f->asked[f->n_asked++], "%s %s", action, body);
     }
@@ -137,7 +146,7 @@ static inline int fake_serve(fake_aws *f, int fd, char *text, size_t size)
         snprintf(action, sizeof action, "%.*s", (int)strcspn(text, "\r\n"), text);
     if (strncmp(text, "POST /elsewhere ", 16) == 0 || strncmp(text, "GET /elsewhere ", 15) == 0)
         snprintf(action, sizeof action, "elsewhere");    /* where answers of 3xx point to */
-    a = fake_answer_to(f, action, end + 4);
+    a = fake_answer_to(f, action, end + 4, strstr(text, "Credential="));
     if (a.how == FAKE_NEVER) {
         while (recv(fd, text, size, 0) > 0)
             ;
@@ -149,8 +158,8 @@ static inline int fake_serve(fake_aws *f, int fd, char *text, size_t size)
         poll(NULL, 0, 1);
     if (strcmp(a.body, "{}") == 0)
         poll(NULL, 0, 5);
-    head = (size_t)snprintf(answer, sizeof answer, "HTTP/1.1 %d X\r\n%sContent-Type: application/x-amz-json-1.0\r\nContent-Length: %zu\r\n\r\n",
-                            a.status, a.status / 100 == 3 ? "Location: /elsewhere\r\n" : "", strlen(a.body));
+    head = (size_t)snprintf(answer, sizeof answer, "HTTP/1.1 %d X\r\n%s%sContent-Type: application/x-amz-json-1.0\r\nContent-Length: %zu\r\n\r\n",
+                            a.status, a.status / 100 == 3 ? "Location: /elsewhere\r\n" : "", a.header ? a.header : "", strlen(a.body));
     if (send(fd, answer, head, MSG_NOSIGNAL | MSG_MORE) < 0 ||
         send(fd, a.body, a.how == FAKE_HALF ? strlen(a.body) / 2 : strlen(a.body), MSG_NOSIGNAL) < 0)
         return -1;

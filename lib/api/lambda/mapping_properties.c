@@ -184,6 +184,10 @@ static void write_mapping(void *user, const char *settings, size_t len)
     }
     if (is_stream)
         write_stream(w, more, lii_json_get(all, "result", LI_Z), has_all);
+    else if (number_of(all, "is_source_failing")) {    /* AWS omits the member for a queue (ESM-21), but the cause must be visible */
+        lii_json_key(w, "LastProcessingResult");
+        lii_json_raw(w, lii_json_get(all, "result", LI_Z).ptr, lii_json_get(all, "result", LI_Z).len);
+    }
     lii_json_close(w, '}');
 }
 
