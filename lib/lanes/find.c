@@ -193,7 +193,7 @@ li_status lii_local_find(li_mapping *m, const li_mapping_spec *s, li_error *err)
     if (status != LI_OK)
         return lii_no_memory(err, "a source");
     m->is_local = 0;                   /* it is polled here */
-    m->is_volatile = !(stream ? stream->table[0] : queue->table[0]);
+    m->is_volatile = (stream && !stream->table[0]) || (queue && !queue->table[0]);
     if (queue)
         m->host.hides(m, queue->visibility_ms);
     return LI_OK;

@@ -373,9 +373,11 @@ li_status lii_locals_add_queue(li_local_fifo *q, li_local_fifo **queue, li_error
 {
     locals *all = locals_of(q->engine);
     li_local_fifo *there = NULL;
-    li_status status = all ? LI_OK : lii_no_memory(err, "a local queue");
+    li_status status = LI_E_NOMEM;
 
-    if (all) {
+    if (!all) {
+        lii_no_memory(err, "a local queue");
+    } else {
         pthread_mutex_lock(&all->lock);
         there = find_queue_locked(all, lii_slice(q->name, LI_Z));
         status = there ? LI_E_CONFLICT : check_count(q->engine, "limits.local_queues", all->n_queues, err);
