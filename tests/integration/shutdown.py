@@ -168,8 +168,9 @@ def an_attached_runtime_finishes(folder):
                                    stdout=subprocess.DEVNULL,
                                    env={"AWS_LAMBDA_RUNTIME_API": f"127.0.0.1:{port}", "AWS_LAMBDA_FUNCTION_NAME": "mine", "FOLDER": folder})
         try:
-            send_event(host, "mine")
-            until("the handler to begin", lambda: ledger(folder))
+            # An event fails unless the runtime is already waiting for it.
+            ok(host.call("PUT", "/2019-09-25/functions/mine/event-invoke-config", {"MaximumRetryAttempts": 0}))
+            until("the handler to begin", lambda: ledger(folder) or send_event(host, "mine"))
             begin_shutdown(host)
             release(folder)
             log = end_shutdown(host)
