@@ -54,7 +54,7 @@ li_status lii_aws_place_add(lii_aws *client, lii_aws_place **places, const li_en
         uri.len--;
     if (!is_good(uri)) {
         lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, uri.ptr, uri.len,
-                 "the endpoint of %.*s must be like http://127.0.0.1:9324 or https://HOST, not \"%.*s\"", LII_TEXT(lii_measured(e->service)),
+                 "the place of %.*s is like http://127.0.0.1:9324 or https://HOST, not \"%.*s\"", LII_TEXT(lii_measured(e->service)),
                  LII_TEXT(uri));
         return lii_redact_error(err, LI_E_INVALID, uri);
     }
