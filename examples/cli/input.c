@@ -26,8 +26,13 @@ static FILE *open_file(const char *command, const char *path)
 static char *read_rest(const char *command, const char *path, FILE *f, char *begin, size_t *len)
 {
     size_t cap = *len + 65536, n;
-    char *text = realloc(begin, cap + 1), *grown = text;
+    char *grown = realloc(begin, cap + 1), *text = grown;
 
+    if (!grown) {
+        cli_fail(command, "%s: %s", path, strerror(errno));
+        free(begin);
+        return NULL;
+    }
     while (grown && (n = fread(text + *len, 1, cap - *len, f)) > 0) {
         *len += n;
         if (*len < cap)
@@ -41,7 +46,7 @@ static char *read_rest(const char *command, const char *path, FILE *f, char *beg
         return text;
     }
     cli_fail(command, "%s: %s", path, strerror(errno));
-    free(text ? text : begin);
+    free(text);
     return NULL;
 }
 

@@ -67,7 +67,7 @@ static int is_well_formed(const request *r, const char *method, const char *vers
     for (i = 0; i < r->n_headers; i++) {
         const li_api_header *h = &r->headers[i];
 
-        if (h->name.ptr != next || h->name.len == 0 || h->name.ptr[h->name.len - 1] <= ' ' || memchr(h->value.ptr, '\r', h->value.len))
+        if (h->name.ptr != next || h->name.len == 0 || (signed char)h->name.ptr[h->name.len - 1] <= ' ' || memchr(h->value.ptr, '\r', h->value.len))
             return 0;
         for (next = h->value.ptr + h->value.len; is_blank(*next); next++) {
         }

@@ -89,7 +89,7 @@ int lii_worker_is_alone_locked(li_engine *engine, uint64_t now_ns)
            lii_timers_due_locked(engine) > now_ns && lii_phase(engine) == LII_PHASE_RUNNING;
 }
 
-_Thread_local lii_thread *lii_self __attribute__((tls_model("initial-exec")));
+_Thread_local lii_thread *lii_self LII_FAST_TLS;
 
 static void *worker_main(void *argument)
 {
