@@ -406,7 +406,7 @@ static int32_t answer_inside(li_invocation *invocation, void *environment, void 
     li_engine *engine = li_invocation_get_engine(invocation);
     size_t len;
     const char *event = li_invocation_get_payload(invocation, &len);
-    const char *url = strstr(event, "urn:"), *id = strstr(event, "RequestId") + 12;
+    const char *url = strstr(event, "https:"), *id = strstr(event, "RequestId") + 12;
     char answer[1024];
 
     (void)environment;

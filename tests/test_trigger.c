@@ -604,7 +604,9 @@ START_TEST(test_trg_36_size_etag_and_sequencer_come_with_their_families_only)
     occur(&w, "s3", "{\"bucket\":\"b\",\"key\":\"k\",\"size\":5,\"eTag\":\"e\",\"eventName\":\"Replication:OperationNotTracked\"}");
     run(&w);
     ck_assert_int_eq(s->n, 5);
-    check_contains(s->payload[0], "\"object\":{\"key\":\"k\",\"size\":5,\"sequencer\":\"0000000000000001\"}");
+    check_contains(s->payload[0], "\"object\":{\"key\":\"k\",\"size\":5,\"eTag\":\"");
+    ck_assert_uint_eq(strspn(strstr(s->payload[0], "eTag") + 7, "0123456789abcdef"), 32);
+    check_contains(s->payload[0], "\",\"sequencer\":\"0000000000000001\"}");
     check_contains(s->payload[1], "\"object\":{\"key\":\"k\",\"sequencer\":\"0000000000000002\"}");
     check_contains(s->payload[2], "\"object\":{\"key\":\"k\",\"eTag\":\"e\",\"sequencer\":\"0000000000000003\"}");
     check_contains(s->payload[3], "\"object\":{\"key\":\"k\",\"eTag\":\"e\"}");

@@ -237,7 +237,7 @@ typedef struct li_s3_occurrence {
     li_slice bucket;       /* required */
     li_slice key;          /* required; as the application has it, not URL-encoded */
     li_slice event_name;   /* default "ObjectCreated:Put" */
-    li_slice etag;         /* {NULL, 0}: left out */
+    li_slice etag;         /* {NULL, 0}: one is made up, because S3 always sends one */
     li_slice version_id;   /* {NULL, 0}: left out */
     li_slice principal_id; /* default "EXAMPLE" */
     li_slice source_ip;    /* default "127.0.0.1" */

@@ -181,11 +181,11 @@ static int read_identity(const li_trigger *t, const lii_occurrence *o, lii_json_
     return *n == 0 && lii_slice_is(lii_option_text(t, "format"), "TOKEN") ? -1 : *n > 0;
 }
 
-/* What REST and payload 1.0 of HTTP have in common. */
-#define AUTHORIZER_REQUEST                                                                                                 \
+/* What REST and payload 1.0 of HTTP have in common. The argument is the default of the multi-value headers, which only REST has. */
+#define AUTHORIZER_REQUEST(multi)                                                                                          \
     "\"resource\":\"${resource|/}\",\"path\":\"${shownPath|/}\",\"httpMethod\":\"${httpMethod|GET}\",\"headers\":\"${=headers|{}}\"," \
-    "\"?multiValueHeaders\":\"${=multiValueHeaders}\",\"queryStringParameters\":\"${=queryStringParameters|{}}\","             \
-    "\"?multiValueQueryStringParameters\":\"${=multiValueQueryStringParameters}\",\"pathParameters\":\"${=pathParameters|{}}\"," \
+    "\"?multiValueHeaders\":\"${=multiValueHeaders" multi "}\",\"queryStringParameters\":\"${=queryStringParameters|{}}\","             \
+    "\"?multiValueQueryStringParameters\":\"${=multiValueQueryStringParameters" multi "}\",\"pathParameters\":\"${=pathParameters|{}}\"," \
     "\"stageVariables\":\"${=stageVariables|{}}\",\"requestContext\":{\"accountId\":\"${@account}\",\"apiId\":\"${$apiId}\","    \
     "\"httpMethod\":\"${httpMethod|GET}\",\"identity\":{\"sourceIp\":\"${sourceIp|127.0.0.1}\",\"userAgent\":"               \
     "\"${userAgent|agent}\"},\"path\":\"${shownPath|/}\",\"protocol\":\"HTTP/1.1\",\"requestId\":\"${@id0}\",\"requestTime\":"       \
@@ -214,10 +214,10 @@ static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
     else if (lii_slice_is(format, "1.0"))
         lii_build_template(t, o,
                            "{\"version\":\"1.0\",\"type\":\"REQUEST\",\"methodArn\":\"${methodArn}\",\"identitySource\":"
-                           "\"${identity|}\",\"authorizationToken\":\"${identity|}\"," AUTHORIZER_REQUEST,
+                           "\"${identity|}\",\"authorizationToken\":\"${identity|}\"," AUTHORIZER_REQUEST(""),
                            event);
     else
-        lii_build_template(t, o, "{\"type\":\"REQUEST\",\"methodArn\":\"${methodArn}\"," AUTHORIZER_REQUEST, event);
+        lii_build_template(t, o, "{\"type\":\"REQUEST\",\"methodArn\":\"${methodArn}\"," AUTHORIZER_REQUEST("|{}"), event);
 }
 
 /* ---- the answer */

@@ -61,19 +61,42 @@ static int matches(const li_trigger *t, const lii_occurrence *o)
     return lii_slice_is(lii_option_text(t, "trigger"), of_source(o)->name);
 }
 
+/* The members that Cognito always sends in the request of a trigger, for an occurrence without a request. */
+static const char *default_request(const struct pool_trigger *p)
+{
+    static const struct { const char *name, *members; } requests[] = {
+        { "CustomMessage", ",\"codeParameter\":\"{####}\"" },
+        { "DefineAuthChallenge", ",\"session\":[]" },
+        { "CreateAuthChallenge", ",\"challengeName\":\"CUSTOM_CHALLENGE\",\"session\":[]" },
+        { "VerifyAuthChallengeResponse", ",\"privateChallengeParameters\":{},\"challengeAnswer\":\"\"" },
+        { "PreTokenGeneration", ",\"groupConfiguration\":{\"groupsToOverride\":[],\"iamRolesToOverride\":[],\"preferredRole\":null}" },
+        { "UserMigration", ",\"password\":\"\"" },
+        { "CustomSMSSender", ",\"type\":\"customSMSSenderRequestV1\",\"code\":\"\"" },
+        { "CustomEmailSender", ",\"type\":\"customEmailSenderRequestV1\",\"code\":\"\"" },
+    };
+    size_t i;
+
+    for (i = 0; i < sizeof requests / sizeof *requests; i++)
+        if (strcmp(requests[i].name, p->name) == 0)
+            return requests[i].members;
+    return "";
+}
+
 /* The pool is known by its id: REGION_ID, the end of its ARN. */
 static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
 {
     const struct pool_trigger *p = of_source(o);
     li_slice version = lii_option_text(t, "eventVersion");
     int is_token = strcmp(p->name, "PreTokenGeneration") == 0;
-    char text[1200];
+    char text[1200], request[200] = "\"${=request}\"";
 
+    if (lii_occurrence_get(o, "request").type == LII_JSON_NONE)
+        snprintf(request, sizeof request, "{\"userAttributes\":{}%s}", default_request(p));
     snprintf(text, sizeof text,
              "{\"version\":\"%s\",\"triggerSource\":\"${triggerSource}\",\"region\":\"${@region}\",\"userPoolId\":\"${userPoolId}\","
              "\"userName\":\"${userName}\",\"callerContext\":{\"awsSdkVersion\":\"${awsSdkVersion|aws-sdk-unknown-unknown}\","
-             "\"clientId\":\"${clientId|example}\"},\"request\":\"${=request|{\\\"userAttributes\\\":{}}}\",\"response\":%s}",
-             is_token && lii_slice_is(version, "V2_0") ? "2" : is_token && lii_slice_is(version, "V3_0") ? "3" : "1",
+             "\"clientId\":\"${clientId|example}\"},\"request\":%s,\"response\":%s}",
+             is_token && lii_slice_is(version, "V2_0") ? "2" : is_token && lii_slice_is(version, "V3_0") ? "3" : "1", request,
              is_token && version.len && !lii_slice_is(version, "V1_0") ? "{\"claimsAndScopeOverrideDetails\":null}"
                                                                        : p->response);
     lii_build_template(t, o, text, event);

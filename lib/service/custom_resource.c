@@ -300,7 +300,7 @@ static li_status name_url(lii_custom_resource *r)
     lii_json_value base = member(r, "responseBase");
 
     if (base.type == LII_JSON_NONE) {
-        lii_buf_add_z(&r->url, "urn:lambdainvoke:cfn:");
+        lii_buf_add_z(&r->url, "https://cloudformation-custom-resource-response.invalid/");   /* handlers check that it is a URL */
     } else if (lii_buf_reserve(&r->url, base.len) == LI_OK) {
         r->url.len = lii_json_text(base, r->url.data, base.len);
     }

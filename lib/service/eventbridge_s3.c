@@ -69,14 +69,14 @@ static void write_text(lii_json_writer *w, const char *name, li_slice text)
 static void write_object(lii_json_writer *w, const lii_occurrence *o, const struct change *c)
 {
     const li_s3_occurrence *s3 = o->state;
-    char sequencer[24];
+    char sequencer[24], etag[32];
 
     lii_json_open(w, '{');
     write_text(w, "key", s3->key);
     if (c->has & SIZE)
         lii_json_member_u64(w, "size", s3->object_size);
     if (c->has & ETAG)
-        write_text(w, "etag", s3->etag);
+        write_text(w, "etag", lii_s3_etag(s3, o, etag));
     write_text(w, "version-id", s3->version_id);
     snprintf(sequencer, sizeof sequencer, "%016llX", (unsigned long long)o->sequence);
     if (c->has & SEQUENCER)

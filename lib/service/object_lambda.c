@@ -351,6 +351,35 @@ static int take_headers(lii_json_value headers, lii_reaction *a)
     return headers.type == LII_JSON_OBJECT;
 }
 
+/* Such a request is a GetObject. */
+static int names_no_operation(const lii_occurrence *o)
+{
+    static const char *const contexts[] = { "getObjectContext", "headObjectContext", "listObjectsContext", "listObjectsV2Context" };
+    size_t i;
+
+    for (i = 0; i < sizeof contexts / sizeof *contexts; i++)
+        if (lii_occurrence_get(o, contexts[i]).type != LII_JSON_NONE)
+            return 0;
+    return 1;
+}
+
+#define EVENT(get_context)                                                                                              \
+    "{\"xAmzRequestId\":\"${@id0}\",\"?getObjectContext\":" get_context ","                                             \
+    "\"?headObjectContext\":\"${=headObjectContext}\",\"?listObjectsContext\":\"${=listObjectsContext}\","              \
+    "\"?listObjectsV2Context\":\"${=listObjectsV2Context}\",\"configuration\":{\"accessPointArn\":\"${$accessPoint}\"," \
+    "\"supportingAccessPointArn\":\"${$supportingAccessPoint}\",\"payload\":\"${$payload|{}}\"},"                       \
+    "\"userRequest\":\"${=userRequest}\",\"userIdentity\":\"${=userIdentity|{\\\"type\\\":\\\"IAMUser\\\","             \
+    "\\\"principalId\\\":\\\"EXAMPLE\\\",\\\"arn\\\":\\\"arn:aws:iam::123456789012:user/example\\\",\\\"accountId\\\":" \
+    "\\\"123456789012\\\",\\\"accessKeyId\\\":\\\"EXAMPLE\\\"}}\",\"protocolVersion\":\"1.00\"}"
+
+static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
+{
+    static const char given[] = EVENT("\"${=getObjectContext}\"");
+    static const char made_up[] = EVENT("{\"inputS3Url\":\"https://s3.invalid/object\",\"outputRoute\":\"io-use1-001\",\"outputToken\":\"${@id1}\"}");
+
+    lii_build_template(t, o, names_no_operation(o) ? made_up : given, event);
+}
+
 /* {"statusCode", "errorCode", "errorMessage", "headers" | "listResultXml" | "listBucketResult"} */
 static void answered(const li_trigger *t, const lii_occurrence *o, li_status status, const li_invoke_result *result, lii_reaction *a)
 {
@@ -363,7 +392,7 @@ static void answered(const li_trigger *t, const lii_occurrence *o, li_status sta
         return;
     }
     lii_reaction_plain(t, status, result, a);
-    if (lii_occurrence_get(o, "getObjectContext").type != LII_JSON_NONE)
+    if (lii_occurrence_get(o, "getObjectContext").type != LII_JSON_NONE || names_no_operation(o))
         return;
     document = lii_json_root(result->payload, result->payload_len);
     code = lii_json_get(document, "statusCode", LI_Z);
@@ -385,7 +414,7 @@ static void answered(const li_trigger *t, const lii_occurrence *o, li_status sta
     }
 }
 
-static const lii_kind_code code = { .begin = begin, .respond = respond, .answer = answered };
+static const lii_kind_code code = { .build = build, .begin = begin, .respond = respond, .answer = answered };
 
 static const lii_field s3ol_fields[] = {
     { .name = "accessPoint", .label = "Object Lambda access point", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED,
@@ -410,13 +439,6 @@ const lii_trigger_kind lii_s3ol_kind = {
     .match = "accessPoint=accessPoint",
     .same = "accessPoint",
     .same_max = 1,
-    .event = "{\"xAmzRequestId\":\"${@id0}\",\"?getObjectContext\":\"${=getObjectContext}\","
-             "\"?headObjectContext\":\"${=headObjectContext}\",\"?listObjectsContext\":\"${=listObjectsContext}\","
-             "\"?listObjectsV2Context\":\"${=listObjectsV2Context}\",\"configuration\":{\"accessPointArn\":\"${$accessPoint}\","
-             "\"supportingAccessPointArn\":\"${$supportingAccessPoint}\",\"payload\":\"${$payload|{}}\"},"
-             "\"userRequest\":\"${=userRequest}\",\"userIdentity\":\"${=userIdentity|{\\\"type\\\":\\\"IAMUser\\\","
-             "\\\"principalId\\\":\\\"EXAMPLE\\\",\\\"arn\\\":\\\"arn:aws:iam::123456789012:user/example\\\",\\\"accountId\\\":"
-             "\\\"123456789012\\\",\\\"accessKeyId\\\":\\\"EXAMPLE\\\"}}\",\"protocolVersion\":\"1.00\"}",
     .shape = "xAmzRequestId:s! configuration.accessPointArn:s! userRequest.url:s! userIdentity:o! protocolVersion:s!",
     .options_example = "{\"accessPoint\":\"arn:aws:s3-object-lambda:us-east-1:111122223333:accesspoint/example-ol\","
                        "\"supportingAccessPoint\":\"arn:aws:s3:us-east-1:111122223333:accesspoint/example-ap\"}",

@@ -154,6 +154,22 @@ const lii_trigger_kind lii_connect_kind = {
     .example = "{\"instance\":\"arn:aws:connect:us-east-1:123456789012:instance/9308c2a1\",\"parameters\":{\"key1\":\"value1\"}}",
 };
 
+#define BEDROCK_EVENT(path, method)                                                                                      \
+    "{\"messageVersion\":\"1.0\",\"agent\":{\"name\":\"${agentName|agent}\",\"id\":\"${agentId|AGENTID001}\",\"alias\":" \
+    "\"${agentAlias|TSTALIASID}\",\"version\":\"${agentVersion|DRAFT}\"},\"inputText\":\"${inputText|}\",\"sessionId\":" \
+    "\"${sessionId|session-1}\",\"actionGroup\":\"${actionGroup}\",\"?apiPath\":\"${apiPath" path "}\",\"?httpMethod\":" \
+    "\"${httpMethod" method "}\",\"?function\":\"${function}\",\"parameters\":\"${=parameters|[]}\",\"?requestBody\":"   \
+    "\"${=requestBody}\",\"sessionAttributes\":\"${=sessionAttributes|{}}\",\"promptSessionAttributes\":"                \
+    "\"${=promptSessionAttributes|{}}\"}"
+
+/* An action is either a function, or an API operation, which always has a path and a method. */
+static void bedrock_build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
+{
+    lii_build_template(t, o, lii_occurrence_get(o, "function").type != LII_JSON_NONE ? BEDROCK_EVENT("", "") : BEDROCK_EVENT("|/", "|GET"), event);
+}
+
+static const lii_kind_code bedrock_code = { .build = bedrock_build };
+
 static const lii_field bedrock_fields[] = {
     { .name = "agent", .label = "Agent", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED, .max = 1024,
       .pattern = LII_ARN("bedrock", "agent/.+") },
@@ -172,12 +188,7 @@ const lii_trigger_kind lii_bedrock_kind = {
     .members = "agent:s! actionGroup:s! function:s apiPath:s httpMethod:s parameters:a requestBody:o inputText:s sessionId:s "
                "sessionAttributes:o promptSessionAttributes:o agentName:s agentId:s agentAlias:s agentVersion:s",
     .match = "agent=agent actionGroup=actionGroup",
-    .event = "{\"messageVersion\":\"1.0\",\"agent\":{\"name\":\"${agentName|agent}\",\"id\":\"${agentId|AGENTID001}\",\"alias\":"
-             "\"${agentAlias|TSTALIASID}\",\"version\":\"${agentVersion|DRAFT}\"},\"inputText\":\"${inputText|}\",\"sessionId\":"
-             "\"${sessionId|session-1}\",\"actionGroup\":\"${actionGroup}\",\"?apiPath\":\"${apiPath}\",\"?httpMethod\":"
-             "\"${httpMethod}\",\"?function\":\"${function}\",\"parameters\":\"${=parameters|[]}\",\"?requestBody\":"
-             "\"${=requestBody}\",\"sessionAttributes\":\"${=sessionAttributes|{}}\",\"promptSessionAttributes\":"
-             "\"${=promptSessionAttributes|{}}\"}",
+    .code = &bedrock_code,
     .shape = "messageVersion:s! actionGroup:s! sessionId:s! agent:o!",
     .response = "messageVersion:s! response:o! response.actionGroup:s!",
     .options_example = "{\"agent\":\"arn:aws:bedrock:us-east-1:123456789012:agent/AGENTID001\"}",

@@ -42,7 +42,28 @@ static int ws_refuse(const lii_occurrence *o, lii_reaction *a)
     return 1;
 }
 
-static const lii_kind_code ws_code = { .matches = ws_matches, .better = ws_better, .answer = lii_ws_answer, .refuse = ws_refuse };
+/* The arguments are the defaults of the headers and of the message ID, or "" where they may be left out. */
+#define WS_EVENT(headers, message_id)                                                                                                 \
+    "{\"?headers\":\"${=headers" headers "}\",\"?multiValueHeaders\":\"${=multiValueHeaders" headers "}\","                           \
+    "\"?queryStringParameters\":"                                                                                                     \
+    "\"${=queryStringParameters}\",\"?multiValueQueryStringParameters\":\"${=multiValueQueryStringParameters}\","                     \
+    "\"requestContext\":{\"routeKey\":\"${$routeKey}\",\"?messageId\":\"${messageId" message_id "}\",\"?disconnectStatusCode\":"      \
+    "\"${=disconnectStatusCode}\",\"?disconnectReason\":\"${disconnectReason}\",\"eventType\":\"${eventType}\","                      \
+    "\"extendedRequestId\":\"${@id0}\",\"requestTime\":\"${@time_log}\",\"messageDirection\":\"IN\",\"stage\":"                       \
+    "\"${$stage}\",\"connectedAt\":\"${=connectedAt|0}\",\"requestTimeEpoch\":\"${=@epoch_ms}\",\"identity\":{\"?userAgent\":"        \
+    "\"${userAgent}\",\"sourceIp\":\"${sourceIp|127.0.0.1}\"},\"requestId\":\"${@id0}\",\"domainName\":"                              \
+    "\"${domainName|${$apiId}.execute-api.${@region}.amazonaws.com}\",\"connectionId\":\"${connectionId}\",\"apiId\":\"${$apiId}\"}," \
+    "\"?body\":\"${body}\",\"isBase64Encoded\":\"${=isBase64Encoded|false}\"}"
+
+/* API Gateway gives every message an ID, and sends headers with the other events. */
+static void ws_build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
+{
+    int is_message = lii_json_text_is(lii_occurrence_get(o, "eventType"), "MESSAGE", 7);
+
+    lii_build_template(t, o, is_message ? WS_EVENT("", "|${@id1}") : WS_EVENT("|{}", ""), event);
+}
+
+static const lii_kind_code ws_code = { .build = ws_build, .matches = ws_matches, .better = ws_better, .answer = lii_ws_answer, .refuse = ws_refuse };
 
 const lii_trigger_kind lii_ws_kind = {
     .name = "apigw-ws",
@@ -59,15 +80,6 @@ const lii_trigger_kind lii_ws_kind = {
                "userAgent:s domainName:s disconnectStatusCode:n disconnectReason:s",
     .match = "apiId=apiId",
     .place = "apiId",
-    .event = "{\"?headers\":\"${=headers}\",\"?multiValueHeaders\":\"${=multiValueHeaders}\",\"?queryStringParameters\":"
-             "\"${=queryStringParameters}\",\"?multiValueQueryStringParameters\":\"${=multiValueQueryStringParameters}\","
-             "\"requestContext\":{\"routeKey\":\"${$routeKey}\",\"?messageId\":\"${messageId}\",\"?disconnectStatusCode\":"
-             "\"${=disconnectStatusCode}\",\"?disconnectReason\":\"${disconnectReason}\",\"eventType\":\"${eventType}\","
-             "\"extendedRequestId\":\"${@id0}\",\"requestTime\":\"${@time_log}\",\"messageDirection\":\"IN\",\"stage\":"
-             "\"${$stage}\",\"connectedAt\":\"${=connectedAt|0}\",\"requestTimeEpoch\":\"${=@epoch_ms}\",\"identity\":{\"?userAgent\":"
-             "\"${userAgent}\",\"sourceIp\":\"${sourceIp|127.0.0.1}\"},\"requestId\":\"${@id0}\",\"domainName\":"
-             "\"${domainName|${$apiId}.execute-api.${@region}.amazonaws.com}\",\"connectionId\":\"${connectionId}\",\"apiId\":\"${$apiId}\"},"
-             "\"?body\":\"${body}\",\"isBase64Encoded\":\"${=isBase64Encoded|false}\"}",
     .shape = "requestContext.connectionId:s! requestContext.apiId:s! requestContext.stage:s! requestContext.routeKey:s "
              "requestContext.eventType:s isBase64Encoded:b",
     .options_example = "{\"apiId\":\"gy415nuibc\"}",

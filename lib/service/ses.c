@@ -53,7 +53,27 @@ static void answer(const li_trigger *t, const lii_occurrence *o, li_status statu
             a->verdict = words[i];
 }
 
-static const lii_kind_code code = { .matches = matches, .answer = answer };
+#define VERDICT(name) "\"" name "\":{\"status\":\"${" name "|PASS}\"}"
+#define EVENT(common_headers)                                                                                               \
+    "{\"Records\":[{\"eventSource\":\"aws:ses\",\"eventVersion\":\"1.0\",\"ses\":{\"mail\":{\"timestamp\":\"${@time_ms}\"," \
+    "\"source\":\"${source}\",\"messageId\":\"${messageId|o3vrnil0e2ic28trm7dfhrc2v0clambda4nbp0g1}\",\"destination\":"     \
+    "\"${=destination}\",\"headersTruncated\":false,\"headers\":\"${=headers|[]}\",\"commonHeaders\":"                      \
+    common_headers "},\"receipt\":{\"timestamp\":\"${@time_ms}\",\"processingTimeMillis\":"                                 \
+    "\"${=processingTimeMillis|574}\",\"recipients\":\"${=destination}\"," VERDICT("spamVerdict") "," VERDICT(              \
+    "virusVerdict") "," VERDICT("spfVerdict") "," VERDICT("dkimVerdict") "," VERDICT("dmarcVerdict") ",\"action\":"         \
+    "{\"type\":\"Lambda\",\"functionArn\":\"${@function_arn}\",\"invocationType\":\"${$invocationType}\"}}}}]}"
+
+/* SES always sends the common headers. Unless the application gives them, they follow from the envelope. */
+static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
+{
+    static const char given[] = EVENT("\"${=commonHeaders}\"");
+    static const char derived[] = EVENT("{\"returnPath\":\"${source}\",\"from\":[\"${source}\"],\"date\":\"${@time_ms}\",\"to\":\"${=destination}\","
+                                        "\"messageId\":\"<${@id0}@example.com>\",\"subject\":\"${subject|}\"}");
+
+    lii_build_template(t, o, lii_occurrence_get(o, "commonHeaders").type != LII_JSON_NONE ? given : derived, event);
+}
+
+static const lii_kind_code code = { .build = build, .matches = matches, .answer = answer };
 
 static const lii_field fields[] = {
     { .name = "ruleSet", .label = "Rule set", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 64, .pattern = LII_NAME },
@@ -65,8 +85,6 @@ static const lii_field fields[] = {
     { .name = "topicArn", .label = "Topic that hears of it", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_TOPIC },
     { .name = NULL }
 };
-
-#define VERDICT(name) "\"" name "\":{\"status\":\"${" name "|PASS}\"}"
 
 const lii_trigger_kind lii_ses_kind = {
     .name = "ses",
@@ -80,13 +98,6 @@ const lii_trigger_kind lii_ses_kind = {
     .fields = fields,
     .members = "source:s! destination:a! messageId:s subject:s headers:a commonHeaders:o spamVerdict:s virusVerdict:s "
                "spfVerdict:s dkimVerdict:s dmarcVerdict:s processingTimeMillis:n",
-    .event = "{\"Records\":[{\"eventSource\":\"aws:ses\",\"eventVersion\":\"1.0\",\"ses\":{\"mail\":{\"timestamp\":\"${@time_ms}\","
-             "\"source\":\"${source}\",\"messageId\":\"${messageId|o3vrnil0e2ic28trm7dfhrc2v0clambda4nbp0g1}\",\"destination\":"
-             "\"${=destination}\",\"headersTruncated\":false,\"headers\":\"${=headers|[]}\",\"commonHeaders\":"
-             "\"${=commonHeaders|{}}\"},\"receipt\":{\"timestamp\":\"${@time_ms}\",\"processingTimeMillis\":"
-             "\"${=processingTimeMillis|574}\",\"recipients\":\"${=destination}\"," VERDICT("spamVerdict") "," VERDICT(
-                 "virusVerdict") "," VERDICT("spfVerdict") "," VERDICT("dkimVerdict") "," VERDICT("dmarcVerdict") ",\"action\":"
-             "{\"type\":\"Lambda\",\"functionArn\":\"${@function_arn}\",\"invocationType\":\"${$invocationType}\"}}}}]}",
     .shape = "Records:a! Records.0.eventSource:s! Records.0.ses.mail.source:s! Records.0.ses.mail.destination:a! "
              "Records.0.ses.receipt.recipients:a! Records.0.ses.receipt.spamVerdict.status:s!",
     .options_example = "{\"ruleSet\":\"default\",\"ruleName\":\"inbox\"}",

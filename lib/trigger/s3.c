@@ -429,6 +429,7 @@ static void write_object(lii_json_writer *w, const lii_occurrence *o)
 {
     const li_s3_occurrence *s3 = &((const s3_object *)o->state)->is;
     uint32_t parts = lii_s3_event_parts(s3->event_name);
+    char etag[32];
 
     go_on(w, "},\"object\":{\"key\":\"");
     lii_url_encode(w->out, s3->key.ptr, s3->key.len);
@@ -437,7 +438,7 @@ static void write_object(lii_json_writer *w, const lii_occurrence *o)
     if (parts & LII_S3_HAS_SIZE)
         lii_json_member_u64(w, "size", s3->object_size);
     if (parts & LII_S3_HAS_ETAG)
-        write_slice(w, "eTag", s3->etag);
+        write_slice(w, "eTag", lii_s3_etag(s3, o, etag));
     write_slice(w, "versionId", s3->version_id);
     if (parts & LII_S3_HAS_SEQUENCER)
         lii_buf_addf(w->out, ",\"sequencer\":\"%016llX\"", (unsigned long long)o->sequence);

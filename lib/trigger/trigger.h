@@ -29,6 +29,7 @@
 #include "base/error.h"
 #include "base/heap.h"
 #include "base/intern.h"
+#include "base/random.h"
 #include "base/slice.h"
 #include "base/table.h"
 #include "engine/extend.h"
@@ -390,6 +391,15 @@ enum { LII_S3_HAS_SIZE = 1, LII_S3_HAS_ETAG = 2, LII_S3_HAS_SEQUENCER = 4 };
 int lii_s3_event_find(li_slice name, uint64_t *mask);   /* of a configuration, "s3:…": 0; -1: no such type */
 int lii_s3_event_named(li_slice name, uint64_t *mask);  /* of an occurrence: 0; -1: new in a family, -2: none */
 uint32_t lii_s3_event_parts(li_slice name);
+
+/* The object's ETag. If the application gave none, this makes one up from the occurrence's random IDs, and writes it to made_up. */
+static inline li_slice lii_s3_etag(const li_s3_occurrence *s3, const lii_occurrence *o, char made_up[32])
+{
+    if (s3->etag.ptr)
+        return s3->etag;
+    lii_id_hex(o->ids[3].bytes, 16, made_up);
+    return (li_slice){ made_up, 32 };
+}
 
 /* ---- policy.c */
 /* May this principal invoke the function (any form of name) with that qualifier? Only asked when policy.enforce is 1. */
