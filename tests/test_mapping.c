@@ -355,6 +355,20 @@ START_TEST(test_esm_180_a_batch_of_which_all_is_reported_has_failed)
 }
 END_TEST
 
+START_TEST(test_report_if_present_takes_every_response_but_an_object_for_a_success)
+{
+    static const struct { const char *response; uint64_t left; } cases[] = {
+        { "\"ok\"", 0 }, { "[1]", 0 }, { "not JSON", 0 }, { "{}", 0 }, { "{\"batchItemFailures\":7}", 3 } };
+
+    p.response = cases[_i].response;
+    send(3);
+    map(10, 0, LI_MAPPING_REPORT_IF_PRESENT);
+    idle();
+    ck_assert_int_eq(p.runs, 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), cases[_i].left);
+}
+END_TEST
+
 START_TEST(test_esm_77_only_messages_that_were_deleted_count_as_deleted)
 {
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
@@ -1645,6 +1659,7 @@ Suite *suite_mapping(void)
     tcase_add_test(t, test_esm_79_gs_7_no_invocation_uses_an_expired_receipt);
     tcase_add_loop_test(t, test_esm_180_gs_10_each_answer_settles_as_the_table_says, 0, (int)(sizeof table / sizeof table[0]));
     tcase_add_test(t, test_esm_57_without_response_types_the_answer_is_not_looked_at);
+    tcase_add_loop_test(t, test_report_if_present_takes_every_response_but_an_object_for_a_success, 0, 5);
     tcase_add_test(t, test_esm_180_a_batch_of_which_all_is_reported_has_failed);
     tcase_add_test(t, test_esm_39_gs_28_a_function_may_not_run_for_longer_than_its_queue_hides_messages);
     tcase_add_test(t, test_esm_39_a_function_that_reads_queues_keeps_to_the_shortest_of_them);

@@ -8,6 +8,7 @@
 #include <lambdainvoke/sample.h>
 #include <lambdainvoke/services.h>
 
+#include "base/md5.h"
 #include "base/buf.h"
 #include "json/scan.h"
 #include "json/write.h"

@@ -18,6 +18,6 @@ const li_codec *codec_of_events(void)
 #else
 const li_codec *codec_of_events(void)
 {
-    return NULL;
+    return li_codec_builtin();
 }
 #endif

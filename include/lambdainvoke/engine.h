@@ -25,6 +25,10 @@ typedef struct li_codec {
     void (*md5)(const void *data, size_t len, uint8_t digest[16]); /* NULL: members that need it are left out */
 } li_codec;
 
+/* The library's own implementation of these hashes. Give it as li_engine_options.codec, so that SQS events have md5OfBody. It is never
+ * freed. Threads: any. Since 0.3. */
+LI_API const li_codec *li_codec_builtin(void);
+
 typedef struct li_engine_options {
     size_t size;
     const li_allocator *allocator;  /* borrowed for the engine's life; NULL: malloc */

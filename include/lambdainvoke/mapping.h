@@ -13,7 +13,8 @@
 extern "C" {
 #endif
 
-enum { LI_MAPPING_REPORT_BATCH_ITEM_FAILURES = 1 }; /* response_types */
+enum { LI_MAPPING_REPORT_BATCH_ITEM_FAILURES = 1,   /* response_types: partial batch responses, as on AWS */
+       LI_MAPPING_REPORT_IF_PRESENT = 3 };          /* the same, but a response that is not a JSON object is a success. Since 0.3 */
 
 typedef struct li_mapping_spec {
     size_t size;

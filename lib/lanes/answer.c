@@ -75,7 +75,7 @@ void lii_answer_read(lii_run *run, const li_invoke_result *result)
 {
     const lii_poller *p = run->lane->poller;
     int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE || (p->options.tumbling_ms && !lii_window_take(run, result));
-    int is_reporting = (p->mapping->info.response_types & LI_MAPPING_REPORT_BATCH_ITEM_FAILURES) != 0;
+    int is_reporting = lii_report_counts(p->mapping->info.response_types, result->payload, result->payload_len);
     lii_polled_lane *lane;
     size_t at = 0, n, done = 0;
 

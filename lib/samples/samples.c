@@ -1,4 +1,5 @@
 /* samples.c - rows found by name, their templates filled. */
+#include "base/md5.h"
 #include "samples/samples.h"
 
 #include <stdio.h>

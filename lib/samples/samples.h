@@ -59,6 +59,4 @@ extern const lii_sample_row lii_samples_http[], lii_samples_edge[], lii_samples_
     lii_samples_messages[], lii_samples_streams[], lii_samples_brokers[], lii_samples_bus[], lii_samples_cognito[],
     lii_samples_dialogue[], lii_samples_builds[], lii_samples_control[], lii_samples_data[];
 
-void lii_md5(const void *data, size_t len, uint8_t digest[16]);
-
 #endif

@@ -36,7 +36,7 @@ static li_status check_ranges(const li_mapping_spec *s, li_error *err)
         status = check_range("max_concurrency", s->max_concurrency, CONCURRENCY_MIN, CONCURRENCY_MAX, ", or 0 for none", err);
     if (status != LI_OK)
         return status;
-    if (s->response_types & ~(uint32_t)LI_MAPPING_REPORT_BATCH_ITEM_FAILURES)
+    if (s->response_types > LI_MAPPING_REPORT_BATCH_ITEM_FAILURES && s->response_types != LI_MAPPING_REPORT_IF_PRESENT)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "response_types",
                          "unknown bits in response_types: 0x%x", s->response_types);
     return LI_OK;

@@ -63,3 +63,10 @@ size_t lii_report_read(const char *answer, size_t len, const li_item *const *ite
         return 0;
     return list.type == LII_JSON_ARRAY ? read_list(list, items, n, failed) : all(failed, n);
 }
+
+int lii_report_counts(uint32_t response_types, const char *answer, size_t len)
+{
+    if (response_types != LI_MAPPING_REPORT_IF_PRESENT)
+        return response_types != 0;
+    return len > 0 && lii_json_check(answer, len, LII_JSON_DEPTH, NULL) == 0 && lii_json_root(answer, len).type == LII_JSON_OBJECT;
+}

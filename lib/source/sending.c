@@ -201,7 +201,7 @@ static void batch_answered(void *user, li_status status, const li_invoke_result 
     }
     if (result->function_error != LI_FUNCTION_ERROR_NONE)
         n_failed = b->n;
-    else if (m->info.response_types & LI_MAPPING_REPORT_BATCH_ITEM_FAILURES)
+    else if (lii_report_counts(m->info.response_types, result->payload, result->payload_len))
         n_failed = lii_report_read(result->payload, result->payload_len, b->items, b->n, b->failed);
     is_error = n_failed == b->n;
     lii_engine_journal(m->engine, LI_STEP_BATCH, &result->request_id, m->name, b->attempts, is_error ? "failed" : "done");

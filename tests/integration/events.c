@@ -12,7 +12,6 @@
 #include <lambdainvoke/services.h>
 
 #include "json/scan.h"
-#include "samples/samples.h"
 
 typedef struct program {
     const char *dir;
@@ -86,13 +85,12 @@ static void answered(void *user, const li_trigger_answer *answer)
 
 static li_engine *engine_new(program *p, li_clock *clock)
 {
-    static const li_codec codec = { sizeof codec, lii_md5 };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_engine *engine = NULL;
 
     options.clock = clock;
-    options.codec = &codec;
+    options.codec = li_codec_builtin();
     spec.name = li_z("record");
     spec.handler = record;
     spec.user = p;
