@@ -254,6 +254,7 @@ CALL(open_engine)
         status = number(&c, 0) != 0 ? li_clock_real_new(NULL, &w->clock) : li_clock_virtual_new(NULL, &clock, &w->clock);
     if (status == LI_OK) {
         options.clock = w->clock;
+        options.codec = li_codec_builtin();
         status = li_engine_new(&w->engine, &options, &err);
     }
     if (status == LI_OK)
@@ -462,7 +463,7 @@ CALL(add_trigger)
     return checked(&c, li_trigger_add(w->engine, &spec, NULL, &err), &err, NULL);
 }
 
-/* (engine, queue's ARN, function, batch size, window in ms, filters) */
+/* (engine, queue's ARN, function, batch size, window in ms, filters, response types) */
 CALL(add_mapping)
 {
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
@@ -475,7 +476,7 @@ CALL(add_mapping)
     spec.window_ms = (uint64_t)number(&c, 4);
     spec.filters = text(&c, 5);
     spec.filtering = li_pattern_filter_ops();
-    spec.response_types = LI_MAPPING_REPORT_BATCH_ITEM_FAILURES;
+    spec.response_types = (uint32_t)number(&c, 6);
     return checked(&c, li_mapping_create(w->engine, &spec, NULL, &err), &err, NULL);
 }
 

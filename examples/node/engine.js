@@ -1,17 +1,19 @@
 'use strict'
 
 const addon = require('./lambdainvoke.node')
-const { FunctionError, LambdaError, read, refusing, theirs, write } = require('./errors.js')
+const { FunctionError, LambdaError, read, refusing, write } = require('./errors.js')
+const { callHandler, errorDocument, isThenable } = require('./handler.js')
 const { checked, need, QUEUE } = require('./options.js')
 const { Exit, isOutside, real, running } = require('./running.js')
 
 const PENDING = 1
 const FAILED = 2
+const REPORT_BATCH_ITEM_FAILURES = 1
+const REPORT_IF_PRESENT = 3
 const REAL_WAIT_MS = 10000 // so long a file or a server may hold the virtual clock
 const STATES = [undefined, 'waiting', 'running', 'succeeded', 'delivered', 'dropped']
 
 const turn = () => new Promise(resolve => real.setImmediate(resolve))
-const isThenable = value => value !== null && typeof value === 'object' && typeof value.then === 'function'
 const arnOf = target => target === undefined || typeof target === 'string' ? target : target.arn
 
 // One run of a handler, until its answer is given.
@@ -20,6 +22,7 @@ class Run {
     this.engine = engine
     this.invocation = invocation
     this.timers = new Set()
+    this.onIdle = undefined // called once, when it has no timer left
     this.hasEnded = false
   }
 
@@ -128,11 +131,13 @@ class LambdaFunction {
     return this.on('schedule', { expression, ...options })
   }
 
-  // Batches of a queue's messages. Those that the handler names in batchItemFailures stay in the queue.
+  // Batches of a queue's messages. partial: true is ReportBatchItemFailures as on AWS, where a response such as 'ok' fails the whole
+  // batch, and false ignores the response. Without it, an object with batchItemFailures is honoured and any other response is a success.
   onQueue (queue, options = {}) {
     need('the queue', QUEUE, queue)
-    const { batch = 10, window = 0, filters } = checked('onQueue', options)
-    refusing(() => addon.addMapping(this._engine._open(), queue.arn, this.name, batch, window * 1000, filters && write(filters, 'the list of filters')))
+    const { batch = 10, window = 0, filters, partial } = checked('onQueue', options)
+    const responses = partial === undefined ? REPORT_IF_PRESENT : partial ? REPORT_BATCH_ITEM_FAILURES : 0
+    refusing(() => addon.addMapping(this._engine._open(), queue.arn, this.name, batch, window * 1000, filters && write(filters, 'the list of filters'), responses))
     this._engine._wake()
     return this
   }
@@ -150,12 +155,14 @@ class LambdaFunction {
       logGroupName: `/aws/lambda/${this.name}`,
       logStreamName: `[${version}]${requestId.replaceAll('-', '')}`,
       clientContext: clientContext && JSON.parse(clientContext),
+      identity: undefined,
+      tenantId: undefined,
       callbackWaitsForEmptyEventLoop: true,
       getRemainingTimeInMillis: () => run.hasEnded ? 0 : addon.remaining(invocation)
     }
     return running.run(run, () => {
       try {
-        const answer = this._handler.length > 2 ? called(this._handler, JSON.parse(payload), context) : this._handler(JSON.parse(payload), context)
+        const answer = callHandler(this._handler, JSON.parse(payload), context, run)
         if (!isThenable(answer)) {
           const text = write(answer, 'the answer')
           run.end()
@@ -188,19 +195,10 @@ class LambdaFunction {
     run.end()
     if (error instanceof Exit) return addon.exit(run.invocation, error.status)
     const isJson = error instanceof LambdaError && error.code === 'LI_E_JSON' && error.message.startsWith('the answer')
-    addon.fail(run.invocation, JSON.stringify({
-      errorType: isJson ? 'Runtime.MarshalError' : error?.name ?? typeof error,
-      errorMessage: isJson ? `Unable to marshal response: ${error.message}` : error?.message ?? String(error),
-      trace: theirs(error?.stack)
-    }))
+    const document = errorDocument(error)
+    if (isJson) Object.assign(document, { errorType: 'Runtime.MarshalError', errorMessage: `Unable to marshal response: ${error.message}` })
+    addon.fail(run.invocation, JSON.stringify(document))
   }
-}
-
-// A handler of three parameters answers by its callback.
-function called (handler, event, context) {
-  return new Promise((resolve, reject) => {
-    handler(event, context, (error, value) => error ? reject(error) : resolve(value))
-  })
 }
 
 // Functions with all that happens around them. Time stands still until advance(); with { realTime: true } Node's own loop drives it.
@@ -378,6 +376,11 @@ class Engine {
         if (addon.isCancelled(run.invocation)) {
           run.end() // its time is over: what it would do next does not happen
           addon.fail(run.invocation, '{}')
+        } else if (run.onIdle && run.timers.size === 0) {
+          const { onIdle } = run
+          run.onIdle = undefined
+          onIdle()
+          quiet = 0
         }
       }
       const waitsOutside = [...this._runs].some(run => run.timers.size === 0) && isOutside() && performance.now() < until

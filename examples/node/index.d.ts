@@ -9,13 +9,18 @@ export interface Context {
   logGroupName: string
   logStreamName: string
   clientContext?: unknown
+  identity?: unknown
+  tenantId?: string
   callbackWaitsForEmptyEventLoop: boolean
+  done(error?: Error | string | null, result?: unknown): void
+  succeed(result?: unknown): void
+  fail(error?: Error | string): void
   getRemainingTimeInMillis(): number
 }
 
 export type Handler<E = any, R = any> =
   | ((event: E, context: Context) => R | Promise<R>)
-  | ((event: E, context: Context, callback: (error?: Error | string | null, result?: R) => void) => void)
+  | ((event: E, context: Context, callback: (error?: Error | string | null, result?: R) => void) => void | Promise<R | void>)
 
 export interface Attempt {
   /** Seconds since the event was accepted. */
@@ -54,7 +59,7 @@ export interface LambdaFunction<E = any, R = any> {
   send(event?: E): LambdaEvent
   on(kind: string, options?: Record<string, unknown>): this
   onSchedule(expression: string, options?: Record<string, unknown>): this
-  onQueue(queue: Queue, options?: { batch?: number, window?: number, filters?: unknown[] }): this
+  onQueue(queue: Queue, options?: { batch?: number, window?: number, filters?: unknown[], partial?: boolean }): this
 }
 
 type Target = Queue | LambdaFunction | string

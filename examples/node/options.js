@@ -7,14 +7,15 @@ const { inspect } = require('node:util')
 const NUMBER = ['a number, 0 or more', value => typeof value === 'number' && value >= 0 && value < 2 ** 31]
 const WHOLE = ['a whole number, 0 or more', value => Number.isInteger(value) && value >= 0 && value < 2 ** 31]
 const TIME = ['a number', Number.isFinite]
+const BOOLEAN = ['true or false', value => typeof value === 'boolean']
 const TARGET = ['a queue, a function or an ARN', value => typeof value === 'string' || typeof value?.arn === 'string']
 const QUEUE = ['what engine.queue() gives', value => typeof value?.arn === 'string' && typeof value.send === 'function']
 
 const OPTIONS = {
-  Engine: { realTime: ['true or false', value => typeof value === 'boolean'], start: ['a Date or milliseconds since 1970', value => Number.isFinite(Number(value))] },
+  Engine: { realTime: BOOLEAN, start: ['a Date or milliseconds since 1970', value => Number.isFinite(Number(value))] },
   function: { timeout: NUMBER, memory: WHOLE, concurrency: WHOLE, retries: WHOLE, maxAge: NUMBER, onSuccess: TARGET, onFailure: TARGET, deadLetter: TARGET },
   queue: { maxReceives: WHOLE, deadLetter: QUEUE, visibility: NUMBER },
-  onQueue: { batch: WHOLE, window: NUMBER, filters: ['an array', Array.isArray] },
+  onQueue: { batch: WHOLE, window: NUMBER, filters: ['an array', Array.isArray], partial: BOOLEAN },
   advance: { days: TIME, hours: TIME, minutes: TIME, seconds: TIME }
 }
 

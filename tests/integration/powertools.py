@@ -1,4 +1,4 @@
-"""powertools.py DIR - reads events with the parser models of AWS Lambda Powertools for Python, as a Python handler would.
+"""powertools.py DIR [--without-samples] - reads events with the parser models of AWS Lambda Powertools for Python, as a Python handler would.
 
 Every DIR/WHAT.json of which the table knows a model must be valid by it. A model's aliases and validators do their work; what
 a model cannot read although the service sends it has the model None, and the reason beside it.
@@ -127,7 +127,7 @@ def main():
             for e in error.errors():
                 print("%s as %s: %s: %s" % (what, getattr(row[1], "__name__", row[1]), ".".join(str(x) for x in e["loc"]), e["msg"]))
     for prefix, model in ROWS:
-        if model is not None and prefix.startswith("sample.") and prefix not in seen:
+        if model is not None and prefix.startswith("sample.") and prefix not in seen and sys.argv[2:] != ["--without-samples"]:
             bad += 1
             print("%s: no event" % prefix)
     print("%d models read events, %d events have none, %d wrong" % (len(seen), unknown, bad))

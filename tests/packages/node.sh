@@ -7,7 +7,7 @@ modules=$VENV/node/node_modules
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 fail() { echo "$@"; exit 1; }
-quiet() { "$@" >"$tmp/log" 2>&1 || { tail -n 60 "$tmp/log"; fail "failed: $*"; }; }
+quiet() { "$@" >"$tmp/log" 2>&1 || { grep -A 20 "^not ok" "$tmp/log" || tail -n 60 "$tmp/log"; fail "failed: $*"; }; }
 
 quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" VENV="$VENV" node
 packed=$BUILD/lambdainvoke-$VERSION.tgz
@@ -34,4 +34,6 @@ run_tests() # the folder of a package: its tests and the examples of its README 
 )
 today=$(run_tests examples/node) || fail "$today"
 released=$(run_tests tests/compat/0.2/source/examples/node) || fail "$released"
-echo "$today; $((size / 1000)) KB; of release 0.2: $released"
+installed=$(ls -d "$tmp"/project.*/node_modules | head -n 1)
+like_aws=$("${PYTHON:-python3}" -B tests/packages/like_aws/check.py node "$installed" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
+echo "$today; $((size / 1000)) KB; of release 0.2: $released; $like_aws"

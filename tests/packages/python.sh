@@ -33,6 +33,8 @@ run_tests examples/python
 said="$(tail -n 1 "$tmp/tests"); $((size / 1000)) KB"
 run_tests tests/compat/0.2/source/examples/python
 said="$said; of release 0.2: $(tail -n 1 "$tmp/tests")"
+like_aws=$("$python" tests/packages/like_aws/check.py python "$tmp/site" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
+said="$said; $like_aws"
 
 if [ "$(git rev-parse --show-toplevel 2>/dev/null)" = "$(pwd -P)" ]; then
     CFLAGS=-O0 quiet env -u MAKEFLAGS "$python" -m pip install -q --no-build-isolation --no-deps --target "$tmp/git" "git+file://$repository#subdirectory=examples/python"

@@ -22,20 +22,47 @@ class TimedOut(BaseException):
     """Ends a handler that has slept past its time-out: no Exception, so that it is not taken for one."""
 
 
+class _Client(dict[str, Any]):
+    """client_context.client. Its members are attributes, as on AWS, and keys, as in release 0.2."""
+
+    MEMBERS = ("installation_id", "app_title", "app_version_name", "app_version_code", "app_package_name")
+
+    def __getattr__(self, name: str) -> Any:
+        if name in self.MEMBERS:
+            return self.get(name)
+        raise AttributeError(name)
+
+
 class Context:
     """The second argument of a handler, with the members that AWS gives it."""
 
-    identity = None
+    tenant_id = None
 
     def __init__(self, invocation: Any, function_name: str, names: str, memory_mb: int, client_context: str, timeout_ns: int) -> None:
         self.function_name = function_name
         self.aws_request_id, self.function_version, self.invoked_function_arn = names.split(" ")
         self.memory_limit_in_mb = str(memory_mb)
-        self.client_context = SimpleNamespace(**{"custom": None, "client": None, "env": None, **read(client_context)}) if client_context else None
+        self.identity = SimpleNamespace(cognito_identity_id=None, cognito_identity_pool_id=None)
+        self.client_context: SimpleNamespace | None = None
+        self._w3c: dict[str, str] = {}
+        if client_context:
+            self._read_client_context(read(client_context))
         self._invocation = invocation   # None: it has ended
         self._timeout_ns = timeout_ns   # 0: time is real
         self._slept_ns = 0
         self._line = ""
+
+    def _read_client_context(self, given: dict[str, Any]) -> None:
+        w3c, client = given.pop("w3c", None), given.get("client")
+        if isinstance(w3c, dict):
+            self._w3c = {name: w3c[name] for name in ("traceparent", "tracestate", "baggage") if isinstance(w3c.get(name), str)}
+        if isinstance(client, dict):
+            given["client"] = _Client(client)
+        self.client_context = SimpleNamespace(**{"custom": None, "client": None, "env": None, **given})
+
+    def w3c(self) -> dict[str, str]:
+        """The W3C trace context of the client context."""
+        return dict(self._w3c)
 
     @property
     def log_group_name(self) -> str:

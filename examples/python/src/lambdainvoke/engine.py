@@ -62,7 +62,7 @@ class Engine:
         self._clock = clock[0]
         options = ffi.new("li_engine_options *")
         check(lib.li_engine_options_init(options, ffi.sizeof("li_engine_options")))
-        options.clock = self._clock
+        options.clock, options.codec = self._clock, lib.li_codec_builtin()
         try:
             check(lib.li_engine_new(engine, options, self._detail), self._detail)
             self._engine = engine[0]

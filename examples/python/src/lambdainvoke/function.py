@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 from ._lambdainvoke import ffi, lib
 from .context import Context, TimedOut, install, running, uninstall
 from .errors import FunctionError, check
-from .text import NotJson, read, write
+from .response import marshal
+from .text import NotJson, read
 from .things import Event, Queue, id_text, need_json, need_number, need_queue, set_text
 
 if TYPE_CHECKING:
@@ -18,10 +19,12 @@ if TYPE_CHECKING:
 
 __tracebackhide__ = True    # pytest shows the line of the test, and that of the handler
 Handler = Callable[[Any, Any], Any]
+_NOT_JSON = ("Object of type bytes is not JSON serializable: the handler succeeded, but its bytes are not JSON, which invoke() decodes. "
+             "Use call().payload to get them.")
 
 
 class Call(NamedTuple):
-    payload: Any
+    payload: Any    # the response, decoded from JSON; bytes that are not JSON stay bytes
     error: Any      # the error document, or None
     log: str
     request_id: str
@@ -45,7 +48,7 @@ class Function:
     # ---- calls
 
     def invoke(self, event: Any = None) -> Any:
-        """The answer; FunctionError when the handler fails."""
+        """The response, decoded from JSON. Raises FunctionError when the handler fails, or returns bytes that are not JSON."""
         payload = self._payload(event)
         if self._is_async and not self._engine._is_real and running.get() is None:
             call = self._engine._wait_for_call(self, payload)
@@ -53,11 +56,14 @@ class Function:
             result = self._call(payload)
             if result.function_error == 0:
                 answer = _read_payload(result)
-                self._engine._results.append(result)
-                return answer
+                if not isinstance(answer, bytes):
+                    self._engine._results.append(result)
+                    return answer
             call = read_result(result)
         if call.error is not None:
             raise FunctionError(call.error, call.log)
+        if isinstance(call.payload, bytes):
+            raise FunctionError({"errorType": "Runtime.MarshalError", "errorMessage": _NOT_JSON}, call.log)
         return call.payload
 
     def call(self, event: Any = None) -> Call:
@@ -108,8 +114,15 @@ class Function:
         """rate(5 minutes), cron(0 9 ? * MON-FRI *) or at(2026-11-20T13:00:00); timezone="Europe/Berlin" and others are options."""
         return self.on("schedule", expression=expression, **options)
 
-    def on_queue(self, queue: Queue, *, batch: int = 10, window: float = 0, filters: list[Any] | None = None) -> Function:
-        """Batches of a queue's messages. Those that the handler names in batchItemFailures stay in the queue."""
+    def on_queue(self, queue: Queue, *, batch: int = 10, window: float = 0, filters: list[Any] | None = None,
+                 partial: bool | None = None) -> Function:
+        """Invoke it with batches of a queue's messages.
+
+        partial   True is ReportBatchItemFailures as on AWS, where a response such as "ok" fails the whole batch. False ignores the
+                  response. Without it, an object with batchItemFailures is honoured, and every other response is a success.
+        """
+        if partial is not None and not isinstance(partial, bool):
+            raise TypeError(f"partial must be True or False, but is {partial!r}")
         keep: list[Any] = []
         spec = ffi.new("li_mapping_spec *")
         check(lib.li_mapping_spec_init(spec, ffi.sizeof("li_mapping_spec")))
@@ -119,7 +132,7 @@ class Function:
             set_text(spec.filters, need_json(filters, "the list of filters"), keep)
             spec.filtering = lib.li_pattern_filter_ops()
         spec.batch_size, spec.window_ms = need_number(batch, "batch"), need_number(window, "window", 1000)
-        spec.response_types = lib.LI_MAPPING_REPORT_BATCH_ITEM_FAILURES
+        spec.response_types = {None: lib.LI_MAPPING_REPORT_IF_PRESENT, True: lib.LI_MAPPING_REPORT_BATCH_ITEM_FAILURES, False: 0}[partial]
         detail = self._engine._new_detail()
         check(lib.li_mapping_create(self._engine._open(), spec, ffi.NULL, detail), detail)
         return self
@@ -140,7 +153,7 @@ class Function:
             answer = self._handler(read(payload), context)
             if self._is_async or inspect.isawaitable(answer):
                 return self._wait(invocation, context, answer)
-            data = write(answer)
+            data = marshal(answer)
             lib.li_invocation_respond(invocation, data, len(data))
             verdict = lib.LI_DONE
         except BaseException as error:
@@ -179,7 +192,7 @@ class Function:
             async def whole() -> Any:
                 return await work
 
-            data = write(asyncio.run(whole()))
+            data = marshal(asyncio.run(whole()))
             lib.li_invocation_respond(invocation, data, len(data))
             context._end()
             return lib.LI_DONE
@@ -187,7 +200,7 @@ class Function:
 
         def done(task: Any) -> None:
             try:
-                data = write(None if task.cancelled() else task.result())
+                data = marshal(None if task.cancelled() else task.result())
             except BaseException as error:
                 if self._fail(invocation, context, error) == lib.LI_FAILED and engine._failure is error:
                     lib.li_invocation_fail(invocation, b"AssertionError", b"the test has failed")
@@ -222,7 +235,13 @@ def _new_result() -> Any:
 
 
 def _read_payload(result: Any) -> Any:
-    return read(ffi.unpack(result.payload, result.payload_len).decode()) if result.payload_len else None
+    if not result.payload_len:
+        return None
+    data = ffi.unpack(result.payload, result.payload_len)
+    try:
+        return read(data.decode())
+    except ValueError:
+        return data
 
 
 def read_result(result: Any) -> Call:

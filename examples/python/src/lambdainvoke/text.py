@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-from typing import Any
+from typing import Any, Callable
 
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+encode_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 _scan = json.JSONDecoder().scan_once   # type: ignore[attr-defined]
 
 
@@ -13,9 +13,9 @@ class NotJson(ValueError):
     """A value that JSON does not have."""
 
 
-def write(value: Any) -> bytes:
+def write(value: Any, encode: Callable[[Any], str] = encode_json) -> bytes:
     try:
-        return _encode(value).encode()
+        return encode(value).encode()
     except UnicodeEncodeError as error:
         raise NotJson(f"text has half a surrogate pair, U+{ord(error.object[error.start]):04X}, which UTF-8 does not have") from None
     except RecursionError:

@@ -1,0 +1,52 @@
+"""Turns the return value of a handler into its response, as AWS's runtime client for Python (awslambdaric) does."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from json.encoder import encode_basestring
+from typing import Any
+
+from .text import encode_json, write
+
+_CONSTANTS = {None: "null", True: "true", False: "false"}
+
+
+def marshal(value: Any) -> bytes:
+    """Bytes are the response itself. Everything else becomes JSON, or raises NotJson."""
+    return value if isinstance(value, bytes) else write(value, lambda whole: _encode(whole, set()))
+
+
+def _encode(value: Any, parents: set[int]) -> str:
+    """AWS's client uses simplejson. Unlike the json module, it writes a Decimal as a number with all its digits, bytes as UTF-8
+    text, and a named tuple as an object."""
+    if isinstance(value, str):
+        return encode_basestring(value)
+    if value is None or isinstance(value, bool):
+        return _CONSTANTS[value]
+    if isinstance(value, int):
+        return int.__repr__(value)
+    if isinstance(value, bytes):
+        return encode_basestring(value.decode())
+    if isinstance(value, Decimal):
+        return str(value) if value.is_finite() else encode_json(float(value))
+    as_dict = getattr(value, "_asdict", None)
+    if not isinstance(value, (dict, list, tuple)) and not callable(as_dict):
+        return encode_json(value)   # a float, or the json module's error for any other type
+    if id(value) in parents:
+        raise ValueError("Circular reference detected")
+    parents.add(id(value))
+    members = as_dict() if callable(as_dict) else value
+    if isinstance(members, dict):
+        text = "{" + ",".join([f"{_encode_key(key)}:{_encode(member, parents)}" for key, member in members.items()]) + "}"
+    else:
+        text = "[" + ",".join([_encode(member, parents) for member in members]) + "]"
+    parents.remove(id(value))
+    return text
+
+
+def _encode_key(key: Any) -> str:
+    if isinstance(key, (str, bytes)):
+        return _encode(key, set())
+    if key is None or isinstance(key, (int, float)):
+        return f'"{_encode(key, set())}"'
+    raise TypeError(f"keys must be str, int, float, bool or None, not {type(key).__name__}")
