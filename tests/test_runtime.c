@@ -481,6 +481,85 @@ START_TEST(test_nobody_notices_a_program_that_ended_while_it_had_nothing_to_do)
 }
 END_TEST
 
+/* The runtime that was started last takes the waiting invocation, and its caller gets the response. */
+static void check_that_the_invocation_succeeds(void)
+{
+    ck_assert_int_eq(called.n, 0);
+    next(&got);
+    idle();
+    ck_assert_str_eq(got.body, "[2]");
+    answer(id_of(&got), "response", "2", &got);
+    idle();
+    ck_assert_int_eq(called.n, 1);
+    ck_assert_str_eq(called.payload, "2");
+}
+
+START_TEST(test_an_invocation_goes_to_a_new_process_when_the_old_one_exits_without_asking_for_it)
+{
+    come_to(SENT);
+    idle();
+    invoke("[2]");
+    li_runtime_log(asked.runtime, "last words\n", LI_Z);
+    li_runtime_exited(asked.runtime, 2, 0);
+    idle();
+    ck_assert_int_eq(asked.n_started, 2);
+    ck_assert_int_eq(asked.n_stopped, 1);
+    check_that_the_invocation_succeeds();
+    ck_assert_ptr_null(strstr(called.log, "last words"));
+}
+END_TEST
+
+START_TEST(test_an_invocation_goes_to_a_new_process_when_the_old_one_exits_while_its_next_waits)
+{
+    come_to(READY);
+    asked.is_gone = 1;           /* its connection is closed, and its exit is noticed later */
+    invoke("[2]");
+    asked.is_gone = 0;
+    li_runtime_exited(asked.runtime, 0, 0);
+    idle();
+    check_that_the_invocation_succeeds();
+}
+END_TEST
+
+START_TEST(test_an_invocation_goes_to_a_new_process_when_the_old_one_never_asks_for_it)
+{
+    come_to(SENT);
+    idle();
+    invoke("[2]");
+    advance_s(&w, 4);
+    ck_assert_int_eq(asked.n_started, 2);
+    check_that_the_invocation_succeeds();
+}
+END_TEST
+
+START_TEST(test_the_timeout_starts_when_the_process_asks_for_the_invocation)
+{
+    come_to(SENT);
+    idle();
+    invoke("[2]");
+    advance_s(&w, 2);
+    next(&got);
+    advance_s(&w, 2);
+    ck_assert_int_eq(called.n, 0);
+    advance_s(&w, 2);
+    check_contains(called.payload, "Task timed out after 3.00 seconds");
+    ck_assert_int_eq(asked.n_started, 1);
+}
+END_TEST
+
+START_TEST(test_a_new_process_that_exits_before_it_gets_its_first_invocation_is_not_started_for_ever)
+{
+    invoke("{}");
+    asked.is_gone = 1;
+    next(&got);
+    idle();
+    li_runtime_exited(asked.runtime, 1, 0);
+    idle();
+    check_contains(called.payload, "Runtime.ExitError");
+    ck_assert_int_eq(asked.n_started, 1);
+}
+END_TEST
+
 START_TEST(test_inv_412_inv_409_a_reply_after_the_deadline_is_for_no_request)
 {
     li_metrics m = LI_METRICS_INIT;
@@ -652,6 +731,11 @@ Suite *suite_runtime(void)
         test_inv_144_a_program_that_ends_fails_its_invocation_and_another_is_started,
         test_inv_145_a_program_without_memory_says_so,
         test_nobody_notices_a_program_that_ended_while_it_had_nothing_to_do,
+        test_an_invocation_goes_to_a_new_process_when_the_old_one_exits_without_asking_for_it,
+        test_an_invocation_goes_to_a_new_process_when_the_old_one_exits_while_its_next_waits,
+        test_an_invocation_goes_to_a_new_process_when_the_old_one_never_asks_for_it,
+        test_the_timeout_starts_when_the_process_asks_for_the_invocation,
+        test_a_new_process_that_exits_before_it_gets_its_first_invocation_is_not_started_for_ever,
         test_inv_412_inv_409_a_reply_after_the_deadline_is_for_no_request,
         test_inv_330_a_program_that_never_asks_for_work_is_ended_at_the_limit,
         test_a_start_that_fails_tells_the_caller_why,

@@ -77,6 +77,18 @@ LI_API void li_invocation_simulate(li_invocation *invocation, uint64_t duration_
  * whose handler is about to answer LI_PENDING. Errors: LI_E_STATE it is settled. Threads: any. Since 0.2. */
 LI_API li_status li_invocation_extend(li_invocation *invocation, uint64_t ms);
 
+/* For an executor whose environment has responded to its last invocation, but has not asked for the next one: say in run, before it
+ * returns LI_PENDING, that the environment does not have this invocation yet. li_invocation_resume says what becomes of it. If that is
+ * not called within the function's timeout, the engine proceeds as for LI_GONE.
+ * Returns: 1; 0 if the environment was initialised for this invocation, which is then not deferred. Threads: that of run. Since 0.3. */
+LI_API int32_t li_invocation_defer(li_invocation *invocation);
+
+/* End the wait of a deferred invocation. No callback runs inside this call, so the executor may hold its own lock.
+ *   verdict  LI_DONE: the environment takes the invocation, and the timeout starts now. LI_GONE: the environment has ended; the engine
+ *            retires it, initialises another and calls run again
+ * Returns: 1; 0 if the invocation is no longer deferred, and must not be given to this environment. Threads: any. Since 0.3. */
+LI_API int32_t li_invocation_resume(li_invocation *invocation, int32_t verdict);
+
 /* hold 1: a thread or process of its own works on this invocation, so a virtual clock waits for it;
  * 0: it does not (the standard for handlers that go pending in process). Threads: any. Since 0.1. */
 LI_API void li_invocation_hold_clock(li_invocation *invocation, int32_t hold);

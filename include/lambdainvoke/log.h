@@ -34,6 +34,9 @@ typedef struct li_logger {
     void *self;
 } li_logger;
 
+/* The logger of the engine's options, for executors and other libraries that report through it; may be NULL. Threads: any. Since 0.3. */
+LI_API const li_logger *li_engine_get_logger(const li_engine *engine);
+
 #ifdef __cplusplus
 }
 #endif

@@ -86,7 +86,7 @@ LI_API void li_runtime_end(li_runtime_request *request, const li_api_header *tra
  *   is_out_of_memory  1: it was ended since it took too much memory
  * Threads: any, also inside start. Since 0.2. */
 LI_API void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_memory);
-/* It has printed this. It goes to the log of what runs; what is printed before goes to the log of the first invocation.
+/* It has printed this. It goes to the log of what runs; what is printed between two invocations goes to the log of the next.
  * Threads: any, also inside drain. Since 0.2. */
 LI_API void li_runtime_log(li_runtime *runtime, const char *text, size_t len);
 /* The most memory that its program has taken so far, for the report of what runs. Threads: any, also inside drain. Since 0.2. */

@@ -1,6 +1,7 @@
 /* turns.c - an execution's turns: what its function gets, what its answer means, and when it runs again. */
 #include <stdio.h>
 
+#include "base/log.h"
 #include "durable/live.h"
 
 lii_live *lii_live_of(const li_invocation *inv, const char **binding, li_status *status)
@@ -242,6 +243,9 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     memset(&o, 0, sizeof o);
     if (has_turn) {
         lii_turn_read(l, *answer, *function_error, &o, &text);
+        if (o.status == LI_DURABLE_FAILED && *function_error == LI_FUNCTION_ERROR_NONE)  /* the engine took it for a success */
+            lii_log(lii_failure_logger(li_engine_get_logger(engine)), LI_LOG_ERROR, "%s %s: durable execution failed: %.*s",
+                    li_invocation_get_function_name(inv), li_invocation_get_request_id(inv), (int)o.error.len, o.error.ptr ? o.error.ptr : "");
         do {                             /* a host that lacks the code, or has lost the turn, leaves it to others */
             status = l->is_lost || (o.has_failed && lii_is_without_code(l->registry, o.error)) ? LI_E_STATE : write_end(l, &o, now_ms);
         } while (status == LI_E_CONFLICT);

@@ -62,6 +62,9 @@ func main() {
 		if event["fail"] != nil {
 			return nil, errors.New("no")
 		}
+		if event["panic"] != nil {
+			panic("no")
+		}
 		return map[string]any{"go": event}, nil
 	})
 }
@@ -219,6 +222,9 @@ def go(host):
             create(host, "go", "provided.al2023", {"bootstrap": file.read()}, "any")
     assert ask(host, "go", '{"a":1}')[0] == {"go": {"a": 1}}
     assert ask(host, "go", '{"fail":1}', "errorString")[0]["errorMessage"] == "no"
+    for _ in range(10):     # the client reports a panic and then exits, while the next invocation is already on its way
+        assert ask(host, "go", '{"panic":1}', "string")[0]["errorMessage"] == "no"
+        assert ask(host, "go", '{"a":1}')[0] == {"go": {"a": 1}}
 
 
 # A runtime in a few lines of shell, so that it can do what a client would not. It does $DO when it has an event.

@@ -416,8 +416,6 @@ static void end_init_error(li_runtime_request *request)
     } else {
         runtime->init = NULL;
         runtime->state = LII_RUNTIME_INIT_ERROR;
-        if (init)
-            lii_runtime_log_init(runtime, init);
         if (init && li_init_fail_document(init, request->body.data, request->body.len) != LI_OK)
             li_init_fail(init, request->texts.data, "Invalid error body");
         is_ours = init && li_init_complete(init, LI_FAILED);

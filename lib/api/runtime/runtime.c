@@ -2,8 +2,9 @@
 #include <stdio.h>
 
 #include "api/runtime/runtime.h"
+#include "base/log.h"
 
-enum { EARLY_LOG = 4096,         /* bytes that are kept of what is printed before there is an invocation */
+enum { IDLE_LOG = 4096,          /* bytes of the output between two invocations that are kept for the next */
        HOUR_MS = 3600000 };
 
 li_runtime *lii_runtime_new(li_runtimes *runtimes)
@@ -46,6 +47,29 @@ const char *lii_runtime_state_name(const li_runtime *runtime)
     return names[runtime->state];
 }
 
+/* ---- its output between two invocations */
+
+static void forget_log_locked(li_runtime *runtime)
+{
+    lii_buf_fini(&runtime->log);
+    lii_buf_init(&runtime->log, &lii_malloc_allocator);
+}
+
+/* Pass output to the logger without an invocation, under the request ID of the last one. A runtime that is over or attached may have
+ * outlived the engine. */
+static void print_locked(const li_runtime *runtime, const char *text, size_t len)
+{
+    if (len > 0 && !runtime->is_over && !runtime->function)
+        lii_log_output(li_engine_get_logger(runtime->runtimes->engine), runtime->name,
+                       runtime->id[0] ? runtime->id : "00000000-0000-0000-0000-000000000000", text, len);
+}
+
+static void flush_log_locked(li_runtime *runtime)
+{
+    print_locked(runtime, runtime->log.data, runtime->log.len);
+    forget_log_locked(runtime);
+}
+
 /* ---- its event */
 
 /* With the lock: the `next` that gets the event, which is written into it, or that nobody waits for any more. NULL: neither. */
@@ -56,10 +80,19 @@ static li_runtime_request *match_locked(li_runtime *runtime)
 
     if (!request || !runtime->invocation || runtime->state != LII_RUNTIME_READY)
         return NULL;
-    runtime->parked = NULL;
     if (o->is_there && !o->is_there(o->user, request->user)) {
+        runtime->parked = NULL;
         lii_ask_refuse(request, 500, "InternalServerError", "Its client has gone.");
         return request;
+    }
+    if (runtime->is_deferred && !li_invocation_resume(runtime->invocation, LI_DONE))
+        return NULL;             /* too late: the engine is about to retire this runtime */
+    runtime->is_deferred = 0;
+    runtime->parked = NULL;
+    memcpy(runtime->id, li_invocation_get_request_id(runtime->invocation), sizeof runtime->id);
+    if (runtime->log.len > 0) {
+        li_invocation_log(runtime->invocation, runtime->log.data, runtime->log.len);
+        forget_log_locked(runtime);
     }
     if (runtime->function)       /* somebody may look at it step by step */
         li_invocation_extend(runtime->invocation, HOUR_MS);
@@ -131,11 +164,16 @@ void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_me
     runtime->has_exited = 1;
     runtime->exit_status = status;
     runtime->is_out_of_memory = is_out_of_memory != 0;
+    flush_log_locked(runtime);
+    if (runtime->invocation && runtime->is_deferred) {
+        li_invocation_resume(runtime->invocation, LI_GONE);
+        pthread_mutex_unlock(&runtimes->lock);
+        return;
+    }
     if (!init) {
         lii_runtime_fail_unlock(runtime);
         return;
     }
-    lii_runtime_log_init(runtime, init);
     if (is_out_of_memory)
         li_init_fail(init, "Runtime.OutOfMemory", "Runtime exited with error: signal: killed");
     else
@@ -185,6 +223,7 @@ void lii_runtime_over(li_runtime *runtime, int32_t reason)
     int was_over;
 
     pthread_mutex_lock(&runtimes->lock);
+    flush_log_locked(runtime);
     was_over = runtime->is_over;
     parked = runtime->parked;
     inv = lii_runtime_take_locked(runtime);
@@ -204,12 +243,6 @@ void lii_runtime_over(li_runtime *runtime, int32_t reason)
 
 /* ---- what it prints */
 
-void lii_runtime_log_init(li_runtime *runtime, li_init *init)
-{
-    if (runtime->log.len > 0)
-        li_init_log(init, runtime->log.data, runtime->log.len);
-}
-
 void li_runtime_set_memory_used(li_runtime *runtime, uint64_t bytes)
 {
     pthread_mutex_lock(&runtime->runtimes->lock);
@@ -222,9 +255,13 @@ void li_runtime_log(li_runtime *runtime, const char *text, size_t len)
 {
     len = lii_len(text, len);
     pthread_mutex_lock(&runtime->runtimes->lock);
-    if (runtime->invocation)
+    if (runtime->init) {
+        li_init_log(runtime->init, text, len);
+    } else if (runtime->invocation && !runtime->is_deferred) {
         li_invocation_log(runtime->invocation, text, len);
-    else if (runtime->log.len + len <= EARLY_LOG)
-        lii_buf_add(&runtime->log, text, len);
+    } else if (runtime->log.len + len > IDLE_LOG || lii_buf_add(&runtime->log, text, len) != LI_OK) {
+        flush_log_locked(runtime);
+        print_locked(runtime, text, len);
+    }
     pthread_mutex_unlock(&runtime->runtimes->lock);
 }

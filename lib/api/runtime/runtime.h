@@ -55,7 +55,8 @@ struct li_runtime {
     uint8_t is_over;              /* the engine has let go of it */
     uint8_t is_giving;            /* a piece of its answer is being given: its end waits for that */
     uint8_t is_drained;           /* its output is being read: stop waits for that */
-    uint8_t reserved[2];
+    uint8_t is_deferred;          /* if it never asks for its invocation, the engine gives that to a new runtime */
+    uint8_t reserved;
     int32_t stop_reason;
     uint32_t reserved_too;
     void *program;
@@ -65,10 +66,11 @@ struct li_runtime {
     li_runtime_request *answer;  /* that is on its way */
     li_runtime *deputy;          /* an attached one that works on our invocation */
     uint64_t sent_ms;            /* when it has answered */
-    lii_buf log;                 /* printed before there was an invocation */
+    lii_buf log;                 /* printed between two invocations, and kept for the next */
     li_runtime *next;            /* attached ones */
     char *function;              /* of an attached one; NULL: it is an environment */
     char id[LI_ID_TEXT_SIZE];    /* of the event that it has, or had last; "": of none */
+    char name[75];               /* of the function of an environment */
 };
 
 /* What is asked. */
@@ -104,8 +106,6 @@ const char *lii_runtime_state_name(const li_runtime *runtime);
 void lii_runtime_over(li_runtime *runtime, int32_t reason);
 /* Have all of its output that is there now. */
 void lii_runtime_drain(li_runtime *runtime);
-/* What it printed goes to the log of the call that waits for its initialisation, which fails. Under the lock. */
-void lii_runtime_log_init(li_runtime *runtime, li_init *init);
 /* Take the invocation out of its hands, for who settles it. NULL: it has none. */
 li_invocation *lii_runtime_take_locked(li_runtime *runtime);
 /* Tell the engine that the program has ended, if it has not been told yet. Opens the lock. */

@@ -1,4 +1,6 @@
 /* runtimes.c - the runtimes of an engine: the executor of functions that are bound to "proc:". */
+#include <stdio.h>
+
 #include "api/runtime/runtime.h"
 #include "base/error.h"
 #include "base/options.h"
@@ -95,6 +97,7 @@ static int32_t init(void *self, li_init *init, void **environment)
         return LI_FAILED;
     }
     *environment = runtime;
+    snprintf(runtime->name, sizeof runtime->name, "%s", li_init_get_function_name(init));
     pthread_mutex_lock(&runtimes->lock);
     is_attached = find_attached_locked(runtimes, li_init_get_function_name(init)) != NULL;
     pthread_mutex_unlock(&runtimes->lock);
@@ -111,21 +114,11 @@ static void cancel_init(void *self, li_init *init, void *environment)
     li_runtime *runtime = environment;
 
     (void)init;
+    lii_runtime_drain(runtime);
     pthread_mutex_lock(&runtimes->lock);
     runtime->init = NULL;
     pthread_mutex_unlock(&runtimes->lock);
     lii_runtime_over(runtime, LI_RETIRE_TIMEOUT);
-}
-
-static void hand_locked(li_runtime *runtime, li_invocation *inv)
-{
-    li_invocation_retain(inv);
-    runtime->invocation = inv;
-    memcpy(runtime->id, li_invocation_get_request_id(inv), sizeof runtime->id);
-    if (runtime->log.len > 0)
-        li_invocation_log(inv, runtime->log.data, runtime->log.len);
-    lii_buf_fini(&runtime->log);
-    lii_buf_init(&runtime->log, &lii_malloc_allocator);
 }
 
 static int32_t run(void *self, li_invocation *inv, void *environment)
@@ -136,8 +129,12 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
     pthread_mutex_lock(&runtimes->lock);
     own->deputy = find_attached_locked(runtimes, li_invocation_get_function_name(inv));
     worker = own->deputy ? own->deputy : own->has_program && !own->has_exited ? own : NULL;
-    if (worker)
-        hand_locked(worker, inv);
+    if (worker) {
+        li_invocation_retain(inv);
+        worker->invocation = inv;
+        /* A process may exit after its last response, so the invocation is bound to it only when its `next` gets the event. */
+        worker->is_deferred = worker == own && li_invocation_defer(inv);
+    }
     pthread_mutex_unlock(&runtimes->lock);
     if (!worker)
         return LI_GONE;
@@ -153,6 +150,7 @@ static void cancel(void *self, li_invocation *inv, void *environment)
     li_runtime *own = environment, *worker = own->deputy ? own->deputy : own;
     li_invocation *taken = NULL;
 
+    lii_runtime_drain(worker);
     pthread_mutex_lock(&runtimes->lock);
     if (worker->invocation == inv) {
         taken = lii_runtime_take_locked(worker);

@@ -3,11 +3,21 @@
 #include <strings.h>
 
 #include "api/url/url.h"
+#include "base/log.h"
 #include "json/plain.h"
 
-void lii_url_refuse(lii_request *request, int32_t status)
+static const li_logger *failure_logger(const lii_request *request)
 {
-    lii_reply_raw(request, status, "application/json", "Internal Server Error", 21);
+    return lii_failure_logger(li_engine_get_logger(request->engine));
+}
+
+void lii_url_refuse(lii_request *request, const char *malformed)
+{
+    /* The request ID is the first header of the response. */
+    if (malformed)
+        lii_log(failure_logger(request), LI_LOG_ERROR, "%s %s: invocation failed: malformed response to the function URL: %s",
+                request->url_function, request->n_headers > 0 ? request->texts.data + request->headers[0].at : "", malformed);
+    lii_reply_raw(request, 502, "application/json", "Internal Server Error", 21);
 }
 
 void lii_url_fail(lii_request *request, li_status status, const li_error *err)
@@ -18,7 +28,10 @@ void lii_url_fail(lii_request *request, li_status status, const li_error *err)
     } else if (status == LI_E_THROTTLED) {
         lii_reply_status(request, status, err);
     } else {
-        lii_url_refuse(request, 502);
+        if (status != LI_OK)
+            lii_log(failure_logger(request), LI_LOG_ERROR, "%s: invocation failed: the function URL could not invoke the function: %s",
+                    request->url_function, err ? err->text : li_strerror(status));
+        lii_url_refuse(request, NULL);
     }
 }
 
@@ -135,37 +148,40 @@ static void read_document(lii_json_value document, lii_json_value of[MEMBERS])
     lii_url_members(document, names, of, MEMBERS);
 }
 
-static int take_members(lii_request *request, const lii_json_value of[MEMBERS], int32_t *status, const char **type)
+static const char *take_members(lii_request *request, const lii_json_value of[MEMBERS], int32_t *status, const char **type)
 {
     lii_json_value headers = of[HEADERS], cookies = of[COOKIES], code = of[CODE], key, one;
     size_t at = 0;
 
-    if ((code.type != LII_JSON_NONE && !read_status(code, status)) || !make_room(request, headers))
-        return -1;
-    if ((headers.type != LII_JSON_NONE && headers.type != LII_JSON_NULL && headers.type != LII_JSON_OBJECT) ||
-        (cookies.type != LII_JSON_NONE && cookies.type != LII_JSON_NULL && cookies.type != LII_JSON_ARRAY))
-        return -1;
+    if (code.type != LII_JSON_NONE && !read_status(code, status))
+        return "statusCode must be an integer between 200 and 599";
+    if (!make_room(request, headers))
+        return "out of memory for its headers";
+    if (headers.type != LII_JSON_NONE && headers.type != LII_JSON_NULL && headers.type != LII_JSON_OBJECT)
+        return "headers must be an object";
+    if (cookies.type != LII_JSON_NONE && cookies.type != LII_JSON_NULL && cookies.type != LII_JSON_ARRAY)
+        return "cookies must be an array";
     while (headers.type == LII_JSON_OBJECT && lii_json_next(headers, &at, &key, &one))
         if (!add_header(request, keep_name(&request->path, key), one, type))
-            return -1;
+            return "headers must have valid names, no line break in a value, and fewer than 100 entries";
     for (at = 0; cookies.type == LII_JSON_ARRAY && lii_json_next(cookies, &at, NULL, &one);)
         if (!add_header(request, "set-cookie", one, type))
-            return -1;
-    return 0;
+            return "cookies must have no line break, and fewer than 100 entries together with headers";
+    return NULL;
 }
 
 /* All or nothing. */
-static int take_head(lii_request *request, const lii_json_value of[MEMBERS], int32_t *status, const char **type)
+static const char *take_head(lii_request *request, const lii_json_value of[MEMBERS], int32_t *status, const char **type)
 {
     size_t n_headers = request->n_headers;
+    const char *wrong = take_members(request, of, status, type);
 
-    if (take_members(request, of, status, type) == 0)
-        return 0;
-    request->n_headers = n_headers;
-    return -1;
+    if (wrong)
+        request->n_headers = n_headers;
+    return wrong;
 }
 
-int lii_url_head(lii_request *request, lii_json_value document, int32_t *status, const char **type)
+const char *lii_url_head(lii_request *request, lii_json_value document, int32_t *status, const char **type)
 {
     lii_json_value of[MEMBERS];
 
@@ -246,26 +262,26 @@ static void write_body(lii_buf *out, lii_json_value body, int is_base64)
  * body as it stands. */
 static void answer_streamed(lii_request *request, const li_invoke_result *result)
 {
-    const char *mark = memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8), *type = "application/json";
+    const char *mark = memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8), *type = "application/json", *wrong;
     size_t len = mark ? (size_t)(mark - result->payload) : 0;
     int32_t status = 200;
 
     if (!mark || lii_json_check(result->payload, len, LII_JSON_DEPTH, NULL) != 0)
         lii_reply_raw(request, 200, "application/octet-stream", result->payload, result->payload_len);
-    else if (lii_url_head(request, lii_url_document(result->payload, len), &status, &type) == 0)
+    else if ((wrong = lii_url_head(request, lii_url_document(result->payload, len), &status, &type)) == NULL)
         lii_reply_raw(request, status, type, "", 0);
     else
-        lii_url_refuse(request, 502);
+        lii_url_refuse(request, wrong);
 }
 
 void lii_url_answer(lii_request *request, const li_invoke_result *result)
 {
     lii_json_value document, of[MEMBERS];
-    const char *type = "application/json";
+    const char *type = "application/json", *wrong;
     int32_t status = 200;
 
     if (result->function_error != LI_FUNCTION_ERROR_NONE) {
-        lii_url_refuse(request, 502);
+        lii_url_refuse(request, NULL);
         return;
     }
     if (result->payload_len > 0 && lii_json_check(result->payload, result->payload_len, LII_JSON_DEPTH, NULL) != 0) {
@@ -280,8 +296,8 @@ void lii_url_answer(lii_request *request, const li_invoke_result *result)
             add_text(&request->out, document);
         else
             add_compact(&request->out, result->payload, result->payload_len);
-    } else if (take_head(request, of, &status, &type) != 0) {
-        lii_url_refuse(request, 502);
+    } else if ((wrong = take_head(request, of, &status, &type)) != NULL) {
+        lii_url_refuse(request, wrong);
         return;
     } else {
         write_body(&request->out, of[BODY], of[FLAG].type == LII_JSON_TRUE);

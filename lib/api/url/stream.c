@@ -8,6 +8,8 @@ enum { PRELUDE_MAX = 16384, MARK = 8 };
 
 enum { IN_PRELUDE = 1, IN_BODY, WHOLE, REFUSED };
 
+static const char bad_prelude[] = "the stream must begin with at most 16 KB of JSON metadata, followed by eight zero bytes";
+
 typedef struct answer {
     li_api_stream *stream;
     lii_buf prelude;             /* what came before the mark */
@@ -22,9 +24,9 @@ static void answer_free(answer *a)
 }
 
 /* Instead of a stream that never began. */
-static void refuse(answer *a)
+static void refuse(answer *a, const char *malformed)
 {
-    lii_url_refuse(a->stream->request, 502);
+    lii_url_refuse(a->stream->request, malformed);
     a->stream->request = NULL;
     a->state = REFUSED;
 }
@@ -55,14 +57,16 @@ static size_t find_mark(const lii_buf *prelude)
     return 0;
 }
 
-/* Begin the answer with these metadata, of which there may be none. 0: they are not as they should be. */
+/* Begin the answer with these metadata, of which there may be none. 0: they are malformed, and the request has got a 502. */
 static int begin_with(answer *a, lii_json_value metadata)
 {
-    const char *type = "application/json";
+    const char *type = "application/json", *wrong;
     int32_t status = 200;
 
-    if (metadata.type != LII_JSON_NONE && lii_url_head(a->stream->request, metadata, &status, &type) != 0)
+    if (metadata.type != LII_JSON_NONE && (wrong = lii_url_head(a->stream->request, metadata, &status, &type)) != NULL) {
+        refuse(a, wrong);
         return 0;
+    }
     snprintf(a->type, sizeof a->type, "%s", type);
     a->stream->status = status;
     a->state = IN_BODY;
@@ -93,20 +97,18 @@ static int32_t on_chunk(void *user, const char *data, size_t len)
     answer *a = user;
     size_t end;
 
-    if (a->state == WHOLE && !begin_whole(a, data, len)) {
-        refuse(a);
+    if (a->state == WHOLE && !begin_whole(a, data, len))
         return LI_STREAM_GONE;
-    }
     if (a->state != IN_PRELUDE)
         return a->state == IN_BODY ? add(a, data, len) : LI_STREAM_GONE;
     lii_buf_add(&a->prelude, data, len);
     end = a->prelude.status == LI_OK ? find_mark(&a->prelude) : 0;
     if (end == 0 && a->prelude.len <= PRELUDE_MAX && a->prelude.status == LI_OK)
         return LI_STREAM_MORE;
-    if (end > 0 && end <= PRELUDE_MAX + MARK && lii_json_check(a->prelude.data, end - MARK, LII_JSON_DEPTH, NULL) == 0 &&
-        begin_with(a, lii_json_root(a->prelude.data, end - MARK)))
+    if (end == 0 || end > PRELUDE_MAX + MARK || lii_json_check(a->prelude.data, end - MARK, LII_JSON_DEPTH, NULL) != 0)
+        refuse(a, bad_prelude);
+    else if (begin_with(a, lii_json_root(a->prelude.data, end - MARK)))
         return add(a, a->prelude.data + end, a->prelude.len - end);
-    refuse(a);
     return LI_STREAM_GONE;
 }
 
@@ -119,6 +121,8 @@ static void on_done(void *user, li_status status, const li_invoke_result *result
 
     if (a->state == WHOLE && !failed)
         begin_whole(a, NULL, 0);                             /* it returned nothing */
+    if (a->state == IN_PRELUDE && !failed)
+        refuse(a, bad_prelude);
     if (a->state != IN_BODY || (failed && s->request)) {     /* nothing has been sent, or it is refused */
         if (s->request)
             lii_url_fail(s->request, status, err);

@@ -51,9 +51,11 @@ void lii_url_event(lii_request *request, const lii_url *url, li_slice rest, cons
 
 /* Answer with what a function returned. */
 void lii_url_answer(lii_request *request, const li_invoke_result *result);
-/* Take status, headers and cookies of a document. 0, or -1: they are not as they should be (INV-524). */
-int lii_url_head(lii_request *request, lii_json_value document, int32_t *status, const char **type);
-void lii_url_refuse(lii_request *request, int32_t status);     /* 502 and its like, without a word of why (INV-525) */
+/* Take status, headers and cookies of a document. NULL, or what is wrong with them (INV-524). */
+const char *lii_url_head(lii_request *request, lii_json_value document, int32_t *status, const char **type);
+/* Respond with 502, which gives the client no reason (INV-525). malformed: what is wrong with the function's response, for the log;
+ * NULL if the engine has logged the cause. */
+void lii_url_refuse(lii_request *request, const char *malformed);
 void lii_url_fail(lii_request *request, li_status status, const li_error *err);     /* nothing was invoked, or what was has failed */
 
 /* ---- cors.c */

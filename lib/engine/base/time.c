@@ -61,6 +61,11 @@ void lii_engine_new_id(li_engine *engine, li_id *id)
     lii_id_store(id, lii_id_of_stream(engine->id_stream, atomic_fetch_add_explicit(&engine->n_ids, 1, memory_order_relaxed)));
 }
 
+const li_logger *li_engine_get_logger(const li_engine *engine)
+{
+    return engine->logger;
+}
+
 li_clock *li_engine_get_clock(const li_engine *engine)
 {
     return engine->clock;

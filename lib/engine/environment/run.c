@@ -38,6 +38,68 @@ LII_COLD li_status lii_invocation_watch_locked(li_invocation *inv, uint64_t due_
     return lii_deadline_set_locked(inv->engine, &inv->deadline, due_ns);
 }
 
+/* ---- deferred invocations */
+
+/* The environment will never take the invocation: a worker replaces it, in go_on_locked. */
+static LII_COLD void replace_locked(li_invocation *inv)
+{
+    inv->deferral = LII_DEFERRAL_GONE;
+    inv->deadline.run = deadline_run;
+    inv->deadline.user = inv;
+    atomic_store(&inv->state, LII_INV_INITIALISING);
+    lii_deadline_cancel_locked(inv->engine, &inv->deadline);
+    lii_hold_locked(inv);
+    lii_post_locked(inv);
+    lii_fd_signal_locked(inv->engine);
+}
+
+int32_t li_invocation_defer(li_invocation *inv)
+{
+    /* A new environment gets no second chance, or a runtime that always exits would be started for ever. */
+    if (inv->code->binding == LII_BIND_EXECUTOR && inv->init_ns == 0)
+        inv->deferral = LII_DEFERRAL_WAITING;
+    return inv->deferral == LII_DEFERRAL_WAITING;
+}
+
+int32_t li_invocation_resume(li_invocation *inv, int32_t verdict)
+{
+    li_engine *engine = inv->engine;
+    uint32_t state;
+    int is_in_time;
+
+    pthread_mutex_lock(&engine->lock);
+    state = atomic_load(&inv->state);
+    /* A deadline that has left its heap is about to run. */
+    is_in_time = inv->deferral == LII_DEFERRAL_WAITING &&
+                 (state == LII_INV_RUNNING || (state == LII_INV_PENDING && inv->deadline.node.place != 0));
+    if (is_in_time && verdict == LI_DONE) {
+        inv->deferral = LII_DEFERRAL_NONE;
+        inv->start_ns = lii_now_ns(engine);
+        inv->deadline_ns = inv->start_ns + inv->code->timeout_ns;
+        if (state == LII_INV_PENDING)
+            lii_invocation_watch_locked(inv, inv->deadline_ns);  /* cannot fail: the timer only moves */
+    } else if (is_in_time && state == LII_INV_PENDING) {
+        replace_locked(inv);
+    } else if (is_in_time) {
+        inv->deferral = LII_DEFERRAL_GONE;       /* run has not returned yet: go_pending sees it */
+    }
+    pthread_mutex_unlock(&engine->lock);
+    return is_in_time;
+}
+
+/* The deadline has come before the environment took the invocation. Opens the lock. */
+static LII_COLD void give_up_waiting_locked(li_invocation *inv)
+{
+    li_engine *engine = inv->engine;
+    const char *name = inv->function->name;      /* a function's memory lives as long as the engine */
+
+    replace_locked(inv);
+    pthread_mutex_unlock(&engine->lock);
+    lii_log(engine->logger, LI_LOG_WARN, "%s: the runtime did not ask for the next invocation within the function's timeout, and is restarted", name);
+}
+
+/* ---- the handler */
+
 /* The handler said PENDING. 1: it has been answered meanwhile. */
 static LII_COLD int go_pending(li_invocation *inv)
 {
@@ -55,6 +117,8 @@ static LII_COLD int go_pending(li_invocation *inv)
         inv->deadline.user = inv;
         atomic_store(&inv->state, LII_INV_COMPLETING);
         lii_hold_locked(inv);
+    } else if (inv->deferral == LII_DEFERRAL_GONE) {
+        replace_locked(inv);
     } else if (lii_invocation_watch_locked(inv, inv->deadline_ns) != LI_OK) {
         inv->out_of_memory = 1;
         ready = 1;
@@ -519,10 +583,20 @@ static LII_COLD void end_abandoned_locked(li_invocation *inv)
     lii_env_discard(inv->env, LI_RETIRE_TIMEOUT);
 }
 
-/* A pending initialisation has ended, or is at its limit. */
+/* Retire the environment that never took a deferred invocation, and initialise another. Opens the lock. */
+static LII_COLD int32_t renew_locked(li_invocation *inv)
+{
+    inv->deferral = LII_DEFERRAL_NONE;
+    lii_external_end_locked(inv);
+    atomic_store(&inv->state, LII_INV_RUNNING);
+    pthread_mutex_unlock(&inv->engine->lock);
+    return lii_env_renew(inv);
+}
+
+/* A pending initialisation has ended, or is at its limit; or the environment has to be replaced. */
 static LII_COLD void go_on_locked(li_invocation *inv)
 {
-    int32_t verdict = lii_init_end_locked(inv);
+    int32_t verdict = inv->deferral == LII_DEFERRAL_GONE ? renew_locked(inv) : lii_init_end_locked(inv);
 
     if (verdict == LI_PENDING)
         return;
@@ -541,7 +615,10 @@ static LII_COLD void deadline_run(lii_timer *timer)
     pthread_mutex_lock(&inv->engine->lock);
     switch (atomic_load(&inv->state)) {
     case LII_INV_PENDING:
-        time_out_pending_locked(inv);
+        if (inv->deferral == LII_DEFERRAL_WAITING)
+            give_up_waiting_locked(inv);
+        else
+            time_out_pending_locked(inv);
         break;
     case LII_INV_SIMULATED:
         end_simulated_locked(inv);

@@ -27,6 +27,9 @@ enum { LII_QUARANTINE = 64 };    /* settled pending invocations that are kept fr
 enum { LII_INV_IDLE = 0, LII_INV_RUNNING, LII_INV_PENDING, LII_INV_COMPLETING, LII_INV_SIMULATED, LII_INV_SETTLED,
        LII_INV_ABANDONED, LII_INV_INITIALISING };
 
+/* Whether the environment has still to take an invocation (li_invocation_defer), or never will and is to be replaced. */
+enum { LII_DEFERRAL_NONE = 0, LII_DEFERRAL_WAITING, LII_DEFERRAL_GONE };
+
 /* What the handler's answer is. */
 enum { LII_ANSWER_NONE = 0, LII_ANSWER_OK, LII_ANSWER_UNHANDLED, LII_ANSWER_HANDLED, LII_ANSWER_EXIT, LII_ANSWER_TIMEOUT };
 
@@ -83,6 +86,7 @@ struct li_invocation {
     uint8_t was_pending;
     uint8_t watched;             /* by the timekeeper, while the handler runs */
     uint8_t is_on_worker;        /* of a threaded engine: a time-out is told while the handler runs */
+    uint32_t deferral;           /* LII_DEFERRAL_*; engine.lock once run has returned */
     uint32_t attempt;
     atomic_uint state;           /* LII_INV_*; changes under engine.lock except by the running thread */
     atomic_uint refs;            /* LII_REFS_OWN as long as the engine has it, and one for each retain */
@@ -155,6 +159,7 @@ inline void lii_invocation_prepare(li_invocation *inv, const char *payload, size
     inv->was_pending = 0;
     inv->watched = 0;
     inv->is_on_worker = 0;
+    inv->deferral = LII_DEFERRAL_NONE;
     inv->attempt = 1;
     atomic_store_explicit(&inv->state, LII_INV_RUNNING, memory_order_relaxed);
     atomic_store_explicit(&inv->is_cancelled, 0, memory_order_relaxed);
