@@ -4,6 +4,7 @@
 
 #include <lambdainvoke/schema.h>
 
+#include "base/log.h"
 #include "base/options.h"
 #include "json/scan.h"
 #include "lanes/fifo.h"
@@ -96,6 +97,15 @@ static li_status check_count(li_engine *engine, const char *limit, int64_t count
     if (count < most)
         return LI_OK;
     return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, limit, LI_Z, "the limit of %lld is reached; raise %s to create more", (long long)most, limit);
+}
+
+/* A shared database stores events and the messages of standard queues, so its users will expect the same of these. */
+static void warn_if_volatile(li_engine *engine, const char *table, const char *kind, const char *name)
+{
+    if (!table[0] && lii_engine_is_shared(engine))
+        lii_log(lii_engine_logger(engine), LI_LOG_WARN,
+                "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
+                kind, name);
 }
 
 /* ---- who finds sources */
@@ -285,11 +295,13 @@ li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li
         *stream = there ? there : s;
     if (there)
         lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, s->name, LI_Z, "there is a local stream %s already", s->name);
-    if (status != LI_OK)
+    if (status != LI_OK) {
         lii_stream_release(s);
-    else
-        wake_mappings(all);
-    return status;
+        return status;
+    }
+    warn_if_volatile(s->engine, s->table, s->kind->is_log ? "Kafka topic" : "stream", s->name);
+    wake_mappings(all);
+    return LI_OK;
 }
 
 size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li_local_stream_info *info), void *user)
@@ -394,9 +406,11 @@ li_status lii_locals_add_queue(li_local_fifo *q, li_local_fifo **queue, li_error
         *queue = there ? there : q;
     if (there)
         lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, q->name, LI_Z, "there is a local FIFO queue %s already", q->name);
-    if (status != LI_OK)
+    if (status != LI_OK) {
         lii_fifo_release(q);
-    else
-        wake_mappings(all);
-    return status;
+        return status;
+    }
+    warn_if_volatile(q->engine, q->table, "FIFO queue", q->name);
+    wake_mappings(all);
+    return LI_OK;
 }

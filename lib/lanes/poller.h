@@ -134,6 +134,7 @@ extern _Atomic(const lii_mapping_seam *) lii_sources_core;              /* the s
 #define lii_engine_allocator(...)    LII_CORE->lii_engine_allocator(__VA_ARGS__)
 #define lii_engine_logger(...)       LII_CORE->lii_engine_logger(__VA_ARGS__)
 #define lii_engine_setting(...)      LII_CORE->lii_engine_setting(__VA_ARGS__)
+#define lii_engine_is_shared(...)    LII_CORE->lii_engine_is_shared(__VA_ARGS__)
 #define lii_engine_now_ns(...)       LII_CORE->lii_engine_now_ns(__VA_ARGS__)
 #define lii_engine_ns_of_ms(...)     LII_CORE->lii_engine_ns_of_ms(__VA_ARGS__)
 #define lii_engine_new_id(...)       LII_CORE->lii_engine_new_id(__VA_ARGS__)

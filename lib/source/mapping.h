@@ -179,6 +179,7 @@ struct lii_mappings {
     F(int, lii_invocation_goes_on, (const li_invocation *invocation), (invocation))                                     \
     F(_Atomic(void *) *, lii_invocation_turn, (li_invocation *invocation), (invocation))                                \
     F(const li_id *, lii_invocation_id, (const li_invocation *invocation, const char **binding), (invocation, binding)) \
+    F(int, lii_engine_is_shared, (const li_engine *engine), (engine))                                                   \
     V(lii_engine_await, (li_engine *engine, int change), (engine, change))                                              \
     F(li_status, lii_event_move, (li_engine *engine, const li_id *id, uint64_t due_ms), (engine, id, due_ms))           \
     V(lii_event_ids, (li_engine *engine, const char *name, void (*take)(void *, const li_id *), void *user), (engine, name, take, user)) \
@@ -224,6 +225,7 @@ void lii_mapping_host(li_mapping *mapping);             /* its host, for all its
 void lii_mapping_poll(lii_timer *timer);
 li_status lii_mapping_wake_locked(li_mapping *mapping); /* LI_E_NOMEM: it does not know */
 void lii_mapping_wake(li_mapping *mapping);             /* without memory it polls here; with no lock */
+void lii_mappings_stopped(void *registry);     /* for lii_registry_stopped */
 void lii_mapping_drop(li_mapping *mapping);             /* what it holds is let go, at the engine's end */
 
 /* ---- wanted.c */

@@ -1,14 +1,21 @@
 """REL-65: an event of a PostgreSQL queue that clean shutdowns cut off does not become poison."""
 import os
+import re
 import tempfile
 
 from database import database
 from serve import BUILD, skip
-from shutdown_help import need, survives_clean_restarts
+from shutdown_help import need, ok, server, survives_clean_restarts
 
 need("awslambdaric")
 if not os.path.exists(os.path.join(BUILD, "liblambdainvoke-postgres.so")):
     skip("liblambdainvoke-postgres is not built (libpq is missing)")
 with database("-c", "fsync=off") as db, tempfile.TemporaryDirectory() as folder:
     survives_clean_restarts(folder, "--queue", db.uri("?ttl=1000"), "--data", os.path.join(folder, "data"))
+    for data in ((), ("--data", os.path.join(folder, "other"))):       # contents that the database does not store get a warning
+        with server("--queue", db.uri(), *data) as host:
+            for path in ("queues/standard", "queues/a.fifo", "streams/b", "logs/c"):
+                ok(host.call("PUT", "/_lambdainvoke/" + path, {}))
+            warned = re.findall(r"(\S+) is in the memory of this process only", host.read_log())
+            assert warned == ([] if data else ["a.fifo", "b", "c"]), host.read_log()
 print("an event that was cut off four times still runs")
