@@ -25,6 +25,8 @@ def hold(name):
         time.sleep(0.02)
 
 def held(event, context):
+    with open(os.environ["FOLDER"] + "/event-" + context.function_name, "w") as file:
+        json.dump(event, file)
     hold(context.function_name)
     note("end " + context.function_name)
     return "done"
