@@ -32,6 +32,9 @@ static li_local_fifo *make(lii_request *request, uint64_t visibility_ms, int *is
     li_local_fifo *queue = NULL;
     li_status status;
 
+    *is_new = 0;
+    if (!visibility_ms && li_local_fifo_get(request->engine, request->parts[0].ptr, request->parts[0].len, &queue) == LI_OK)
+        return queue;            /* a stored queue keeps its options */
     options.name = request->parts[0];
     if (visibility_ms)
         options.visibility_timeout_ms = visibility_ms;
