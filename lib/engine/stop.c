@@ -110,9 +110,26 @@ static void report_running(li_engine *engine, void (*report)(void *user, const l
     lii_buf_fini(&list);
 }
 
+static void tell_registries(li_engine *engine)
+{
+    void (*stopped)(void *registry);
+    void *registry;
+    int i;
+
+    for (i = 0; i < LII_REGISTRY_COUNT; i++) {
+        pthread_mutex_lock(&engine->lock);
+        stopped = engine->locked.registries.stopped[i];
+        registry = engine->locked.registries.all[i];
+        pthread_mutex_unlock(&engine->lock);
+        if (stopped && registry)
+            stopped(registry);
+    }
+}
+
 /* The process will probably exit next. Finished work must not be repeated, and unfinished work must not look like a crash. */
 static void prepare_for_exit(li_engine *engine)
 {
+    tell_registries(engine);
     if (engine->queue_ops.interrupt)
         engine->queue_ops.interrupt(engine->queue);
     if (engine->queue_ops.flush)
@@ -173,6 +190,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     }
     if (engine->queue_ops.drive)
         engine->queue_ops.drive(engine->queue, 0);
+    tell_registries(engine);
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "stop");
     return LI_OK;
 }
@@ -182,6 +200,13 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
 int lii_engine_starts_work(const li_engine *engine, int is_volatile)
 {
     return lii_starts_work(engine, is_volatile);
+}
+
+void lii_registry_stopped(li_engine *engine, int which, void (*stopped)(void *registry))
+{
+    pthread_mutex_lock(&engine->lock);
+    engine->locked.registries.stopped[which] = stopped;
+    pthread_mutex_unlock(&engine->lock);
 }
 
 void lii_engine_await(li_engine *engine, int change)

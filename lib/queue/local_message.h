@@ -15,7 +15,8 @@ typedef struct lii_local_message {
     uint64_t sequence;           /* its place */
     uint64_t visible_ms;         /* not before */
     int32_t is_hidden;           /* in the heap of hidden ones */
-    int32_t has_receipt;         /* in the table */
+    int16_t has_receipt;         /* in the table */
+    int16_t is_uncounted;        /* its last receive was taken off its receive count */
     li_slice row;                /* behind its attributes: id, time, texts */
     li_local_message shown;      /* what receive shows; it points into the row */
 } lii_local_message;

@@ -41,5 +41,8 @@ li_status lii_local_queue_put(li_local_queue *queue, li_slice body, const li_rec
 /* Delete received messages, or hide them for so long from now on (0: they are visible), all with one write. LI_E_NOT_FOUND: not all
  * are there, which the others do not mind; n_there, if not NULL, is how many are. After another error of a deletion none is deleted. */
 li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_there);
+/* A shutdown has kept these messages from being processed: take their last receive off their receive count, once. They stay hidden
+ * in this process, where their handler may still finish, and are visible at once after a restart. */
+void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_t n);
 
 #endif

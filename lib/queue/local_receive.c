@@ -63,6 +63,7 @@ static li_status receive_locked(li_local_queue *q, message *m, uint64_t now_ms, 
     q->host.new_id(q->host.owner, &m->shown.receipt);
     __builtin_prefetch(slot_locked(q, &m->shown.receipt));
     m->shown.receive_count++;
+    m->is_uncounted = 0;
     if (m->shown.first_received_ms == 0)
         m->shown.first_received_ms = now_ms;
     return LI_OK;
@@ -193,6 +194,31 @@ li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, s
     if (n_there)
         *n_there = there;
     return written != LI_OK && is_deletion ? written : status;
+}
+
+void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_t n)
+{
+    uint64_t now_ms = lii_local_now(queue), visible_ms;
+    lii_local_rows rows;
+    size_t i;
+
+    lii_local_rows_begin(&rows, &queue->host);
+    pthread_mutex_lock(&queue->lock);
+    for (i = 0; i < n; i++) {
+        message *m = find_locked(queue, &receipts[i]);
+
+        if (!m || m->node.place == 0 || m->is_uncounted || m->shown.receive_count == 0)
+            continue;
+        m->is_uncounted = 1;
+        if (--m->shown.receive_count == 0)
+            m->shown.first_received_ms = 0;
+        visible_ms = m->visible_ms;
+        m->visible_ms = now_ms;
+        lii_local_rows_change(&rows, queue->name, m, now_ms);
+        m->visible_ms = visible_ms;
+    }
+    pthread_mutex_unlock(&queue->lock);
+    lii_local_rows_write(&rows, NULL, NULL);         /* if this fails, the receive counts after a restart, as after a crash */
 }
 
 li_status li_local_queue_delete(li_local_queue *queue, const li_id *receipt)

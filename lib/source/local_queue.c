@@ -265,6 +265,38 @@ size_t lii_source_local_delete(const li_source *source, const li_item *const *it
     return n_done;
 }
 
+typedef struct listed {
+    li_local_queue *queue;       /* lives as long as the engine */
+    li_id receipt;
+} listed;
+
+void lii_source_local_list(const li_source *source, const li_item *const *items, size_t n, lii_buf *list)
+{
+    size_t i;
+
+    for (i = 0; i < n; i++) {
+        listed one = { ((const local_source *)source->self)->queue, ((const record *)items[i]->internal)->receipt };
+
+        lii_buf_add(list, &one, sizeof one);
+    }
+}
+
+void lii_source_local_uncount(lii_buf *list)
+{
+    const listed *all = (const void *)list->data;
+    size_t n = list->len / sizeof *all, i, k = 0;
+    li_id receipts[SETTLED_AT_ONCE];
+
+    for (i = 0; i < n; i++) {
+        receipts[k++] = all[i].receipt;
+        if (k < SETTLED_AT_ONCE && i + 1 < n && all[i + 1].queue == all[i].queue)
+            continue;
+        lii_local_queue_uncount(all[i].queue, receipts, k);
+        k = 0;
+    }
+    lii_buf_fini(list);
+}
+
 static uint64_t local_next_ready_ms(void *self, const li_source_lane *lane)
 {
     const local_source *s = self;

@@ -5,6 +5,8 @@
 #include <lambdainvoke/local_queue.h>
 #include <lambdainvoke/source.h>
 
+#include "base/buf.h"
+
 /* queue and allocator are borrowed for the source's life. The host that open gets must outlive the source: a listener of
  * the queue may be called once more while the source is being closed. */
 li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *queue, const char *sender_id,
@@ -18,6 +20,9 @@ void lii_source_local_written(li_fetch *fetch);
 size_t lii_source_local_waiting(const li_source *source);        /* messages that could be fetched now */
 /* How many were there. */
 size_t lii_source_local_delete(const li_source *source, const li_item *const *items, size_t n);
+/* lii_local_queue_uncount in two steps, because it waits for the store: list the items under any lock, and pass the list on without one. */
+void lii_source_local_list(const li_source *source, const li_item *const *items, size_t n, lii_buf *list);
+void lii_source_local_uncount(lii_buf *list);                    /* frees the list */
 uint64_t lii_source_local_hidden_ms(const li_source *source);    /* by the queue's own time-out */
 
 #endif

@@ -32,6 +32,7 @@ static void *registry_make(li_engine *engine)
         r->allocator = allocator;
         lii_intern_init(&r->names, allocator);
         lii_registry_counts(engine, LII_REGISTRY_MAPPINGS, registry_count);
+        lii_registry_stopped(engine, LII_REGISTRY_MAPPINGS, lii_mappings_stopped);
     }
     return r;
 }

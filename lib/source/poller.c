@@ -89,6 +89,41 @@ static uint64_t gather_and_start(li_mapping *m)
     }
 }
 
+/* A shutdown gives back the messages that wait for their batch to close or for a retry after a throttle. The function has not seen them. */
+static void uncount_unsent(li_mapping *m)
+{
+    const lii_source_batch *b;
+    lii_buf list;
+
+    lii_buf_init(&list, m->registry->allocator);
+    lii_source_local_list(&m->source, m->gather.items, m->gather.n, &list);
+    for (b = m->waiting; b; b = b->next_finished)
+        lii_source_local_list(&m->source, b->items, b->n, &list);
+    lii_source_local_uncount(&list);
+}
+
+/* Clean restarts must not move a healthy message to the dead-letter queue. A poller that is busy calls uncount_unsent itself. */
+void lii_mappings_stopped(void *registry)
+{
+    lii_mappings *r = registry;
+    const lii_source_batch *b;
+    const li_mapping *m;
+    lii_buf list;
+
+    lii_buf_init(&list, r->allocator);
+    pthread_mutex_lock(&r->lock);
+    for (m = r->made; m; m = m->next_made) {
+        if (!m->locked.is_live || (!m->locked.batches && m->locked.is_busy) || !m->is_local)
+            continue;
+        for (b = m->locked.batches; b; b = b->next)
+            lii_source_local_list(&m->source, b->items, b->n, &list);
+        if (!m->locked.is_busy)
+            lii_source_local_list(&m->source, m->gather.items, m->gather.n, &list);
+    }
+    pthread_mutex_unlock(&r->lock);
+    lii_source_local_uncount(&list);
+}
+
 /* One turn of the actor, unlocked. While there is no function to call nothing is fetched: each receive counts, and messages would
  * end as dead letters that nobody ever saw (ESM-211). */
 static uint64_t turn(li_mapping *m, lii_source_batch *finished, int is_wanted)
@@ -110,6 +145,8 @@ static uint64_t turn(li_mapping *m, lii_source_batch *finished, int is_wanted)
         next = finished->next_finished;
         lii_source_batch_end(m, finished);
     }
+    if (m->is_stopped && m->is_local)
+        uncount_unsent(m);
     again_ms = lii_source_batches_again(m, can_call);
     if (can_call) {
         m->gather.hold_ms = m->info.window_ms + timeout_ms;

@@ -12,7 +12,7 @@
 
 struct lii_trigger_delivery {
     atomic_int refs;             /* its owner, and each call that still reads the event */
-    int32_t reserved;
+    int32_t is_reported;         /* registry lock: the log says that it will be lost */
     li_trigger *trigger;
     lii_occasion *occasion;
     lii_timer timer;             /* the next try */
@@ -134,6 +134,9 @@ static void refused(lii_trigger_delivery *d, li_status status)
         wait_for_next(d, wait_ms))
         return;
     atomic_fetch_add_explicit(&t->failures, 1, memory_order_relaxed);
+    if (t->type == LI_EVENT && lii_option_text(t, "deadLetterArn").len == 0)
+        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s: an event of trigger %s is lost: it could not be queued (%s, attempt %u)",
+                t->journal_name, t->id, li_status_name(status), (unsigned)d->attempts);
     if (t->type == LI_EVENT)
         lii_dead_letter_send(t, d->occasion ? &d->occasion->occurrence : NULL, status, d->attempts, &d->event);
     delivery_free(d);
@@ -345,6 +348,19 @@ static li_status ask(lii_trigger_delivery *d, const li_invoke_options *options)
     return LI_OK;
 }
 
+void lii_deliveries_report_locked(lii_triggers *r)
+{
+    lii_trigger_delivery *d;
+
+    for (d = r->locked.waiting; d; d = d->next) {
+        if (!d->is_reported)
+            lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
+                    "%s: an event of trigger %s is lost when the process exits: it is waiting in memory for a retry after %s",
+                    d->trigger->journal_name, d->trigger->id, atomic_load(&d->trigger->last_result));
+        d->is_reported = 1;
+    }
+}
+
 void lii_deliveries_free(lii_triggers *r)
 {
     lii_trigger_delivery *d;
@@ -353,8 +369,6 @@ void lii_deliveries_free(lii_triggers *r)
     while ((d = r->locked.waiting) != NULL) {
         lii_timer_cancel(r->engine, &d->timer);
         unlink_waiting(r, d);
-        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN, "%s: an event of trigger %s is lost: it was waiting in memory for a retry after %s",
-                d->trigger->journal_name, d->trigger->id, atomic_load(&d->trigger->last_result));
         delivery_free(d);
     }
     while ((t = r->locked.tries) != NULL) {

@@ -27,4 +27,8 @@ void lii_occasion_settle(lii_occasion *o);
 /* One event to one trigger; takes over a reference to each, unless there is no memory. */
 li_status lii_deliver(li_trigger *t, lii_occasion *o, int is_first);
 
+/* Log each event that waits in memory, once: for a retry (deliver.c), or within a flexible time window (firing.c). */
+void lii_deliveries_report_locked(lii_triggers *triggers);
+void lii_delayed_report_locked(lii_triggers *triggers);
+
 #endif

@@ -3,8 +3,9 @@
 
 #include <stddef.h>
 
+#include "base/log.h"
 #include "schedule/next.h"
-#include "trigger/trigger.h"
+#include "trigger/dispatch.h"
 
 /* A firing that is later than this was missed; the service too promises only the minute (TRG-133). */
 #define LATE_NS LI_MINUTE_NS
@@ -175,8 +176,9 @@ li_status lii_firing_start_locked(lii_triggers *r, li_trigger *t, const li_trigg
         f->base_ms = lii_engine_is_shared(r->engine) ? t->created_ms : now_ms;
     else if (f->base_ms == 0)
         f->base_ms = t->created_ms;
-    if (f->keeps_base && li_schedule_get_form(f->schedule) == LI_SCHEDULE_RATE && f->base_ms == now_ms)
-        after_ms = now_ms - 1; /* it begins at once */
+    if (f->keeps_base && li_schedule_get_form(f->schedule) == LI_SCHEDULE_RATE && (f->base_ms == now_ms || f->is_created))
+        after_ms = f->base_ms - 1; /* it begins at once */
+    f->is_created = 0;
     return start_locked(r, t, f, after_ms, f->starts_now && is_new);
 }
 
@@ -197,7 +199,7 @@ struct lii_delayed {
     li_trigger *trigger;
     uint64_t at_ms;           /* the grid's time */
     int32_t is_last;
-    int32_t reserved;
+    int32_t is_reported;      /* registry lock: the log says that it will be lost */
     lii_delayed *next, *prev; /* registry lock */
 };
 
@@ -209,6 +211,19 @@ static void unlink_delayed_locked(lii_triggers *r, lii_delayed *d)
         r->locked.delayed = d->next;
     if (d->next)
         d->next->prev = d->prev;
+}
+
+void lii_delayed_report_locked(lii_triggers *r)
+{
+    lii_delayed *d;
+
+    for (d = r->locked.delayed; d; d = d->next) {
+        if (!d->is_reported)
+            lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
+                    "%s: an event of trigger %s is lost when the process exits: it is waiting in memory within its flexible time window",
+                    d->trigger->journal_name, d->trigger->id);
+        d->is_reported = 1;
+    }
 }
 
 void lii_delayed_free(lii_triggers *r)

@@ -20,7 +20,7 @@ typedef struct lii_firing {
     int32_t is_deleted_after; /* 1: the trigger goes when its last firing has been delivered */
     int32_t has_start;        /* 1: a rate counts from a whole second of the options */
     int32_t starts_now;       /* 1: it fires when it is started, too, whatever its grid; not when the store brings it back */
-    int32_t reserved;
+    int32_t is_created;       /* 1: its next start belongs to its creation, however long the store has taken */
 } lii_firing;
 
 /* The schedule of the options expression (or `name`), timezone, start, end, window and so on, as far as the kind has them.

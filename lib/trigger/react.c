@@ -95,6 +95,9 @@ static void letter_taken(void *user, li_status status)
 
     lii_engine_journal(l->engine, LI_STEP_TRIGGER, NULL, l->trigger->journal_name, 0,
                        status == LI_OK ? "dead-letter" : "dead-letter-refused");
+    if (status != LI_OK)
+        lii_log(lii_engine_logger(l->engine), LI_LOG_WARN, "%s: an event of trigger %s is lost: %s did not accept it (%s)",
+                l->trigger->journal_name, l->trigger->id, l->target, li_status_name(status));
     letter_free(l);
 }
 

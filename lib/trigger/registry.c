@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "engine/names.h"
+#include "trigger/dispatch.h"
 #include "trigger/firing.h"
 #include "trigger/trigger.h"
 
@@ -169,6 +170,16 @@ static uint64_t registry_count(void *registry)
     return n;
 }
 
+static void report_waiting(void *registry)
+{
+    lii_triggers *r = registry;
+
+    pthread_mutex_lock(&r->locked.lock);
+    lii_delayed_report_locked(r);
+    lii_deliveries_report_locked(r);
+    pthread_mutex_unlock(&r->locked.lock);
+}
+
 static void *registry_make(li_engine *engine)
 {
     const li_allocator *allocator = lii_engine_allocator(engine);
@@ -201,6 +212,7 @@ static void *registry_make(li_engine *engine)
     lii_intern_init(&r->locked.names, allocator);
     lii_heap_init(&r->locked.due, allocator, 0);
     lii_registry_counts(engine, LII_REGISTRY_TRIGGERS, registry_count);
+    lii_registry_stopped(engine, LII_REGISTRY_TRIGGERS, report_waiting);
     lii_kinds_init(r);
     return r;
 }
@@ -211,6 +223,7 @@ static void registry_free(void *registry)
     size_t i;
 
     lii_timer_cancel(r->engine, &r->timer);
+    report_waiting(r);
     lii_delayed_free(r);
     lii_deliveries_free(r);
     for (i = 0; i < r->locked.count; i++)

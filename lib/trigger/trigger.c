@@ -134,6 +134,8 @@ static li_status insert(lii_triggers *r, li_trigger *t, int is_enabled, const li
         return status;
     status = lii_trigger_store_with(t, is_enabled, more, err);
     pthread_mutex_lock(&r->locked.lock);
+    if (is_enabled && lii_firing_of(t))
+        lii_firing_of(t)->is_created = 1;
     if (status == LI_OK)
         enable_locked(r, t, is_enabled);     /* reserved: it needs no memory */
     else

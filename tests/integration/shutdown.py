@@ -146,6 +146,61 @@ def what_is_lost_is_logged(folder):
         assert line in log, (line, log)
 
 
+def cut_off_messages_are_not_dead_letters(folder):
+    """With a maxReceiveCount of 1: one message is in a batch that is cut off, and the other waits in a batching window."""
+    queue = {"Type": "AWS::SQS::Queue", "Properties": {"QueueName": "dead"}}
+    redrive = {"VisibilityTimeout": 600, "RedrivePolicy": {"deadLetterTargetArn": {"Fn::GetAtt": ["Dead", "Arn"]}, "maxReceiveCount": 1}}
+    with open(os.path.join(folder, "template.json"), "w") as file:
+        json.dump({"Resources": {"Dead": queue, **{name: {**queue, "Properties": {"QueueName": name, **redrive}} for name in ("in", "window")}}}, file)
+    options = ("--template", file.name, "--data", os.path.join(folder, "data"), "--stop-time", "1")
+
+    def counts(host):
+        return [int(message["Attributes"]["ApproximateReceiveCount"]) for name in ("in", "window") for message in host.messages(name)]
+
+    for n in (1, 2):
+        with server(*options) as host:
+            if n == 1:
+                create(host, folder, "queue")
+                add_mapping(host, "queue")
+                ok(host.call("POST", "/2015-03-31/event-source-mappings",
+                             {"FunctionName": "queue", "EventSourceArn": ARN.format("sqs", "window"), "MaximumBatchingWindowInSeconds": 300}))
+                put(host, "queue")
+                ok(host.call("POST", "/_lambdainvoke/queues/window/messages", "text"))
+            until(f"attempt {n}", lambda: len(ledger(folder)) == n and counts(host) == [1, 1])  # noqa: B023 - called at once
+            begin_shutdown(host)
+            assert "; 1 invocations are cut off" in end_shutdown(host)
+    release(folder)
+    with server(*options) as host:
+        until("the message to be deleted", lambda: not host.messages("in"))
+        assert "end queue" in ledger(folder) and host.messages("dead") == []
+
+
+def a_stored_fifo_queue_keeps_its_options(folder):
+    with server("--data", folder) as host:
+        ok(host.call("PUT", "/_lambdainvoke/queues/in.fifo", {"VisibilityTimeout": 77}))
+    with server("--data", folder) as host:
+        ok(host.call("PUT", "/_lambdainvoke/queues/in.fifo", {}))
+        ok(host.call("PUT", "/_lambdainvoke/queues/in.fifo", {"VisibilityTimeout": 77}))
+
+
+def lost_events_of_triggers_are_logged(folder):
+    """The event that is cut off fills the queue, and keeps the server from freeing its engine.
+    A rate schedule fires at once, although its commit takes time."""
+    with server("--stop-time", "1", "--data", os.path.join(folder, "data")) as host:
+        create(host, folder, "one")
+        ok(host.call("POST", "/_lambdainvoke/limits", {"limits.queued_events": 1}))
+        send_event(host, "one")
+        until("the handler to begin", lambda: ledger(folder))
+        for name, options in (("retried", {}), ("once", {"maxAttempts": 0}), ("dead", {"maxAttempts": 0, "deadLetterArn": "arn:aws:sqs:eu-west-1:111111111111:none"}),
+                              ("flexible", {"flexible": "FLEXIBLE", "window": 1440})):
+            ok(host.call("POST", "/_lambdainvoke/triggers",
+                         {"Id": name, "Kind": "scheduler", "FunctionName": "one", "Options": {"name": name, "expression": "rate(1 day)", **options}}))
+        until("the losses", lambda: "trigger once is lost" in host.read_log() and "trigger dead is lost" in host.read_log())
+        begin_shutdown(host)
+        log = end_shutdown(host)
+    assert log.count("trigger retried is lost") == log.count("trigger flexible is lost") == 1, log
+
+
 def a_virtual_clock_waits_for_runtime_processes(folder):
     with server("--stop-time", "60", clock="virtual") as host:
         create(host, folder, "event")
@@ -197,7 +252,8 @@ def run(test):
 
 
 need("awslambdaric", "boto3", "aws_durable_execution_sdk_python")
-TESTS = [cut_off_events_are_not_poison, a_durable_step_is_checkpointed, running_work_finishes_and_is_not_repeated,
+TESTS = [cut_off_events_are_not_poison, cut_off_messages_are_not_dead_letters, a_durable_step_is_checkpointed,
+         lost_events_of_triggers_are_logged, a_stored_fifo_queue_keeps_its_options, running_work_finishes_and_is_not_repeated,
          a_running_handler_calls_the_server, work_in_memory_runs_while_there_is_time, what_is_lost_is_logged,
          a_virtual_clock_waits_for_runtime_processes, an_attached_runtime_finishes, a_worker_process_finishes]
 with concurrent.futures.ThreadPoolExecutor(3) as tests:        # they mostly wait

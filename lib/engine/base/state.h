@@ -174,6 +174,7 @@ struct li_engine {
             void (*free[LII_REGISTRY_COUNT])(void *registry);
             uint64_t (*count[LII_REGISTRY_COUNT])(void *registry);
             void (*removed[LII_REGISTRY_COUNT])(void *registry, const char *function);
+            void (*stopped[LII_REGISTRY_COUNT])(void *registry);
         } registries;
         struct {                 /* event/idempotency.c */
             lii_table table;     /* lane and idempotency key -> lii_key */
