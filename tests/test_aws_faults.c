@@ -230,6 +230,15 @@ START_TEST(test_esm_272_a_list_that_fails_or_lags_is_retried_with_backoff)
 }
 END_TEST
 
+START_TEST(test_esm_272_a_page_that_names_itself_as_the_next_one_is_an_error)
+{
+    always(streams[_i].list, 200, J({"Shards":[{"ShardId":"a"}],"NextToken":"a",
+                                     "StreamDescription":{"Shards":[{"ShardId":"a"}],"LastEvaluatedShardId":"a"}}));
+    map_stream(streams[_i].arn);
+    UNTIL(shows("does not have the format"));
+}
+END_TEST
+
 START_TEST(test_esm_272_shards_are_listed_every_minute)
 {
     const char *list = streams[_i].list;
@@ -364,6 +373,81 @@ START_TEST(test_esm_105_a_retry_at_latest_starts_at_the_time_of_the_first_attemp
 }
 END_TEST
 
+/* Records that arrive while the first list fails are newer than the mapping. */
+START_TEST(test_esm_105_latest_is_the_time_of_the_mapping_s_creation_if_the_first_list_fails)
+{
+    always(streams[_i].list, 400, ERROR("LimitExceededException", "Rate exceeded"));
+    map(streams[_i].arn, LI_POSITION_LATEST, NULL);
+    always(streams[_i].list, 200, SHARDS({"ShardId":"a"}));
+    UNTIL(asked("GetShardIterator", "") > 0);
+    check_contains(fake.asked[nth("GetShardIterator", 0)], _i ? "TRIM_HORIZON" : "AT_TIMESTAMP");
+}
+END_TEST
+
+START_TEST(test_esm_105_records_from_earlier_in_the_starting_second_are_skipped_if_their_time_is_exact)
+{
+    static char page[400];
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (now.tv_nsec < 5000000)
+        poll(NULL, 0, 5);
+    snprintf(page, sizeof page, PAGE(J({"dynamodb":{"SequenceNumber":"1","ApproximateCreationDateTime":%lld.001}},
+                                       {"dynamodb":{"SequenceNumber":"2","ApproximateCreationDateTime":9e9}})), (long long)now.tv_sec);
+    always("DescribeStream", 200, SHARDS({"ShardId":"a"}));
+    once("GetRecords", 400, ERROR("ExpiredIteratorException", ""));
+    once("GetRecords", 200, page);
+    map(PEOPLE, LI_POSITION_LATEST, NULL);
+    UNTIL(f.runs == 1);
+    check_lacks(f.event, "\"SequenceNumber\":\"1\"");
+}
+END_TEST
+
+/* The new stream might accept the old sequence number, and its first records would be skipped. The clock is too slow for a regular refresh. */
+START_TEST(test_the_creation_time_is_checked_when_get_records_does_not_find_the_stream)
+{
+    lii_aws_clock_speed = 4;
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    once("Kinesis_20131202.DescribeStreamSummary", 200, CREATED(1000));
+    always("DescribeStreamSummary", 200, CREATED(2000));
+    once("GetRecords", 200, PAGE(RECORD(7)));
+    once("GetRecords", 400, ERROR("ResourceNotFoundException", ""));
+    map_stream(CLICKS);
+    UNTIL(asked("GetShardIterator", "TRIM_HORIZON") == 2);
+}
+END_TEST
+
+/* Positions that are stored without the creation time could never be told from those of a new stream. */
+START_TEST(test_a_throttled_request_for_the_creation_time_is_retried_before_the_next_refresh)
+{
+    lii_aws_clock_speed = 4;
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    once("DescribeStreamSummary", 400, ERROR("LimitExceededException", ""));
+    map_stream(CLICKS);
+    UNTIL(asked("DescribeStreamSummary", "") == 2);
+}
+END_TEST
+
+static li_status keep_record(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
+{
+    (void)self, (void)err;
+    snprintf(f.result, sizeof f.result, "%.*s", (int)record->body.len, record->body.ptr);
+    done(user, LI_OK);
+    return LI_OK;
+}
+
+START_TEST(test_esm_208_the_offset_in_a_failure_record_is_the_sequence_number_alone)
+{
+    static const li_destination_ops ops = { sizeof ops, 1, 0, "test", keep_record, NULL };
+    static const li_destination destination = { &ops, NULL };
+
+    ck_assert_int_eq(li_destination_add(engine, "kafka://failures", LI_Z, &destination, NULL), LI_OK);
+    fail_a_batch("kafka://failures");
+    UNTIL(f.result[0]);
+    check_contains(f.result, "\"offset\":\"1\"");
+}
+END_TEST
+
 /* ---- polling */
 
 START_TEST(test_esm_102_esm_271_a_shard_is_polled_once_a_second_or_five_times_when_behind)
@@ -422,6 +506,8 @@ static const struct {
     { CLICKS, "GetShardIterator", 400, ERROR("InvalidSignatureException", "Signature expired\\nx-amz-security-token:x"), "InvalidSignatureException: Signature expired" },
     { CLICKS, "GetRecords", 400, ERROR("KMSNotFoundException", "No key"), "GetRecords failed (HTTP 400): KMSNotFoundException: No key" },
     { CLICKS, "GetRecords", 400, ERROR("ProvisionedThroughputExceededException", "Rate exceeded"), "ProvisionedThroughputExceededException: Rate exceeded" },
+    { CLICKS, "GetRecords", 400, ERROR("ExpiredIteratorException", "Too old"), "ExpiredIteratorException: Too old" },
+    { PEOPLE, "GetRecords", 400, ERROR("TrimmedDataAccessException", "Gone"), "TrimmedDataAccessException: Gone" },
     { PEOPLE, "GetRecords", 400, J({"__type":"AccessDeniedException","Message":"Not authorized"}), "AccessDeniedException: Not authorized" },
     { ORDERS, "GetQueueUrl", 403, ERROR("InvalidClientTokenId", "Bad token"), "GetQueueUrl failed (HTTP 403): InvalidClientTokenId: Bad token" },
     { ORDERS, "ReceiveMessage", 403, ERROR("AccessDenied", "No"), "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
@@ -470,6 +556,18 @@ START_TEST(test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result)
 }
 END_TEST
 
+/* Kinesis has one code for clock skew and for a wrong secret key. */
+START_TEST(test_esm_20_another_message_with_the_same_code_is_a_new_cause_but_another_time_is_not)
+{
+    once("ListShards", 400, ERROR("InvalidSignatureException", "Signature expired: 20260101T000000Z is now earlier"));
+    once("ListShards", 400, ERROR("InvalidSignatureException", "Signature expired: 20260101T000001Z is now earlier"));
+    always("ListShards", 400, ERROR("InvalidSignatureException", "The request signature we calculated does not match"));
+    map_stream(CLICKS);
+    UNTIL(shows("does not match") && count_logged("does not match") == 1);
+    ck_assert_int_eq(count_logged("Signature expired"), 1);
+}
+END_TEST
+
 START_TEST(test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by_the_mapping)
 {
     static const struct {
@@ -510,6 +608,7 @@ Suite *suite_aws_faults(void)
     tcase_add_checked_fixture(c, setup, teardown);
     tcase_set_timeout(c, 60);
     tcase_add_loop_test(c, test_esm_272_a_list_that_fails_or_lags_is_retried_with_backoff, 0, 6);
+    tcase_add_loop_test(c, test_esm_272_a_page_that_names_itself_as_the_next_one_is_an_error, 0, 2);
     tcase_add_loop_test(c, test_esm_272_shards_are_listed_every_minute, 0, 2);
     tcase_add_test(c, test_esm_272_a_paged_list_survives_throttling_and_restarts_when_its_token_has_expired);
     tcase_add_loop_test(c, test_kinesis_is_addressed_by_the_stream_s_arn, 0, 2);
@@ -519,10 +618,16 @@ Suite *suite_aws_faults(void)
     tcase_add_test(c, test_a_shard_that_had_ended_is_read_again_in_a_new_stream_of_the_same_name);
     tcase_add_test(c, test_esm_105_a_table_at_latest_skips_old_records_after_its_first_iterator_has_expired);
     tcase_add_test(c, test_esm_105_a_retry_at_latest_starts_at_the_time_of_the_first_attempt);
+    tcase_add_loop_test(c, test_esm_105_latest_is_the_time_of_the_mapping_s_creation_if_the_first_list_fails, 0, 2);
+    tcase_add_test(c, test_esm_105_records_from_earlier_in_the_starting_second_are_skipped_if_their_time_is_exact);
+    tcase_add_test(c, test_the_creation_time_is_checked_when_get_records_does_not_find_the_stream);
+    tcase_add_test(c, test_a_throttled_request_for_the_creation_time_is_retried_before_the_next_refresh);
+    tcase_add_test(c, test_esm_208_the_offset_in_a_failure_record_is_the_sequence_number_alone);
     tcase_add_loop_test(c, test_esm_102_esm_271_a_shard_is_polled_once_a_second_or_five_times_when_behind, 0, 4);
     tcase_add_loop_test(c, test_members_that_the_service_models_call_optional_may_be_missing, 0, 5);
     tcase_add_loop_test(c, test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_by_the_mapping, 0, sizeof errors / sizeof errors[0]);
     tcase_add_test(c, test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result);
+    tcase_add_test(c, test_esm_20_another_message_with_the_same_code_is_a_new_cause_but_another_time_is_not);
     tcase_add_loop_test(c, test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by_the_mapping, 0, 3);
     tcase_add_test(c, test_an_entry_that_eventbridge_rejects_is_logged);
     suite_add_tcase(suite, c);

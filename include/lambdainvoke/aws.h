@@ -3,21 +3,32 @@
  * This is the part liblambdainvoke-aws: link with pkg-config lambdainvoke-aws. It stands on libcurl, and has one thread an engine for all
  * requests, from the first one on. It needs liblambdainvoke-sources, whose kinds are added to the engine first.
  *
+ * These connectors have never been run against real AWS. They are tested against stand-in servers, and against mocks that follow botocore's
+ * service models.
+ *
+ * The credentials need these permissions. An SQS source needs sqs:GetQueueUrl, sqs:GetQueueAttributes, sqs:ReceiveMessage, sqs:DeleteMessage and
+ * sqs:ChangeMessageVisibility. A Kinesis source needs kinesis:DescribeStreamSummary, kinesis:ListShards, kinesis:GetShardIterator and
+ * kinesis:GetRecords. A DynamoDB source needs dynamodb:DescribeStream, dynamodb:GetShardIterator and dynamodb:GetRecords. A destination needs
+ * sqs:SendMessage, sns:Publish, events:PutEvents or s3:PutObject. A resource that is encrypted with your own KMS key also needs access to that key.
+ *
  * Shards are listed every 60 seconds while a mapping is enabled, and when a shard ends. A list that fails or lacks the children of an ended shard
  * is retried with backoff. A shard is polled once per second when the mapping has caught up, and at most five times per second when it is
- * behind. These are real seconds, even if the engine has a virtual clock.
+ * behind. These are real seconds, even if the engine has a virtual clock. The rates apply to each mapping, whereas Kinesis allows five calls per
+ * second for all readers of a shard together. Throttled calls are retried with backoff.
  *
- * Kinesis streams are addressed by StreamARN. The credentials need DescribeStreamSummary, ListShards, GetShardIterator and GetRecords. A position
- * is discarded only when the stream has a later creation time than the position, or when DynamoDB reports that its records were trimmed. Both are
- * logged. Without DescribeStreamSummary a stream is still read, but a new stream of the same name is not recognized. A record without a partition
- * key has an empty partitionKey, and a message without a body has an empty body.
+ * A mapping at LATEST remembers when it started, and resumes from that time if its first list is delayed or its iterator expires before the first
+ * record. DynamoDB gives times in whole seconds, so records from earlier in that second can then be delivered too.
+ *
+ * Kinesis streams are addressed by StreamARN. A position is discarded only when the stream has a later creation time than the position, or when
+ * DynamoDB reports that its records were trimmed. Both are logged. Without DescribeStreamSummary a stream is still read, but a new stream of the
+ * same name is not recognized. A record without a partition key has an empty partitionKey, and a message without a body has an empty body.
  *
  * Requests are signed for the region in the ARN. Requests to S3 are signed for the engine's region, and are repeated once if S3 names another
  * region. Redirects are not followed. If a bucket needs another host, configure an endpoint for the bucket's ARN.
  *
  * Errors are classified as in botocore's retry rules. A failed call is logged with the service's error code and message, once until the cause
  * changes. The mapping shows the same text in LastProcessingResult until the call succeeds. A mapping of a queue has that member only while a
- * call fails. A throttled GetRecords is reported at the third attempt. */
+ * call fails. Throttling and expired iterators are reported when they occur three times without a successful GetRecords. */
 #ifndef LAMBDAINVOKE_AWS_H
 #define LAMBDAINVOKE_AWS_H
 

@@ -158,9 +158,11 @@ void lii_aws_describe(const lii_aws_request *r, li_status status, char out[LII_A
 
 uint32_t lii_aws_failure_key(const lii_aws_request *r, li_status status)
 {
-    char text[LII_AWS_CODE + 100];
+    size_t words = r->code[0] ? strcspn(r->message, "0123456789:") : 0;
+    char text[LII_AWS_CODE + 160];
 
-    snprintf(text, sizeof text, "%.60s %d %d %s", r->action ? r->action : "", (int)status, (int)r->http, r->code);
+    snprintf(text, sizeof text, "%.60s %d %d %s %.*s", r->action ? r->action : "", (int)status, (int)r->http, r->code,
+             (int)(words < 60 ? words : 60), r->message);
     return lii_crc32(text, strlen(text)) | 1u;
 }
 

@@ -22,7 +22,8 @@ void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size
 
 /* Writes "ListShards failed (HTTP 400): AccessDeniedException: User: … is not authorized". */
 void lii_aws_describe(const lii_aws_request *request, li_status status, char out[LII_AWS_TEXT]);
-/* Identifies a failure by its operation and code, because messages contain times and request IDs. It is never 0. */
+/* Identifies a failure by its operation, its code and the first words of its message. The rest of a message can contain times and request IDs.
+ * The key is never 0. */
 uint32_t lii_aws_failure_key(const lii_aws_request *request, li_status status);
 /* Reports a new failure to the mapping, and reports recovery when no kind of call fails any more (ESM-20). *last belongs to one kind of call,
  * such as the deletions from a queue or the reads from one shard, and starts as 0. */

@@ -5,6 +5,8 @@
  * shard. One request is used for all of this: it waits in the client until the next list is due. */
 #include "aws/stream.h"
 
+#include "base/crc.h"
+
 enum { REFRESH_MS = 60000, RETRY_MS = 250, FAILED_MOST_MS = 8000 };
 
 /* Searches come in the order of the list, so starting at the last result makes a pass over all shards linear. */
@@ -99,6 +101,7 @@ static li_status add_locked(lii_shard_source *s, const lii_aws_shard *found)
 static li_status take_answer_locked(lii_shard_source *s)
 {
     const lii_buf *text = &s->listing.answer;
+    uint32_t page = lii_crc32(s->page.data, s->page.len);
     li_status status = LI_OK;
     lii_json_value answer;
     lii_aws_shard found;
@@ -118,6 +121,8 @@ static li_status take_answer_locked(lii_shard_source *s)
         if (found.id[0])               /* ShardId is optional in DynamoDB's model */
             status = add_locked(s, &found);
     }
+    if (status == LI_OK && s->page.len > 0 && lii_crc32(s->page.data, s->page.len) == page)
+        return LI_E_JSON;              /* the same page would be requested for ever, without a pause */
     return status;
 }
 
@@ -190,13 +195,14 @@ static void end_summary_locked(lii_shard_source *s, li_status status)
         lii_shard_log(s, "cannot check whether the stream has been created again", text);
     }
     s->summary_failure = key;
+    s->is_summary_throttled = status == LI_E_THROTTLED;
     s->listing.action = s->service->list;
 }
 
 /* A transient error keeps the page token, so that a long list gets through a rate limit. After any other error the list starts again. */
 static void end_locked(lii_shard_source *s, li_status status)
 {
-    int is_retry = status != LI_OK || end_list_locked(s);
+    int is_retry = status != LI_OK || end_list_locked(s) || s->is_summary_throttled;
     uint64_t now_ms = lii_aws_now_ms(), most_ms = status == LI_OK ? REFRESH_MS : FAILED_MOST_MS;
     uint64_t wait_ms = (uint64_t)RETRY_MS << (s->n_retries < 8 ? s->n_retries : 8);
 

@@ -159,6 +159,12 @@ static int is_behind(const lii_aws_shard *shard, const lii_shards_answer *a, lii
            (shard->request.answer.len >= LARGE_BYTES || a->records[a->n - 1].arrival_ms + OLD_MS < lii_shards_real_ms());
 }
 
+/* A time without a fraction may have been rounded down, as DynamoDB does. Such a record is delivered if it could be new. */
+static int is_older(const lii_shards_record *r, uint64_t time_ms)
+{
+    return r->arrival_ms + (r->arrival_ms % 1000 == 0 ? 999 : 0) < time_ms;
+}
+
 static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
 {
     lii_json_value records = lii_json_get(all, "Records", LI_Z), next = lii_json_get(all, "NextShardIterator", LI_Z);
@@ -182,7 +188,7 @@ static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
     shard->is_ended = shard->iterator.len == 0;
     if (!is_behind(shard, a, lag))
         shard->next_ms = lii_aws_now_ms() + CAUGHT_UP_MS;
-    while (a->n_given < a->n && a->records[a->n_given].arrival_ms / 1000 < shard->skip_ms / 1000)
+    while (a->n_given < a->n && is_older(&a->records[a->n_given], shard->skip_ms))
         a->n_given++;
     if (a->n_given == a->n) {
         lii_shards_answer_release(s, a);
@@ -204,6 +210,7 @@ static void take_answer_locked(lii_aws_shard *shard)
     }
     all = lii_json_root(answer->data, answer->len);
     if (shard->iterator.len > 0) {
+        shard->refusals = 0;
         take_records_locked(shard, all);
         return;
     }
@@ -233,25 +240,25 @@ static void take_refusal_locked(lii_aws_shard *shard, li_status status)
         lii_buf_clear(&shard->iterator);
     } else if (status == LI_E_THROTTLED) {
         shard->next_ms = lii_aws_now_ms() + ((uint64_t)BACKOFF_MS << (shard->refusals < BACKOFF_MOST ? shard->refusals : BACKOFF_MOST));
-        shard->refusals++;
     } else {
         if (status == LI_E_INVALID || status == LI_E_NOT_FOUND) {
-            if (shard->iterator.len == 0)      /* the list shows whether the shard has expired or the stream is new */
-                lii_shards_list_locked(shard->source);
+            lii_shards_list_locked(shard->source);     /* the list shows whether the shard has expired or the stream is new */
             if (shard->iterator.len == 0 && !shard->is_missing)
                 shard->is_missing = status == LI_E_NOT_FOUND && shard->request.code[0];
             lii_buf_clear(&shard->iterator);   /* a server that has restarted does not know old iterators */
         }
         shard->trouble = status;
     }
+    shard->refusals += shard->trouble == LI_OK;
 }
 
-/* Occasional throttling is normal when a shard has several readers. A new iterator does not show yet that GetRecords works again. */
+/* Occasional throttling is normal when a shard has several readers, and an iterator expires while a function is slow. Both are reported only
+ * when they recur. A new iterator does not show yet that GetRecords works again. */
 static void tell_locked(lii_aws_shard *shard)
 {
     lii_shard_source *s = shard->source;
     const lii_aws_request *r = &shard->request;
-    li_status status = r->status == LI_E_THROTTLED && shard->refusals > REFUSALS_QUIET ? r->status : shard->trouble;
+    li_status status = shard->trouble == LI_OK && shard->refusals > REFUSALS_QUIET ? r->status : shard->trouble;
 
     if (status != LI_OK || (r->status == LI_OK && r->action == s->service->records))
         lii_aws_tell(s->host, &s->health, &shard->failure, r, status);
@@ -268,7 +275,6 @@ static void answered(lii_aws_request *r)
     if (s->host && !shard->is_stopped) {
         shard->is_latest = 0;          /* a later LATEST would skip what arrives meanwhile, so a retry starts at the time in place */
         if (r->status == LI_OK) {
-            shard->refusals = 0;
             shard->is_missing = 0;     /* the list that was to say why may have failed, too: a later one says nothing of then */
             take_answer_locked(shard);
         } else {

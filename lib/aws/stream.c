@@ -60,6 +60,7 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
     end.tv_sec += WAIT_S;
     pthread_mutex_lock(&s->lock);
     s->host = host;
+    s->opened_ms = lii_shards_real_ms();
     lii_shards_list_locked(s);
     while (err && s->n_lists == 0 && !is_late)
         is_late = pthread_cond_timedwait(&s->news, &s->lock, &end) != 0;
@@ -81,6 +82,7 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
     *n = 0;
     pthread_mutex_lock(&s->lock);
     status = s->is_listed ? LI_OK : s->is_listing || s->trouble == LI_OK ? LI_E_BUSY : s->trouble;
+    s->was_awaited |= !s->is_listed;
     lii_shards_forget_locked(s);
     if (max > 0 || !s->is_listed || !s->first)         /* a disabled mapping only asks how many there are */
         lii_shards_resume_locked(s);
@@ -113,6 +115,8 @@ static void restore(lii_aws_shard *shard, li_slice stored)
         shard->created_ms = created_ms;
 }
 
+/* If the mapping had to wait for the first list, LATEST means the time when it opened the source. Otherwise the records that arrived during
+ * the wait would be lost. */
 li_status lii_shards_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
     lii_shard_source *s = self;
@@ -129,7 +133,8 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     lii_shard_drop_locked(shard);
     lii_buf_clear(&shard->iterator);
     shard->place[0] = '\0';
-    shard->is_latest = from->kind == LI_POSITION_LATEST;
+    shard->is_telling = from->kind == LI_POSITION_LATEST;
+    shard->is_latest = shard->is_telling && !s->was_awaited;
     shard->is_ended = shard->is_finished = shard->is_stopped = shard->is_missing = 0;
     shard->trouble = LI_OK;
     shard->created_ms = s->created_ms;
@@ -137,9 +142,9 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     if (from->kind == LI_POSITION_STORED)
         restore(shard, from->stored);
     else if (from->kind != LI_POSITION_TRIM_HORIZON)
-        snprintf(shard->place, sizeof shard->place, "@%llu", (unsigned long long)(shard->is_latest ? lii_shards_real_ms() : from->time_ms));
-    shard->is_telling = shard->is_latest;
-    if (shard->is_latest) {
+        snprintf(shard->place, sizeof shard->place, "@%llu",
+                 (unsigned long long)(shard->is_latest ? lii_shards_real_ms() : shard->is_telling ? s->opened_ms : from->time_ms));
+    if (shard->is_telling) {
         shard->told_len = lii_shard_position(shard, shard->told);
         lii_shard_read_locked(shard);
     }

@@ -43,7 +43,7 @@ typedef struct lii_aws_shard {
     char told[LII_POSITION_TEXT];      /* the position of a fetch without records: the start at LATEST, or the end */
     size_t told_len;
     uint64_t created_ms;               /* the creation time of the stream that place belongs to; 0 if unknown */
-    uint64_t skip_ms;                  /* records before this second are left out */
+    uint64_t skip_ms;                  /* records from before this time are skipped */
     lii_buf iterator;                  /* empty: there is none */
     int32_t is_latest;                 /* the next iterator begins at the latest record */
     int32_t is_telling;                /* that is still to be told */
@@ -55,7 +55,7 @@ typedef struct lii_aws_shard {
     int32_t has_child;                 /* a child of it has been listed */
     int32_t is_finished;               /* a fetch has reported its end to the mapping */
     int32_t is_missing;                /* 1: the service says that it does not exist; 2: and a list has begun since */
-    uint32_t refusals;                 /* in a row */
+    uint32_t refusals;                 /* throttled requests and lost iterators since the last successful GetRecords */
     uint32_t failure;                  /* for lii_aws_tell */
     li_status trouble;                 /* for the next fetch */
     uint64_t behind_ms, seen_ms, next_ms;          /* next_ms: client's clock; not asked before */
@@ -90,12 +90,15 @@ struct lii_shard_source {
     int32_t is_scheduled;              /* the client has the request `listing` */
     int32_t is_listing;                /* the summary or a page of a list is being requested */
     int32_t is_listed;                 /* a complete list has had a shard */
+    int32_t was_awaited;               /* the mapping asked for its lanes before that */
+    int32_t is_summary_throttled;      /* in the last list */
     int32_t is_list_wanted;            /* the next list is needed soon, not after the usual interval */
     int32_t is_paused;                 /* the mapping is disabled or has not started, so the list is not refreshed */
     int32_t has_changed;               /* the mapping must be told to ask for its lanes again */
     uint32_t n_lists, n_retries;       /* lists that have ended; consecutive ones that failed or lagged */
     uint64_t list_ms, earliest_ms;     /* client's clock: when the next list is due, and how far it may be moved forward */
     uint64_t created_ms;               /* the stream's creation time; 0 if unknown */
+    uint64_t opened_ms;                /* Unix time */
     li_status trouble;                 /* of the last list */
     lii_aws_health health;
     uint32_t failure, summary_failure; /* keys of the last failures */

@@ -39,7 +39,8 @@ static void write_place(const lii_buf *described, const li_item *item, lii_buf *
     lii_time_ms(item->arrival_ms, time);
     lii_json_key(&w, "recordInfo");
     lii_json_open(&w, '{');
-    lii_json_member_string(&w, "offset", item->sequence.ptr, item->sequence.len);
+    /* In the position of an AWS shard, a NUL and the stream's creation time follow the sequence number. */
+    lii_json_member_string(&w, "offset", item->sequence.ptr, item->sequence.len > 0 ? strnlen(item->sequence.ptr, item->sequence.len) : 0);
     lii_json_member_string(&w, "timestamp", time, LI_Z);
     lii_json_close(&w, '}');
 }
