@@ -105,7 +105,10 @@ typedef struct li_source_host {
     void (*md5)(const void *data, size_t len, uint8_t digest[16]); /* NULL: none */
     void *host;
     /* Since 0.2. For sources with traits; NULL for others, but for state. */
-    /* How the source does. reason: a StateTransitionReason, static; text: for people, copied. LI_OK: well again (ESM-20). */
+    /* Reports a failure of the source, or its recovery with LI_OK (ESM-20). reason is a static StateTransitionReason. text describes the failure,
+     * is copied, and may be NULL. The failure is logged when the reason changes. Until the recovery, LastProcessingResult shows the text for
+     * LI_E_DENIED, and a general connection error for LI_E_IO, LI_E_TIMEOUT and LI_E_NOT_FOUND. Since 0.3, a text that begins with "PROBLEM: ", as
+     * AWS's results do, is shown unchanged for every error, and is also logged when only the text changes. */
     void (*state)(void *host, li_status status, const char *reason, const char *text);
     const char *uuid;      /* of the mapping, through all its changes and lives: the name of who reads, where the source needs one (ESM-143) */
     const li_source_position *from; /* where the mapping begins */

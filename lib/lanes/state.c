@@ -16,7 +16,7 @@ static const char *problem_of(li_status status, const char *text, int is_result)
                ? "PROBLEM: Connection error. Please check your event source connection configuration." : "";
 }
 
-/* A text that begins with "PROBLEM: " is shown as the mapping's result, and is logged whenever it changes. */
+/* source.h documents the rules, at li_source_host.state. */
 void lii_source_state(void *mapping, li_status status, const char *reason, const char *text)
 {
     int is_result = text && strncmp(text, prefix, sizeof prefix - 1) == 0, is_new;
