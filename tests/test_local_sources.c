@@ -1,6 +1,7 @@
 /* test_local_sources.c - local streams, Kafka topics and FIFO queues lose nothing that they accepted: neither at their limits (REL-60) nor,
  * with the setting local_sources.store, in a restart. */
 #include <lambdainvoke/sources.h>
+#include <stdio.h>
 
 #include "support/stored.h"
 
@@ -225,6 +226,38 @@ START_TEST(test_rel_60_a_fifo_message_stays_when_its_dead_letter_queue_is_full)
 }
 END_TEST
 
+START_TEST(test_a_fifo_message_that_was_not_stored_is_no_duplicate)
+{
+    li_local_fifo *queue = open_fifo();
+
+    stored_now.writes_left = 0;
+    ck_assert_int_eq(li_local_fifo_send(queue, "g", 1, "d", 1, "text", LI_Z), LI_E_IO);
+    stored_now.writes_left = -1;
+    ck_assert_int_eq(li_local_fifo_send(queue, "g", 1, "d", 1, "text", LI_Z), LI_OK);
+    ck_assert_uint_eq(li_local_fifo_count(queue), 1);
+}
+END_TEST
+
+/* This times out if each send compares its deduplication id with those of all earlier messages. */
+START_TEST(test_filling_a_fifo_queue_is_not_quadratic)
+{
+    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_fifo *queue;
+    uint64_t i;
+    char id[24];
+
+    options.name = li_z("large.fifo");
+    ck_assert_int_eq(li_config_set(w.engine, "local_sources.store", 0, NULL), LI_OK);
+    ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
+    for (i = 0; i < 2 * options.max_messages; i++) {
+        snprintf(id, sizeof id, "%llu", (unsigned long long)(i / 2));
+        if (li_local_fifo_send(queue, "g", 1, id, LI_Z, "text", LI_Z) != LI_OK)
+            ck_abort_msg("send %s failed", id);
+    }
+    ck_assert_uint_eq(li_local_fifo_count(queue), options.max_messages);
+}
+END_TEST
+
 Suite *suite_local_sources(void);
 
 Suite *suite_local_sources(void)
@@ -238,6 +271,8 @@ Suite *suite_local_sources(void)
     tcase_add_test(tcase, test_a_stream_does_not_change_when_the_store_fails);
     tcase_add_test(tcase, test_a_stored_fifo_queue_has_its_messages_after_a_restart);
     tcase_add_test(tcase, test_rel_60_a_fifo_message_stays_when_its_dead_letter_queue_is_full);
+    tcase_add_test(tcase, test_a_fifo_message_that_was_not_stored_is_no_duplicate);
+    tcase_add_test(tcase, test_filling_a_fifo_queue_is_not_quadratic);
     suite_add_tcase(suite, tcase);
     return suite;
 }

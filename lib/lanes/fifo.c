@@ -22,12 +22,27 @@ static void release_all(const li_local_fifo *q, lii_fifo_message *m)
     }
 }
 
+static void forget_locked(li_local_fifo *q, uint64_t now_ms)
+{
+    lii_fifo_seen *s;
+
+    while ((s = q->seen) != NULL && s->until_ms <= now_ms) {
+        if (lii_table_get(&q->seen_by_id, s->id, s->len) == s)
+            lii_table_remove(&q->seen_by_id, s->id, s->len);
+        q->seen = s->next;
+        lii_free(q->allocator, s);
+    }
+    if (!q->seen)
+        q->last_seen = &q->seen;
+}
+
 void lii_fifo_release(li_local_fifo *q)
 {
     if (atomic_fetch_sub(&q->refs, 1) > 1)
         return;
     release_all(q, q->first);
-    release_all(q, q->ended);
+    forget_locked(q, UINT64_MAX);
+    lii_table_fini(&q->seen_by_id);
     pthread_mutex_destroy(&q->lock);
     lii_free(q->allocator, q);
 }
@@ -44,27 +59,47 @@ static li_slice group_of(const lii_fifo_message *m)
     return lii_slice(m->bytes, m->group_len);
 }
 
-/* Deleted messages are forgotten 5 minutes after they were sent. */
-static void forget_locked(li_local_fifo *q, uint64_t now_ms)
+static int is_known_locked(const li_local_fifo *q, li_slice duplicate, uint64_t now_ms)
 {
-    lii_fifo_message **link = &q->ended, *m;
+    const lii_fifo_seen *s = lii_table_get(&q->seen_by_id, duplicate.ptr, duplicate.len);
 
-    while ((m = *link) != NULL) {
-        if (m->remembered_ms > now_ms) {
-            link = &m->next;
-            continue;
-        }
-        *link = m->next;
-        lii_fifo_message_release(q, m);
-    }
+    return s && now_ms < s->until_ms;
 }
 
-static int is_known(const lii_fifo_message *m, li_slice duplicate, uint64_t now_ms)
+li_status lii_fifo_remember_locked(li_local_fifo *q, const lii_fifo_message *m)
 {
-    for (; m; m = m->next)
-        if (m->duplicate_len > 0 && now_ms < m->sent_ms + REMEMBERED_MS && lii_slice_equal(duplicate_of(m), duplicate))
-            return 1;
-    return 0;
+    lii_fifo_seen *s;
+
+    if (m->duplicate_len == 0)
+        return LI_OK;
+    s = lii_table_reserve(&q->seen_by_id, 1) == LI_OK ? lii_calloc(q->allocator, 1, sizeof *s + m->duplicate_len) : NULL;
+    if (!s)
+        return LI_E_NOMEM;
+    s->until_ms = m->sent_ms + REMEMBERED_MS;
+    s->len = m->duplicate_len;
+    memcpy(s->id, duplicate_of(m).ptr, s->len);
+    lii_table_remove(&q->seen_by_id, s->id, s->len);     /* the table must not keep the key of an older entry */
+    lii_table_put(&q->seen_by_id, s->id, s->len, s, NULL);
+    *q->last_seen = s;
+    q->last_seen = &s->next;
+    return LI_OK;
+}
+
+/* A send that fails leaves no deduplication id behind, so that its retry is accepted. */
+static li_status commit_locked(li_local_fifo *q, const lii_fifo_message *m)
+{
+    lii_fifo_seen **link = q->last_seen;
+    li_status status = lii_fifo_remember_locked(q, m);
+
+    if (status == LI_OK)
+        status = lii_fifo_store_move(NULL, q, m);
+    if (status != LI_OK && *link) {
+        lii_table_remove(&q->seen_by_id, (*link)->id, (*link)->len);
+        lii_free(q->allocator, *link);
+        *link = NULL;
+        q->last_seen = link;
+    }
+    return status;
 }
 
 static int fits_locked(const li_local_fifo *q, const lii_fifo_message *m)
@@ -179,9 +214,9 @@ li_status li_local_fifo_put(li_local_fifo *q, const li_local_fifo_message *messa
     now_ms = m->sent_ms;
     pthread_mutex_lock(&q->lock);
     forget_locked(q, now_ms);
-    is_duplicate = d.len > 0 && (is_known(q->first, d, now_ms) || is_known(q->ended, d, now_ms));
+    is_duplicate = d.len > 0 && is_known_locked(q, d, now_ms);
     if (!is_duplicate)
-        status = fits_locked(q, m) ? lii_fifo_store_move(NULL, q, m) : LI_E_FULL;
+        status = fits_locked(q, m) ? commit_locked(q, m) : LI_E_FULL;
     if (!is_duplicate && status == LI_OK)
         lii_fifo_append_locked(q, m);
     else
@@ -341,26 +376,6 @@ size_t lii_fifo_receive(li_local_fifo *q, size_t max, lii_fifo_message **message
     return n;
 }
 
-/* Only the deduplication id of a deleted message is needed. The whole message is kept if there is no memory for the copy. */
-static void remember_locked(li_local_fifo *q, lii_fifo_message *m)
-{
-    size_t size = sizeof *m + m->group_len + m->duplicate_len;
-    lii_fifo_message *copy = m->duplicate_len > 0 ? lii_calloc(q->allocator, 1, size) : NULL;
-
-    if (copy) {
-        atomic_init(&copy->refs, 1);
-        copy->sent_ms = m->sent_ms;
-        copy->group_len = m->group_len;
-        copy->duplicate_len = m->duplicate_len;
-        memcpy(copy->bytes, m->bytes, size - sizeof *m);
-        lii_fifo_message_release(q, m);
-        m = copy;
-    }
-    m->remembered_ms = m->duplicate_len > 0 ? m->sent_ms + REMEMBERED_MS : 0;
-    m->next = q->ended;
-    q->ended = m;
-}
-
 void lii_fifo_settle(li_local_fifo *q, lii_fifo_message *m, const li_id *receipt, int is_done, uint64_t delay_ms)
 {
     lii_fifo_reader *r;
@@ -373,7 +388,7 @@ void lii_fifo_settle(li_local_fifo *q, lii_fifo_message *m, const li_id *receipt
             lii_fifo_store_move(q, NULL, m);         /* if this fails, the message is delivered again after a restart */
             unlink_locked(q, m);
             memset(&m->receipt, 0, sizeof m->receipt);
-            remember_locked(q, m);
+            lii_fifo_message_release(q, m);
         }
         for (r = q->readers; r; r = r->next)          /* the others of its group may go on */
             r->host->post_event(r->host->host, LI_SOURCE_READY, NULL, 0);
@@ -453,6 +468,8 @@ li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *opti
     q->max_bytes = lii_engine_setting(engine, "limits.local_queue_bytes");
     q->max_receive_count = o.max_receive_count;
     q->last = &q->first;
+    q->last_seen = &q->seen;
+    lii_table_init(&q->seen_by_id, q->allocator);
     memcpy(q->name, o.name.ptr, o.name.len);
     return lii_locals_add_queue(q, queue, err);
 }

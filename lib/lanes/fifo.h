@@ -4,6 +4,7 @@
 #ifndef LII_LANES_FIFO_H
 #define LII_LANES_FIFO_H
 
+#include "base/table.h"
 #include "lanes/poller.h"
 
 enum { LII_FIFO_TEXT_MOST = 128, LII_FIFO_ATTRIBUTES_MOST = 10 };
@@ -17,7 +18,6 @@ typedef struct lii_fifo_message {
     uint32_t reserved;
     li_id id, receipt;
     uint64_t sequence, sent_ms, first_ms, received, hidden_until_ms;
-    uint64_t remembered_ms;            /* of one that was deleted: so long its duplicates are known */
     uint32_t group_len, duplicate_len;
     size_t body_len;
     size_t size;                       /* of bytes[]; it counts towards limits.local_queue_bytes */
@@ -25,6 +25,14 @@ typedef struct lii_fifo_message {
     li_record_attribute *attributes;   /* behind the body, and their texts behind them */
     char bytes[];                      /* group, duplicate, body */
 } lii_fifo_message;
+
+/* A deduplication id outlives its message, if that is deleted within 5 minutes. */
+typedef struct lii_fifo_seen {
+    struct lii_fifo_seen *next;        /* in order of sending */
+    uint64_t until_ms;
+    size_t len;
+    char id[];
+} lii_fifo_seen;
 
 typedef struct lii_fifo_reader {
     struct lii_fifo_reader *next;
@@ -47,7 +55,8 @@ struct li_local_fifo {
     pthread_mutex_t lock;              /* for all below */
     lii_fifo_message *first, **last;
     lii_fifo_message *out;
-    lii_fifo_message *ended;           /* deleted ones with a deduplication id, without their bodies; the last first */
+    lii_fifo_seen *seen, **last_seen;
+    lii_table seen_by_id;
     uint64_t sequence, n, bytes;
     lii_fifo_reader *readers;
 };
@@ -62,6 +71,7 @@ void lii_fifo_release(li_local_fifo *queue);
 
 lii_fifo_message *lii_fifo_message_new(const li_local_fifo *queue, const li_local_fifo_message *given);
 void lii_fifo_append_locked(li_local_fifo *queue, lii_fifo_message *message);
+li_status lii_fifo_remember_locked(li_local_fifo *queue, const lii_fifo_message *message);   /* its deduplication id; LI_E_NOMEM */
 
 /* ---- fifo_store.c: these do nothing for a queue that is in memory only */
 li_status lii_fifo_store_open(li_local_fifo *queue, li_error *err);     /* of a new queue: read its messages, write its options */

@@ -96,7 +96,8 @@ static int32_t read_message(void *user, li_slice key, li_slice row)
     }
     l->queue->sequence = sequence - 1;
     lii_fifo_append_locked(l->queue, m);
-    return 0;
+    l->status = lii_fifo_remember_locked(l->queue, m);
+    return l->status != LI_OK;
 }
 
 /* ---- queues */
