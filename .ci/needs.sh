@@ -72,7 +72,6 @@ aws_server=ministack==1.5.33
 sam_cli=aws-sam-cli==1.170.0 # 340 MB, a minute
 s3_server=minio-server=2025.01.20.14.49.07
 mongo_server=mongodb=8.0.23 # 130 MB, half a minute
-node_client=aws-lambda-ric@3.3.0 # builds C++ for two minutes; 4.x wants Node 22
 node_needs='@aws-sdk/client-lambda@3.1184.0 @aws-sdk/client-sqs@3.1193.0 @aws-sdk/client-sns@3.1183.0 puppeteer-core@24.8.2
 node-api-headers@1.9.0 typescript@7.1.2 @types/node@26.6.12 kinesis-local@0.6.2
 @aws/durable-execution-sdk-js@2.6.0'
@@ -200,7 +199,7 @@ case ${1:-} in
         python_program sam "$sam_cli"
         # shellcheck disable=SC2086  # a list
         node_packages $node_needs
-        node_packages "$node_client" &
+        sh .ci/readme-install.sh &
         compiled_functions &
         go_packages
         wait ;;
