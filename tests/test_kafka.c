@@ -10,6 +10,11 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#ifdef __SANITIZE_THREAD__       /* the tests that start librdkafka's threads are left out */
+#pragma GCC diagnostic ignored "-Wunused-variable"
+#pragma GCC diagnostic ignored "-Wunused-function"
+#endif
+
 #define CLUSTER_ARN "arn:aws:kafka:us-east-1:000000000000:cluster/shop/1-2"
 
 enum { PARTITIONS = 4, MOST = 400 };

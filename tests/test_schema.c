@@ -9,6 +9,11 @@
 
 #include <pthread.h>
 
+#ifdef __SANITIZE_THREAD__       /* the tests that start librdkafka's threads are left out */
+#pragma GCC diagnostic ignored "-Wunused-variable"
+#pragma GCC diagnostic ignored "-Wunused-function"
+#endif
+
 #define REGISTRY(attributes) "{\"SelfManagedKafkaEventSourceConfig\":{\"SchemaRegistryConfig\":{\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"," \
                              "\"SchemaValidationConfigs\":[" attributes "]}}}"
 #define KEY "{\"Attribute\":\"KEY\"}"

@@ -49,7 +49,7 @@ typedef struct fake_peer {
     int fd;
 } fake_peer;
 
-static inline void fake_say(fake_aws *f, const char *action, int status, int how, const char *body)
+static inline void fake_add(fake_aws *f, const char *action, int status, int how, const char *body, int is_always)
 {
     fake_answer *a;
 
@@ -60,13 +60,18 @@ static inline void fake_say(fake_aws *f, const char *action, int status, int how
     a->status = status;
     a->how = how;
     a->body = body;
+    a->is_always = is_always;
     pthread_mutex_unlock(&f->lock);
+}
+
+static inline void fake_say(fake_aws *f, const char *action, int status, int how, const char *body)
+{
+    fake_add(f, action, status, how, body, 0);
 }
 
 static inline void fake_always(fake_aws *f, const char *action, const char *body)
 {
-    fake_say(f, action, 200, FAKE_WHOLE, body);
-    f->answers[f->n_answers - 1].is_always = 1;
+    fake_add(f, action, 200, FAKE_WHOLE, body, 1);
 }
 
 static inline int fake_is_for(const fake_answer *a, const char *action, const char *body)
