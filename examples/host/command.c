@@ -151,6 +151,11 @@ static const char import_packages[] =
     "try{return await next(name,{...context,parentURL:pathToFileURL(folder+'/../package.json').href})}catch{}"
     "throw error}}`))";
 
+/* Node queues whatever does not fit into a pipe, so a long line would be split by the response, or lost at an exit. Opening either stream
+ * makes their common pipe non-blocking, so both are opened first. Worker threads inherit this option and have no handles. */
+static const char blocking_output[] =
+    "data:text/javascript,for(const{_handle:h}of[process.stdout,process.stderr])if(h&&h.setBlocking)h.setBlocking(true)";
+
 const char *command_advice(const char *output, size_t len)
 {
     static const char *const table[][2] = {
@@ -189,6 +194,8 @@ static int make_node(const program_of *of, program_command *c, char *why, size_t
     int n = 0;
 
     c->arguments[n++] = "node";
+    c->arguments[n++] = "--import";
+    c->arguments[n++] = blocking_output;
     if (of->packages[0] || is_module(of)) {     /* others do without its thread */
         c->arguments[n++] = "--import";
         c->arguments[n++] = import_packages;

@@ -66,7 +66,7 @@ void program_forget(program_code *code);
 enum { PROGRAM_TEXT = 4096 };
 
 typedef struct program_command {
-    const char *arguments[8];    /* ends in NULL */
+    const char *arguments[10];   /* ends in NULL */
     char program[PROGRAM_TEXT];  /* room for one of them */
 } program_command;
 

@@ -20,10 +20,15 @@ Resources:
   Python: {Type: AWS::Serverless::Function, Properties: {Handler: app.handler, Runtime: python3.13}}
   Common: {Type: AWS::Serverless::Function, Properties: {Handler: common.handler}}
   Module: {Type: AWS::Serverless::Function, Properties: {Handler: module.handler}}
+  Print: {Type: AWS::Serverless::Function, Properties: {Handler: common.print}}
   Callback: {Type: AWS::Serverless::Function, Properties: {Handler: common.callback}}
 """,
     "app.py": "import awslambdaric, boto3\ndef handler(event, context): return awslambdaric.__file__\n",
     "common.js": """exports.handler = async (event) => (event.big ? "x".repeat(7e6) : process.argv[1]);
+exports.print = async (event) => {
+  console.log("a".repeat(250000) + "END");
+  if (event.exit) process.exit(1);
+};
 exports.callback = (event, context, callback) => callback(null, "called back");
 """,
     "module.mjs": "export const handler = async () => process.argv[1];\n",
@@ -44,6 +49,10 @@ def check_node_functions(p, folder):
         assert isinstance(script, str) and script.startswith(folder), script
     assert call(p, "Common", {"big": True})["errorType"] == "Function.ResponseSizeTooLarge"
     assert isinstance(call(p, "Common"), str)
+    for event in {}, {"exit": True}:                             # a line that is larger than a pipe arrives whole, even just before an exit
+        call(p, "Print", event)
+        line = p.wait(r"^Print \| .*INFO\t(a.*)")
+        assert line == "a" * 250000 + "END", len(line)
 
 
 def test_functions_run_after_the_readmes_install_commands():
