@@ -105,17 +105,18 @@ void http_run(host *h)
 
 int http_turn(host *h)
 {
-    /* With TLS it ends a closed WebSocket in its third turn, and does not say that there is more to do. */
+    /* With TLS, libmicrohttpd ends a closed WebSocket two runs after it has forwarded the last byte, and does not say that those runs
+     * are due. That byte may leave in any of the three runs, so work that remains after any of them asks for three more. */
     int n_turns = h->options.tls_cert ? 3 : 1, has_more = 0;
     MHD_UNSIGNED_LONG_LONG ms;
 
     pthread_mutex_lock(&h->turn);
     h->is_looking = 0;
-    if (h->daemon) {
-        while (n_turns-- > 0)
-            MHD_run(h->daemon);
-        has_more = !h->is_looking && MHD_get_timeout(h->daemon, &ms) == MHD_YES && ms == 0;
+    while (h->daemon && n_turns-- > 0) {
+        MHD_run(h->daemon);
+        has_more |= MHD_get_timeout(h->daemon, &ms) == MHD_YES && ms == 0;
     }
+    has_more = has_more && !h->is_looking;
     pthread_mutex_unlock(&h->turn);
     return has_more;
 }

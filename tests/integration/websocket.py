@@ -2,6 +2,7 @@
 import base64
 import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import socket
@@ -20,9 +21,12 @@ from serve import BUILD, skip
 
 try:
     from websockets import exceptions
-    from websockets.sync.client import connect
+    from websockets.sync.client import connect as connect_with_defaults
 except ImportError:
     skip("the Python package websockets is missing")
+
+# The client's own limits of 10 seconds are too short on a busy machine: the handshake waits for the cold start of $connect.
+connect = functools.partial(connect_with_defaults, open_timeout=60, close_timeout=60)
 
 CODE = """import json, os, time
 import boto3, botocore.config
@@ -202,9 +206,11 @@ def limits_are_those_of_aws(url):
         closes(client, 1003)
 
 
-def ask_for(url, path="/"):
-    host, port = url.removeprefix("ws://").split(":")
+def ask_for(url, path="/", tls=None):
+    host, port = url.split("/")[2].split(":")
     s = socket.create_connection((host, int(port)), timeout=60)
+    if tls:
+        s = tls.wrap_socket(s, server_hostname=host)
     key = base64.b64encode(os.urandom(16)).decode()
     s.sendall("\r\n".join([f"GET {path} HTTP/1.1", f"Host: {host}:{port}", "Connection: keep-alive, Upgrade", "Upgrade: websocket",
                            "Sec-WebSocket-Version: 13", f"Sec-WebSocket-Key: {key}", "", ""]).encode())
@@ -304,6 +310,21 @@ def by_tls():
                 assert end.__cause__ is None, repr(end.__cause__)
 
 
+def the_server_ends_a_tls_connection_after_a_close_frame_of_any_length():
+    """libmicrohttpd 0.9.75 forwards four bytes in each run, so the length of the echoed reason decides which run sends the last byte."""
+    with tempfile.TemporaryDirectory() as folder:
+        cert, key = make(folder, "own")
+        p = project(PLAIN)
+        p.more += ("--tls-cert", cert, "--tls-key", key)
+        with p:
+            url, context = p.find("^Url = (wss:.*)"), ssl.create_default_context(cafile=cert)
+            for length in range(0, 120, 4):
+                with ask_for(url, tls=context) as s:
+                    assert s.recv(4096).startswith(b"HTTP/1.1 101 ")
+                    s.sendall(bytes([0x88, 0x80 | (2 + length), 0, 0, 0, 0]) + b"\x03\xe8" + b"x" * length)
+                    assert b"".join(iter(functools.partial(s.recv, 4096), b"")).startswith(b"\x88")
+
+
 def the_silent_go_after_ten_minutes():
     with project(SAM, clock="virtual") as p, connect(p.find("^Url = (.*)"), ping_interval=None) as client:
         who(client)
@@ -336,6 +357,7 @@ def main():
     a_client_may_go_before_it_is_let_in()
     by_cloudformation()
     by_tls()
+    the_server_ends_a_tls_connection_after_a_close_frame_of_any_length()
     the_silent_go_after_ten_minutes()
     print("clients of WebSocket APIs are served as on AWS")
 
