@@ -309,6 +309,9 @@ START_TEST(test_a_program_may_print_a_gigabyte)
     wait_for_end();
     getrusage(RUSAGE_SELF, &after);
     ck_assert_uint_eq(heard.n_bytes, 1000000006);
+#ifdef __SANITIZE_ADDRESS__
+    before.ru_maxrss += 32 << 10;        /* its quarantine holds on to freed lines: 16 MB and their shadow memory */
+#endif
     ck_assert_int_lt(after.ru_maxrss - before.ru_maxrss, 16 << 10);
 }
 END_TEST

@@ -101,8 +101,11 @@ static li_status topics_put(void *self, const li_record *record, li_destination_
         return lii_no_memory(err, "a message");
     d->done = done;
     d->user = user;
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wpedantic"   /* the macros of librdkafka use statement expressions */
     sent = rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_VALUE((void *)(uintptr_t)record->body.ptr, record->body.len),
                              RD_KAFKA_V_KEY((void *)(uintptr_t)(key ? key->ptr : NULL), key ? key->len : 0), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_OPAQUE(d), RD_KAFKA_V_END);
+#pragma GCC diagnostic pop
     if (sent == RD_KAFKA_RESP_ERR_NO_ERROR)
         return LI_OK;
     lii_free(&lii_malloc_allocator, d);

@@ -48,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
-    li_engine *engine;
+    li_engine *engine = NULL;
     li_status status;
 
     spec.name = li_z("order");
