@@ -131,7 +131,7 @@ static int column(const line *l, double at)
 /* # ran, - slept, . will sleep, x ended badly */
 static void print_bar(const line *l, const operation *o)
 {
-    double known = o->end ? o->end : l->last, end = o->due > known && !l->is_over ? o->due : known;
+    double known = o->end > 0 ? o->end : l->last, end = o->due > known && !l->is_over ? o->due : known;
     int first = column(l, o->start), last = column(l, known), until = column(l, end), i;
     char sign = o->kind[0] == 'w' || strcmp(o->kind, "callback") == 0 ? '-' : '#';
     char bar[BAR + 1];
@@ -140,7 +140,7 @@ static void print_bar(const line *l, const operation *o)
     bar[BAR] = '\0';
     for (i = first; i <= until; i++)
         bar[i] = i <= last ? sign : '.';
-    if (o->end && o->state[0] != 'd')
+    if (o->end > 0 && o->state[0] != 'd')
         bar[last] = 'x';
     fputs(bar, stdout);
 }

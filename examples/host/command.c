@@ -194,8 +194,10 @@ static int make_node(const program_of *of, program_command *c, char *why, size_t
     int n = 0;
 
     c->arguments[n++] = "node";
-    c->arguments[n++] = "--import";
-    c->arguments[n++] = blocking_output;
+    if (fnmatch("nodejs1[0-8].x", of->runtime, 0) != 0) {     /* a Node older than 18.18 has no --import */
+        c->arguments[n++] = "--import";
+        c->arguments[n++] = blocking_output;
+    }
     if (of->packages[0] || is_module(of)) {     /* others do without its thread */
         c->arguments[n++] = "--import";
         c->arguments[n++] = import_packages;

@@ -47,8 +47,8 @@ static void refuse_all(const li_part *const *parts, size_t n_parts, li_slice ser
     for (i = 0; i < n_parts; i++)
         if (parts[i]->size >= sizeof *parts[i] && parts[i]->services)
             snprintf(known + strlen(known), sizeof known - strlen(known), " %s", parts[i]->services);
-    snprintf(err->text, sizeof err->text, "--endpoint: this host has no client of \"%.*s\", but of:%s", (int)(service.len < 100 ? service.len : 100),
-             service.ptr, known[0] ? known : " none");
+    snprintf(err->text, sizeof err->text, "--endpoint: this host has no client of \"%.*s\", but of:%.120s",
+             (int)(service.len < 80 ? service.len : 80), service.ptr, known[0] ? known : " none");
 }
 
 /* A service that only functions call: they get its address. */
