@@ -245,8 +245,8 @@ const stories = {
     await sees("#execution .operation", "until 2026-01-15 00:00:00");
     await fetch(durable + "/_lambdainvoke/clock", { method: "POST", body: '{"advance_ms":1209601000}' });
     await sees("#execution", "signed waits for an answer");
-    const [waited, asked] = await page.$$eval("#execution .wait, #execution .track .open", (l) =>
-      l.map((e) => e.getBoundingClientRect().toJSON()),
+    const [waited, asked] = await page.evaluate(() =>
+      [...document.querySelectorAll("#execution .wait, #execution .track .open")].map((e) => e.getBoundingClientRect().toJSON()),
     );
     assert.ok(waited.width > 2 * asked.width && Math.abs(waited.right - asked.left) < 5, "14 days, and then 5");
     assert.equal(await page.$("#execution details[open]"), null, "children are folded in");
@@ -258,7 +258,7 @@ const stories = {
       await click("#execution p.row > button");
       await sees("#status", status);
     }
-    assert.equal(await page.$eval("#detail", (e) => e.checkVisibility()), false, "its event is folded in, too");
+    assert.equal(await page.evaluate(() => document.querySelector("#detail").checkVisibility()), false, "its event is folded in, too");
     await click("#execution p.row button.answer");
     await fill("#result", JSON.stringify(markup));
     await click("#answering button.main");
@@ -281,8 +281,9 @@ const stories = {
     await click("#executions a");
     await sees("#execution .operation", "parallel-branch");
     await page.setViewport({ width: 700, height: 600 });
-    const seen = await page.$$eval("#execution summary > .mono", (all) => {
-      const name = all.find((e) => e.textContent === "parallel-branch-number-17"),
+    const seen = await page.evaluate(() => {
+      // The view may be rendered again at any time, so elements are found and measured in one step.
+      const name = [...document.querySelectorAll("#execution summary > .mono")].find((e) => e.textContent === "parallel-branch-number-17"),
         [start] = name.children,
         end = document.createRange(),
         right = (e) => e.getBoundingClientRect().right;
