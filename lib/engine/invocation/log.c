@@ -135,7 +135,7 @@ void lii_log_failure(li_invocation *inv, const char *what)
     if (cause.len > 0 && cause.status == LI_OK)  /* any other error document is shown as it is */
         shown = lii_slice(cause.data, cause.len);
     lii_log(logger, LI_LOG_ERROR, "%s %s: %s failed: %.*s", inv->function->name, li_invocation_get_request_id(inv), what,
-            (int)shown.len, shown.ptr);
+            (int)shown.len, shown.ptr ? shown.ptr : "");
     lii_buf_fini(&cause);
 }
 
