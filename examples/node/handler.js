@@ -9,7 +9,12 @@ const { theirs } = require('./errors.js')
 const isThenable = value => value !== null && typeof value === 'object' && typeof value.then === 'function'
 
 // The handler's result, or a promise of it. Only the first of its promise, its callback and context.done counts.
+// A handler of one parameter can use neither, and is spared their cost.
 function callHandler (handler, event, context, run) {
+  return handler.length === 1 ? handler(event, context) : callWithCallbacks(handler, event, context, run)
+}
+
+function callWithCallbacks (handler, event, context, run) {
   let outcome // { error } or { value }, once the handler has given one
   let deliver = () => {}
   const finish = given => {
@@ -26,7 +31,7 @@ function callHandler (handler, event, context, run) {
     returned.then(value => finish({ value }), error => finish({ error }))
   } else if (!outcome && handler.length < 3) {
     // A handler that has set a timer, and returned nothing, may still call context.done.
-    if (returned !== undefined || run.timers.size === 0 || handler.length === 1) return returned
+    if (returned !== undefined || run.timers.size === 0) return returned
     run.onIdle = () => finish({ value: undefined })
   }
   return new Promise((resolve, reject) => {
