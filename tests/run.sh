@@ -41,6 +41,8 @@ unset MAKEFLAGS MFLAGS MAKELEVEL T
 export ASAN_OPTIONS="${ASAN_OPTIONS:-quarantine_size_mb=16}"
 # A test that takes seconds can take a minute under a sanitizer on a slow disk.
 export CK_DEFAULT_TIMEOUT="${CK_DEFAULT_TIMEOUT:-$([ -n "${SAN:-}" ] && echo 240 || echo 60)}"
+# Jobs share the processors, so a test may take several times as long as it does alone. The timeouts only have to catch a hang.
+export CK_TIMEOUT_MULTIPLIER="${CK_TIMEOUT_MULTIPLIER:-3}"
 # A background command of a shell ignores SIGINT, and would pass that on to servers that the tests stop with SIGINT.
 ! env --default-signal=INT,QUIT true 2>/dev/null || set -- env --default-signal=INT,QUIT "$@"
 
