@@ -122,6 +122,24 @@ static int kill_marked(pid_t pid, const char *mark, const li_process *first, uin
     return is_hit;
 }
 
+/* The first byte of a file of a process; EOF: the file is empty; -2: it cannot be read. */
+static int first_byte(pid_t pid, const char *name)
+{
+    int file = open_file(pid, name);
+    unsigned char byte;
+    ssize_t n = file >= 0 ? read(file, &byte, 1) : -1;
+
+    if (file >= 0)
+        close(file);
+    return n > 0 ? byte : n == 0 ? EOF : -2;
+}
+
+/* In the middle of execve, a process has memory, but neither arguments nor an environment, so its mark cannot be read yet. */
+static int is_in_exec(pid_t pid)
+{
+    return getsid(pid) > 0 && first_byte(pid, "environ") == EOF && first_byte(pid, "cmdline") == EOF && first_byte(pid, "statm") > '0';
+}
+
 int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
 {
     DIR *proc = opendir("/proc");
@@ -129,7 +147,7 @@ int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
     pid_t pid;
 
     while (proc && (pid = next_pid(proc)) != 0)
-        n += kill_marked(pid, mark, first, newest);
+        n += is_in_exec(pid) || kill_marked(pid, mark, first, newest) || is_in_exec(pid);
     if (proc)
         closedir(proc);
     return n;

@@ -74,7 +74,8 @@ void lii_guard_end(lii_guard *guard);                                /* nothing 
 /* ---- family.c: walks over all processes of the machine */
 uint64_t lii_family_resident(pid_t pid);                             /* bytes of one process in memory; 0: it has ended */
 void lii_family_measure(li_process *first);                          /* sets memory_now of all that run */
-/* Kill what ended programs have left: how many that were. newest: the last that was in the list when first was; later ones are left alone. */
+/* Kill what ended programs have left: how many that were, plus the processes that need another look.
+ * newest: the last that was in the list when first was; later ones are left alone. */
 int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest);
 
 /* ---- process.c */
