@@ -251,7 +251,7 @@ LII_WIDE uint64_t lii_wide_structure(lii_wide w)
 LII_WIDE uint64_t lii_wide_parity(uint64_t bits)
 {
 #if defined LII_WIDE_AVX2 || defined LII_WIDE_AVX512
-    return (uint64_t)_mm_cvtsi128_si64(_mm_clmulepi64_si128(_mm_cvtsi64_si128((long long)bits), _mm_set1_epi8(-1), 0));
+    return (uint64_t)_mm_cvtsi128_si64(_mm_clmulepi64_si128(_mm_cvtsi64_si128((long long)bits), _mm_set1_epi8((char)-1), 0));
 #else
     bits ^= bits << 1;
     bits ^= bits << 2;
