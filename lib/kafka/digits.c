@@ -8,6 +8,9 @@
 #if defined __x86_64__ && defined __GNUC__
 #include <immintrin.h>
 
+/* The tables have negative bytes, which the intrinsics take as char, also where char is unsigned. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsign-conversion"
 #define BOTH(...) _mm256_setr_epi8(__VA_ARGS__, __VA_ARGS__)
 
 __attribute__((target("avx2"))) static size_t write_many(const unsigned char *p, size_t len, char *to)
@@ -29,6 +32,7 @@ __attribute__((target("avx2"))) static size_t write_many(const unsigned char *p,
     }
     return at;
 }
+#pragma GCC diagnostic pop
 
 static int has_many(void)
 {
