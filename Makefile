@@ -4,7 +4,6 @@
 #   V=1                     shows each command
 #   BUILD=DIR               where everything made goes
 #   SAN=address,undefined   builds and checks with sanitizers, in a directory of its own inside BUILD
-#   UNWIND=1                keeps unwind tables in the libraries, for stack traces of stripped ones
 #   T=TOPIC                 `make check` runs the suite of tests/test_TOPIC.c alone
 #
 # Of what the library is made stands in lib/parts.mk, of what the programs in examples/examples.mk; how all is checked and measured in
@@ -92,12 +91,7 @@ OUR_CPPFLAGS := -D_GNU_SOURCE -Iinclude -Ilib $(CJSON_CFLAGS)
 OUR_CFLAGS := -std=c11 $(WARN) -fPIC -fvisibility=hidden -pthread $(SANFLAGS)
 OUR_CXXFLAGS := -std=c++17 -Wall -Wextra -Wpedantic -Wshadow -fPIC -pthread $(SANFLAGS)
 OUR_LDFLAGS := -pthread $(SANFLAGS)
-# Relocations of a base address take a bit each instead of 24 bytes, where linker and loader know them (glibc 2.36).
-RELR = $(call once,relr,echo 'int main(void) { return sizeof(char[__GLIBC_MINOR__ >= 36 ? 1 : -1]); }' | \
-	$(CC) -x c - -include limits.h -Wl$(comma)--fatal-warnings -Wl$(comma)-z$(comma)pack-relative-relocs -o /dev/null 2>/dev/null && \
-	echo -Wl$(comma)-z$(comma)pack-relative-relocs)
-SHARED = $(if $(SAN),,$(RELR)) -shared $(if $(SAN),,-Wl$(comma)-z$(comma)defs -Wl$(comma)--gc-sections) \
-	-Wl,--as-needed -Wl,-Bsymbolic-functions -Wl,-z,noseparate-code
+SHARED = -shared $(if $(SAN),,-Wl$(comma)-z$(comma)defs) -Wl,--as-needed -Wl,-Bsymbolic-functions
 RPATH := -Wl,-rpath,'$$ORIGIN:$$ORIGIN/../lib'
 RPATH_UP := -Wl,-rpath,'$$ORIGIN/..'
 
@@ -113,17 +107,17 @@ CORE_SO := $(O)/liblambdainvoke.so
 include lib/parts.mk
 PARTS_A := $(patsubst %,$(O)/liblambdainvoke-%.a,$(PARTS_MADE))
 PARTS_SO := $(call part_so,$(PARTS_MADE))
-PC_NAMES := lambdainvoke.pc $(patsubst %,lambdainvoke-%.pc,$(PARTS_MADE))
+PC_NAMES := lambdainvoke.pc $(patsubst %,lambdainvoke-%.pc,$(PARTS_MADE) $(MERGED))
 # All of it, each part before what it uses: static, and shared.
 reverse = $(if $(1),$(call reverse,$(wordlist 2,$(words $(1)),$(1))) $(firstword $(1)))
 ALL_A := $(call reverse,$(PARTS_A)) $(CORE_A) $(call pkg,libs,$(foreach p,$(PARTS_MADE),$(call part_packages,$(p)))) $(CJSON_LIBS) -lm
 ALL_SO := $(call reverse,$(PARTS_SO)) $(CORE_SO)
 
 .PHONY: all libs left-out run
-libs: $(CORE_A) $(CORE_SO) $(PARTS_A) $(PARTS_SO) $(patsubst %,$(O)/%,$(PC_NAMES))
+libs: $(CORE_A) $(CORE_SO) $(PARTS_A) $(PARTS_SO) $(STUBS) $(MERGED_LINKS) $(patsubst %,$(O)/%,$(PC_NAMES))
 
 # Objects are made again when a tool or a flag changes, libraries when a file comes or goes.
-FLAGS_NOW = $(COMPILE) $(COMPILE_CXX) $(SMALL) $(DENSE) $(UNWOUND) with $(PARTS_MADE) $(HAVE_CODE)
+FLAGS_NOW = $(COMPILE) $(COMPILE_CXX) with $(PARTS_MADE) $(HAVE_CODE)
 SOURCES_NOW = $(CORE_SRC) $(PARTS_SRC) $(TEST_SRC) $(TEST_HELP_SRC) $(HOST_SRC) $(CLI_SRC) $(MODULES_SRC) $(LDFLAGS)
 .PHONY: FORCE
 $(O)/flags $(O)/sources: FORCE
@@ -132,7 +126,7 @@ $(O)/flags $(O)/sources: FORCE
 
 $(O)/obj/%.o: %.c $(O)/flags
 	$(call say,CC,$<)
-	$(Q)mkdir -p $(@D) && $(COMPILE) $(if $(filter lib/%,$<),$(call size_flags,$<) $(UNWOUND)) $(OPTIMIZE) $(MORE_CPPFLAGS) -c -o $@ $<
+	$(Q)mkdir -p $(@D) && $(COMPILE) $(OPTIMIZE) $(MORE_CPPFLAGS) -c -o $@ $<
 
 $(O)/obj/%.o: %.cc $(O)/flags
 	$(call say,CXX,$<)
@@ -156,12 +150,13 @@ $(O)/lib%.so:
 # From one folder to another, both of an installation: its prefix can be moved.
 way = $(shell realpath -m --relative-to='$(1)' '$(2)')
 
+PC_LIBS = -L$${libdir} -l$*
 $(O)/%.pc: lambdainvoke.pc.in include/lambdainvoke/types.h FORCE
 	@mkdir -p $(@D); sed -e 's|@UP@|$(call way,$(LIBDIR)/pkgconfig,$(PREFIX))|' -e 's|@LIBDIR@|$(patsubst $(PREFIX)/%,$${prefix}/%,$(LIBDIR))|' \
 	    -e 's|@INCLUDEDIR@|$(patsubst $(PREFIX)/%,$${prefix}/%,$(INCLUDEDIR))|' \
-	    -e 's|@VERSION@|$(VERSION)|' -e 's|@NAME@|$*|' -e 's|@DESCRIPTION@|$(ABOUT)|' \
+	    -e 's|@VERSION@|$(VERSION)|' -e 's|@NAME@|$*|' -e 's|@LIBS@|$(PC_LIBS)|' -e 's|@DESCRIPTION@|$(ABOUT)|' \
 	    -e 's|@REQUIRES@|$(REQUIRES)|' -e 's|@REQUIRES_PRIVATE@|$(PACKAGES)|' lambdainvoke.pc.in | \
-	    sed '/^Requires\(\.private\)*: *$$/d' > $@.new
+	    sed '/^[A-Za-z.]*: *$$/d' > $@.new
 	@cmp -s $@.new $@ && rm $@.new || mv $@.new $@
 
 $(O)/low.a: $(call objects,$(LOW_SRC)) $(O)/sources
@@ -208,7 +203,8 @@ D_BIN := $(DESTDIR)$(BINDIR)
 D_MAN := $(DESTDIR)$(MANDIR)
 D_UNIT := $(if $(and $(HOST),$(UNITDIR)),$(DESTDIR)$(UNITDIR))
 D_MANS := $(patsubst %,$(D_MAN)/man%,$(sort $(subst .,,$(suffix $(MAN)))))
-SO_NAMES := $(foreach l,$(notdir $(CORE_SO) $(PARTS_SO)),$(l) $(l).$(SOVERSION) $(l).$(VERSION))
+INSTALLED_SO := $(CORE_SO) $(PARTS_SO) $(call part_so,$(MERGED))
+SO_NAMES := $(foreach l,$(notdir $(INSTALLED_SO)),$(l) $(l).$(SOVERSION) $(l).$(VERSION))
 # A page's functions are the names of its NAME section; each gets a link to the page.
 man_links = sed -n '/^.Sh NAME/,/^.Sh LIBRARY/s/^\.Nm \(li_[a-z0-9_]*\).*/\1/p' $(1)
 
@@ -217,8 +213,9 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 	@mkdir -p $(D_INCLUDE)/lambdainvoke/contract $(D_LIB)/pkgconfig $(D_LIB)/cmake/lambdainvoke $(D_BIN) $(D_MANS)
 	$(Q)for h in $(patsubst include/%,%,$(HEADERS)); do install -m 644 include/$$h $(D_INCLUDE)/$$h || exit 1; done
 	$(Q)install -m 644 $(CORE_A) $(PARTS_A) $(D_LIB)
-	$(Q)for so in $(CORE_SO) $(PARTS_SO); do install -m 755 $$so.$(VERSION) $(D_LIB) && \
-	    cp -P $$so $$so.$(SOVERSION) $(D_LIB) || exit 1; done
+	$(Q)cp -P --remove-destination $(filter %.a,$(MERGED_LINKS)) $(D_LIB)
+	$(Q)for so in $(INSTALLED_SO); do install -m 755 $$so.$(VERSION) $(D_LIB) && \
+	    cp -P --remove-destination $$so $$so.$(SOVERSION) $(D_LIB) || exit 1; done
 	$(Q)install -m 644 $(patsubst %,$(O)/%,$(PC_NAMES)) $(D_LIB)/pkgconfig
 	$(Q)install -m 644 $(CMAKE_FILES) $(D_LIB)/cmake/lambdainvoke
 	$(Q)install -m 755 $(HOST) $(CLI) $(D_BIN)
@@ -227,7 +224,7 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 	    for f in $$($(call man_links,$$page)); do echo ".so man$$s/$${page##*/}" > $(D_MAN)/man$$s/$$f.$$s; done; done
 
 uninstall: ## remove what install put there
-	$(Q)rm -f $(patsubst include/%,$(D_INCLUDE)/%,$(HEADERS)) $(patsubst %,$(D_LIB)/%,$(notdir $(CORE_A) $(PARTS_A)) $(SO_NAMES)) \
+	$(Q)rm -f $(patsubst include/%,$(D_INCLUDE)/%,$(HEADERS)) $(patsubst %,$(D_LIB)/%,$(notdir $(CORE_A) $(PARTS_A) $(MERGED_LINKS)) $(SO_NAMES)) \
 	    $(patsubst %,$(D_LIB)/pkgconfig/%,$(PC_NAMES)) $(patsubst $(O)/%,$(D_LIB)/cmake/lambdainvoke/%,$(CMAKE_FILES)) $(D_BIN)/lambdainvoked $(D_BIN)/lambdainvoke \
 	    $(patsubst %,%/lambdainvoked.service,$(D_UNIT))
 	$(Q)for page in $(MAN); do s=$${page##*.}; rm -f $(D_MAN)/man$$s/$${page##*/}; \

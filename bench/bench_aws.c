@@ -254,7 +254,7 @@ static double mapping(const broker_kind *kind, size_t n, uint32_t batch_size, ui
     function.name = spec.function = li_z("bench");
     function.handler = count;
     spec.batch_size = batch_size;
-    if (li_engine_new(&engine, NULL, &err) != LI_OK || li_mapping_kinds_add(engine, li_sources_kinds(), &err) != LI_OK ||
+    if (li_engine_new(&engine, NULL, &err) != LI_OK ||
         li_function_register(engine, &function, NULL, &err) != LI_OK || kind->connect(engine, &err) != 0 || kind->source(&spec, &err) != 0)
         exit(1);
     spec.window_ms = batch_size > 10 && kind == &broker_sqs ? 1000 : 0;

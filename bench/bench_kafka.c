@@ -127,7 +127,7 @@ static double mapping(int round)
     spec.position = LI_POSITION_TRIM_HORIZON;
     spec.batch_size = BATCH;
     spec.window_ms = 500;
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_mapping_kinds_add(engine, li_sources_kinds(), NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK ||
         li_function_register(engine, &function, NULL, NULL) != LI_OK || li_kafka_source_new(&options, &spec.source, NULL) != LI_OK ||
         li_mapping_create(engine, &spec, NULL, NULL) != LI_OK || li_engine_start(engine, 2, NULL) != LI_OK)
         exit(1);

@@ -51,7 +51,7 @@ static void world_new(world *w)
     function.timeout_ms = 3000;
     queue.name = stream.name = li_z("in");
     stream.max_bytes = (uint64_t)LARGE * 4 * SIZE;
-    if (li_engine_new(&w->engine, &options, NULL) != LI_OK || li_mapping_kinds_add(w->engine, li_sources_kinds(), NULL) != LI_OK ||
+    if (li_engine_new(&w->engine, &options, NULL) != LI_OK ||
         li_function_register(w->engine, &function, NULL, NULL) != LI_OK || li_local_queue_new(w->engine, &queue, &w->queue, NULL) != LI_OK ||
         li_local_stream_new(w->engine, &stream, &w->stream, NULL) != LI_OK)
         fail("no engine");

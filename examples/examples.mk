@@ -63,8 +63,6 @@ EXAMPLE_PROGS := $(patsubst %,$(O)/examples/%,$(EXAMPLES_MADE))
 MODULES := $(patsubst %,$(O)/examples/%.so,$(MODULE_DIRS))
 MODULES_SRC := $(foreach m,$(MODULE_DIRS),$(call example_src,$(m)))
 
-$(O)/examples/stream: $(O)/liblambdainvoke-sources.so
-$(O)/examples/durable: $(O)/liblambdainvoke-durable.so
 $(foreach e,$(EXAMPLES_MADE),$(eval $(O)/examples/$(e): $(call objects,$(call example_src,$(e))) $(CORE_SO)))
 $(EXAMPLE_PROGS):
 	$(call say,LD,$@)

@@ -3,8 +3,8 @@
 # ---- one source file, and one more for each part: of what its shared library has, with a copy of the core's lowest files too
 
 SINGLE := $(BUILD)/single/lambdainvoke-single-$(VERSION)
-SINGLE_SRC := $(CORE_SRC) $(foreach p,$(PARTS),$(call part_own,$(p))) $(wildcard include/lambdainvoke/*.h lib/*/*.h lib/*/*/*.h)
-single_row = '$(1) | $(call part_uses,$(1)) | $(call part_cell,$(1),4) $(call part_cell,$(1),5) | $(LOW_SRC) | $(call part_src,$(1)) $(SHARED_$(1))'
+SINGLE_SRC := $(CORE_SRC) $(foreach p,$(PARTS),$(call part_src,$(p))) $(wildcard include/lambdainvoke/*.h lib/*/*.h lib/*/*/*.h)
+single_row = '$(1) | $(call part_uses,$(1)) | $(call part_cell,$(1),4) $(call part_cell,$(1),5) | $(LOW_SRC) | $(call part_src,$(1))'
 
 .PHONY: amalgamation single
 amalgamation: $(BUILD)/lambdainvoke-single-$(VERSION).tar.gz ## the library as one source file, in an archive
@@ -14,7 +14,7 @@ single: $(SINGLE)/lambdainvoke.c
 
 $(SINGLE)/lambdainvoke.c: $(wildcard examples/single-file/*) $(SINGLE_SRC) lib/parts.mk
 	$(call say,PY,$@)
-	$(Q)$(PYTHON) examples/single-file/amalgamate.py $(@D) 'core | | | | $(CORE_SRC)' $(foreach p,$(PARTS),$(call single_row,$(p)))
+	$(Q)$(PYTHON) examples/single-file/amalgamate.py $(@D) 'core | | | | $(CORE_SRC)' $(foreach m,$(MERGED),'$(m) | | | |') $(foreach p,$(PARTS),$(call single_row,$(p)))
 
 $(BUILD)/lambdainvoke-single-$(VERSION).tar.gz: $(SINGLE)/lambdainvoke.c
 	$(Q)tar -C $(SINGLE)/.. --sort=name --owner=0 --group=0 --mtime=@$${SOURCE_DATE_EPOCH:-1767225600} --exclude='*.o' -cf - $(notdir $(SINGLE)) | gzip -9n > $@
@@ -27,7 +27,7 @@ cmake_row = lambdainvoke_part($(1) "$(subst $(space),;,$(call part_uses,$(1)))" 
 .PHONY: cmake-files
 cmake-files:
 	@mkdir -p $(O); for file in $(notdir $(CMAKE_FILES)); do sed -e 's|@VERSION@|$(VERSION)|' -e 's|@INCLUDE@|$(call way,$(LIBDIR)/cmake/lambdainvoke,$(INCLUDEDIR))|' \
-	    -e 's|@PARTS@|$(foreach p,$(PARTS_MADE),$(call cmake_row,$(p))\n)|' lib/$$file.in > $(O)/$$file || exit 1; done
+	    -e 's|@PARTS@|$(foreach p,$(MERGED) $(PARTS_MADE),$(call cmake_row,$(p))\n)|' lib/$$file.in > $(O)/$$file || exit 1; done
 
 # ---- Python: the package's folder with the library's source in it, as its source archive has it
 
@@ -88,7 +88,7 @@ NODE_INCLUDE = $(dir $(firstword $(wildcard $(patsubst %,%/node_modules/node-api
 	/usr/include/node/node_api.h)))
 NODE_ADDON := $(call objects,examples/node/addon.c)
 $(NODE_ADDON): MORE_CPPFLAGS = -isystem $(or $(NODE_INCLUDE),$(BUILD)/node-headers/node_modules/node-api-headers/include)
-NODE_OBJECTS := $(patsubst %,$(O)/obj/node/%.o,lambdainvoke lambdainvoke-match lambdainvoke-services)
+NODE_OBJECTS := $(O)/obj/node/lambdainvoke.o
 
 .PHONY: node node-headers
 node: $(NODE_ADDON) $(NODE_OBJECTS) ## the package for Node, packed: npm install build/lambdainvoke-VERSION.tgz

@@ -13,9 +13,7 @@ DATE = "December 19, 2026"
 TOKEN = re.compile(r"(?P<comment>/\*.*?\*/)|(?P<function>LI_API[^;]*;)|(?P<type>typedef[^;{]*\([^;]*;|typedef struct \w+ \{.*?\} \w+;)"
                    r"|(?P<enum>^enum \{.*?\};)|(?P<table>^#define \w+_MAP\(X\)[^\n]*(?<=\\)(?:\n[^\n]*(?<=\\))*\n[^\n]*)"
                    r"|(?P<handle>^typedef struct \w+ \w+;)|(?P<inline>^static inline [^{]*\))", re.S | re.M)
-PARTS = {"api": "-api", "kafka": "-kafka", "amqp": "-amqp", "activemq": "-activemq", "mongo": "-mongo",
-         "pattern": "-match", "postgres": "-postgres", "process": "-executor", "runtime": "-api", "sample": "-samples", "services": "-services",
-         "sources": "-sources", "schema": "-sources", "aws": "-aws", "sqlite": "-sqlite", "template": "-template"}
+PARTS = {"runtime": "-api", **{name: "-" + name for name in "api template sqlite postgres aws kafka amqp activemq mongo".split()}}
 NAME = re.compile(r"(li_\w+)\(")
 
 

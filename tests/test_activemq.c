@@ -196,8 +196,7 @@ START_TEST(test_esm_41_a_mapping_of_activemq_has_no_virtual_host)
     world w;
 
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
-    ck_assert_int_eq(li_part_activemq()->connect(w.engine, &place, 1, &err), LI_OK);
+    ck_assert_int_eq(li_engine_connect(w.engine, li_part_activemq(), &place, 1, &err), LI_OK);
     add_function(w.engine, "see", scripted, NULL);
     spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
     spec.function = li_z("see");
@@ -441,7 +440,6 @@ START_TEST(test_esm_123_esm_124_a_broker_has_one_batch_at_a_time_and_back_at_onc
     fake_put(&there, "{\"a\":1}");
     fake_put(&there, "{\"a\":1}");
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "hold", hold_first, NULL);
     spec.source = *source_at(there.port);
     spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1");

@@ -197,10 +197,9 @@ static void read_all_at(fake_rabbit *rabbit, uint32_t batch_size, const char *ur
     world w;
 
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "see", fail_first, NULL);
     if (uri)
-        ck_assert_msg(li_part_amqp()->connect(w.engine, &place, 1, &err) == LI_OK, "%s", err.text);
+        ck_assert_msg(li_engine_connect(w.engine, li_part_amqp(), &place, 1, &err) == LI_OK, "%s", err.text);
     else
         spec.source = *source_at(rabbit->port);
     spec.properties = li_z("{\"Queues\":[\"orders\"]}");
@@ -330,7 +329,6 @@ START_TEST(test_esm_52_a_message_that_is_too_large_for_an_event_is_dropped_and_t
     options.clock = w.clock;
     options.logger = &lines;
     ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     ck_assert_int_eq(li_config_set(w.engine, "limits.sync_request_bytes", 100, NULL), LI_OK);
     add_function(w.engine, "see", fail_first, NULL);
     spec.source = *source_at(rabbit.port);
@@ -383,7 +381,6 @@ START_TEST(test_esm_148_a_mapping_shows_that_its_broker_is_not_there_until_it_is
     world w;
 
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "see", fail_first, NULL);
     spec.source = *source_at(1);
     b = spec.source.self;
@@ -442,8 +439,7 @@ START_TEST(test_the_place_of_a_broker_is_read_whole_or_refused_with_what_is_righ
     li_engine *engine;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
-    ck_assert_msg(li_part_amqp()->connect(engine, &e, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK), "%s: %s", places[_i].uri, err.text);
+    ck_assert_msg(li_engine_connect(engine, li_part_amqp(), &e, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK), "%s: %s", places[_i].uri, err.text);
     if (places[_i].said)
         check_contains(err.text, places[_i].said);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
@@ -459,9 +455,8 @@ static li_mapping_info live(world *w, const char *uri, const char *uuid)
 
     stored_open(w, NULL);
     add_function(w->engine, "see", fail_first, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w->engine, li_sources_kinds(), NULL), LI_OK);
     if (uri)
-        ck_assert_int_eq(li_part_amqp()->connect(w->engine, &place, 1, NULL), LI_OK);
+        ck_assert_int_eq(li_engine_connect(w->engine, li_part_amqp(), &place, 1, NULL), LI_OK);
     spec.properties = li_z("{\"Queues\":[\"orders\"]}");
     spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
     spec.function = li_z("see");
@@ -520,8 +515,7 @@ START_TEST(test_esm_41_an_update_changes_the_access_to_a_broker_and_keeps_the_vi
     place.uri = li_z(uri);
     world_new(&w);
     add_function(w.engine, "see", fail_first, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
-    ck_assert_int_eq(li_part_amqp()->connect(w.engine, &place, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_connect(w.engine, li_part_amqp(), &place, 1, NULL), LI_OK);
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
     ASK("POST", MAPPINGS, "{" BROKER "[{\"Type\":\"BASIC_AUTH\",\"URI\":\"old\"},{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}", 202, "\"UUID\":\"");
     snprintf(one, sizeof one, MAPPINGS "/%.36s", strstr(got.body, "\"UUID\":\"") + 8);

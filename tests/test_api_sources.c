@@ -33,7 +33,6 @@ static void set_up(void)
     world_new(&w);
     add_function(w.engine, "keeps", keeps, NULL);
     options.flags = LI_API_ADMIN;
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     ck_assert_int_eq(li_config_set(w.engine, "local_queues.auto", 1, NULL), LI_OK);
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
 }

@@ -16,7 +16,6 @@ static void set_up(void)
     stored_new();
     stored_open(&w, NULL);
     add_function(w.engine, "echo", echo, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     options.flags = LI_API_ADMIN;
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
     ASK("PUT", "/_lambdainvoke/streams/s", "{}", 201, "");

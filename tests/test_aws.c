@@ -52,7 +52,6 @@ static void setup(void)
     fake_start(&fake);
     world_new(&w);
     add_function(w.engine, "keep", keep_event, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     snprintf(uri, sizeof uri, "http://127.0.0.1:%d", fake.port);
     memset(places, 0, sizeof places);
     for (i = 0; i < 4; i++) {
@@ -61,7 +60,7 @@ static void setup(void)
         places[i].target = li_z(services[2 * i + 1]);
         places[i].uri = li_z(uri);
     }
-    ck_assert_msg(li_part_aws()->connect(w.engine, places, 4, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_engine_connect(w.engine, li_part_aws(), places, 4, &err) == LI_OK, "%s", err.text);
     fake_always(&fake, "GetQueueUrl", "{\"QueueUrl\":\"http://q/orders\"}");
     fake_always(&fake, "GetQueueAttributes", "{\"Attributes\":{\"VisibilityTimeout\":\"3600\"}}");
 }

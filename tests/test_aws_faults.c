@@ -90,13 +90,12 @@ static void setup(void)
     options.logger = &logger;
     ck_assert_msg(li_engine_new(&engine, &options, &err) == LI_OK, "%s", err.text);
     add_function(engine, "keep", keep_event, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
     snprintf(uri, sizeof uri, "http://127.0.0.1:%d", fake.port);
     for (i = 0; i < 6; i++) {
         snprintf(targets[i], sizeof targets[i], "arn:aws:%s:", services[i]);
         endpoints[i] = (li_endpoint){ sizeof endpoints[i], li_z(services[i]), li_z(targets[i]), li_z(uri), li_z("madeup"), li_z("madeup"), { NULL, 0 } };
     }
-    ck_assert_msg(li_part_aws()->connect(engine, endpoints, 6, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_engine_connect(engine, li_part_aws(), endpoints, 6, &err) == LI_OK, "%s", err.text);
     fake_always(&fake, "GetQueueUrl", J({"QueueUrl":"http://q/orders"}));
     fake_always(&fake, "GetQueueAttributes", J({"Attributes":{"VisibilityTimeout":"43200"}}));
     fake_always(&fake, "Kinesis_20131202.DescribeStreamSummary", CREATED(1000));

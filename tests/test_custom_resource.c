@@ -370,7 +370,7 @@ START_TEST(test_trg_76_without_memory_an_operation_waits_on_or_was_never_begun)
     options.clock = w.clock;
     options.allocator = &allocator;
     ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     add_function(w.engine, "keeper", keep_event, &kept);
     add_trigger(&w, "cfn", "keeper", "c", "{}");
     while (!replace_with(&s, allowed))
@@ -438,7 +438,7 @@ START_TEST(test_trg_78_every_owner_of_every_thread_is_told_once)
 
     memset(&w, 0, sizeof w);
     ck_assert_int_eq(li_engine_new(&w.engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     add_function(w.engine, "inside", answer_inside, &n_wrong);
     add_trigger(&w, "cfn", "inside", "c", "{}");
     ck_assert_int_eq(li_engine_start(w.engine, 3, NULL), LI_OK);

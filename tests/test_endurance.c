@@ -395,7 +395,6 @@ START_TEST(test_a_mapping_that_has_read_all_keeps_no_room_for_a_batch)
     int i;
 
     open_counted();
-    ck_assert_int_eq(li_mapping_kinds_add(c.w.engine, li_sources_kinds(), NULL), LI_OK);
     options.name = li_z("s");
     ck_assert_int_eq(li_local_stream_new(c.w.engine, &options, &stream, NULL), LI_OK);
     for (i = 0; i < 20; i++)

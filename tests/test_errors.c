@@ -32,7 +32,6 @@ static void set_up(void)
     li_local_stream_options shards = LI_LOCAL_STREAM_OPTIONS_INIT;
 
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     dead = add_queue(w.engine, "dead");
     options.name = li_z("in");
     options.max_receive_count = ordered.max_receive_count = 3;

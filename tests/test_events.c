@@ -811,7 +811,7 @@ START_TEST(test_trg_212_no_memory_leaves_no_half_made_rule_and_no_half_put_event
     engine.clock = w.clock;
     engine.allocator = &allocator;
     ck_assert_int_eq(li_engine_new(&w.engine, &engine, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     add_function(w.engine, "noter", note, noted);
     for (i = 0; i < 3; i++)
         for (allowed = 0, done = 0; !done; allowed++) {

@@ -296,17 +296,21 @@ START_TEST(test_pat_111_a_pattern_has_at_most_4096_characters)
 }
 END_TEST
 
-START_TEST(test_esm_220_filters_need_who_reads_them)
+START_TEST(test_esm_220_the_built_in_filter_is_the_default)
 {
     li_mapping_spec spec = spec_of("[]");
     li_filter_ops ops = *li_pattern_filter_ops();
 
-    spec.filtering = NULL;
-    ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_NOTSUP);
     ops.passes = NULL;
     spec.filtering = &ops;
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_INVALID);
     ck_assert_int_eq(err.detail, LI_DETAIL_BACKEND_METHOD);
+    spec.filtering = NULL;
+    spec.filters = li_z("[{\"Pattern\":\"{\\\"body\\\":1}\"}]");
+    ck_assert_int_ne(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
+    ck_assert_int_ne(err.detail, LI_DETAIL_BACKEND_METHOD);
+    spec.filters = li_z("[{\"Pattern\":\"{\\\"body\\\":[1]}\"}]");
+    ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
 }
 END_TEST
 
@@ -534,7 +538,7 @@ Suite *suite_filter(void)
     tcase_add_test(tc, test_esm_9_an_empty_list_lets_everything_pass_and_a_pattern_may_be_in_a_string);
     tcase_add_test(tc, test_esm_220_five_filters_of_which_any_suffices_or_ten_when_that_is_allowed);
     tcase_add_test(tc, test_pat_111_a_pattern_has_at_most_4096_characters);
-    tcase_add_test(tc, test_esm_220_filters_need_who_reads_them);
+    tcase_add_test(tc, test_esm_220_the_built_in_filter_is_the_default);
     tcase_add_loop_test(tc, test_pat_112_esm_223_esm_224_esm_231_each_source_has_its_data_under_its_name, 0, N(others));
     tcase_add_test(tc, test_pat_114_a_record_of_a_stream_that_no_filter_wants_counts_as_done);
     tcase_add_test(tc, test_esm_355_a_source_without_a_view_has_no_filters);

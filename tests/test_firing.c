@@ -369,7 +369,7 @@ static void engine_over(world *w, script *s, const li_store *store, uint64_t wal
     options.store.ops = &kept;
     options.store.self = store->self;
     ck_assert_msg(li_engine_new(&w->engine, &options, &err) == LI_OK, "%s", err.text);
-    ck_assert_int_eq(li_trigger_kinds_add(w->engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w->engine, NULL), LI_OK);
     memset(s, 0, sizeof *s);
     s->base_ms = 1767225600000u;
     add_function(w->engine, "noter", scripted, s);

@@ -79,7 +79,6 @@ static li_engine *engine_new(void)
     li_engine *engine = NULL;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
     add_function(engine, "see", see, NULL);
     ck_assert_int_eq(li_engine_start(engine, 4, NULL), LI_OK);
     return engine;
@@ -268,7 +267,7 @@ START_TEST(test_a_self_managed_cluster_is_read_at_its_endpoint_and_not_where_its
 
     snprintf(uri, sizeof uri, "kafka://%s?session.timeout.ms=30000", there.servers);
     place.uri = li_z(uri);
-    ck_assert_msg(li_part_kafka()->connect(engine, &place, 1, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_engine_connect(engine, li_part_kafka(), &place, 1, &err) == LI_OK, "%s", err.text);
     put(0, 1);
     spec.source_arn = li_z("arn:aws:kafka:us-east-1:000000000000:cluster/own");
     spec.function = li_z("see");
@@ -460,7 +459,6 @@ START_TEST(test_esm_20_a_cluster_that_does_not_answer_is_one_line_in_the_log)
 
     options.logger = &lines;
     ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
     add_function(engine, "see", see, NULL);
     ck_assert_int_eq(li_engine_start(engine, 4, NULL), LI_OK);
     rd_kafka_mock_broker_set_down(there.mock, 1);
@@ -570,7 +568,6 @@ START_TEST(test_esm_361_a_cluster_gives_the_same_trace_as_a_local_log)
     world w;
 
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "trace", keep_trace, NULL);
     log.name = li_z("orders");
     log.n_shards = PARTITIONS;
@@ -712,8 +709,7 @@ START_TEST(test_the_place_of_a_cluster_is_read_whole_or_refused_without_its_pass
     li_engine *engine;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
-    ck_assert_msg(li_part_kafka()->connect(engine, &place, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK), "%s: %s", places[_i].uri, err.text);
+    ck_assert_msg(li_engine_connect(engine, li_part_kafka(), &place, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK), "%s: %s", places[_i].uri, err.text);
     if (places[_i].said)
         check_contains(err.text, places[_i].said);
     ck_assert(!strstr(err.text, "hush") && !strstr(err.subject, "hush"));

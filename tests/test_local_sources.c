@@ -28,7 +28,6 @@ static void open_engine(void)
     stored_open(&w, NULL);
     ck_assert_int_eq(li_config_set(w.engine, "local_sources.store", 1, NULL), LI_OK);
     ck_assert_int_eq(li_config_set(w.engine, "limits.local_stream_bytes", 4000, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "consume", consume, NULL);
     add_function(w.engine, "echo", echo, NULL);
 }

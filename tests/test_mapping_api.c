@@ -27,7 +27,6 @@ static void set_up(void)
 
     world_new(&w);
     add_queue(w.engine, "in");
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     options.name = li_z("orders");
     ck_assert_int_eq(li_local_stream_new(w.engine, &options, &stream, NULL), LI_OK);
     ck_assert_int_eq(li_api_new(w.engine, &api_options, &api), LI_OK);

@@ -379,7 +379,6 @@ START_TEST(test_esm_146_esm_244_esm_245_how_far_a_mapping_is_behind_is_always_me
     char line[100];
     int i;
 
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     options.name = li_z("s");
     options.n_shards = 1;
     ck_assert_int_eq(_i == 0 ? li_local_stream_new(w.engine, &options, &stream, NULL) : li_local_log_new(w.engine, &options, &stream, NULL), LI_OK);

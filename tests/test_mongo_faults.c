@@ -100,7 +100,7 @@ START_TEST(test_esm_41_esm_164_what_cannot_be_right_is_refused_at_once_and_no_pa
 
     for (i = 0; i < sizeof places / sizeof places[0]; i++) {
         place.uri = li_z(places[i].uri);
-        ck_assert_int_eq(li_part_mongo()->connect(w.engine, &place, 1, &err), LI_E_INVALID);
+        ck_assert_int_eq(li_engine_connect(w.engine, li_part_mongo(), &place, 1, &err), LI_E_INVALID);
         check_contains(err.text, places[i].text);
         ck_assert_ptr_null(strstr(err.text, "hush"));
     }

@@ -371,7 +371,7 @@ START_TEST(test_trg_212_a_get_ends_once_whatever_allocation_fails)
     options.clock = small.clock;
     options.allocator = &allocator;
     ck_assert_int_eq(li_engine_new(&small.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(small.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(small.engine, NULL), LI_OK);
     add_function(small.engine, "writer", write_object, &mine);
     add_trigger(&small, "s3ol", "writer", "o", OPTIONS);
     mine.response.headers = &header;

@@ -417,7 +417,7 @@ START_TEST(test_trg_212_a_preview_is_whole_or_none_without_memory)
     options.clock = mine.clock;
     options.allocator = &allocator;
     ck_assert_int_eq(li_engine_new(&mine.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(mine.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(mine.engine, NULL), LI_OK);
     add_function(mine.engine, "keeper", keep_event, &kept);
     ck_assert_int_eq(li_trigger_preview(mine.engine, &spec, asked[_i][2], LI_Z, keep_text, whole, NULL), LI_OK);
     do {

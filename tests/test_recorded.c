@@ -479,7 +479,7 @@ START_TEST(test_trg_42_numbers_of_a_new_policy_have_a_range)
     options.clock = o.clock;
     options.store = store;
     ck_assert_int_eq(li_engine_new(&o.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(o.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(o.engine, NULL), LI_OK);
     add_function(o.engine, "keeper", keep_event, &kept);
     ck_assert_uint_eq(happen(&o, "sns", "{\"topic\":\"" TOPIC "\",\"message\":\"m\",\"messageAttributes\":"
                                         "{\"n\":{\"Type\":\"Number\",\"Value\":\"5000000001\"}}}"), 1);

@@ -403,7 +403,7 @@ START_TEST(test_inv_261_a_loop_through_a_source_is_stopped_also_when_a_delivery_
     const struct way_round *way = &ways_round[_i];
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
 
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     add_function(w.engine, "looped", occurs, (void *)(uintptr_t)way);
     spec.kind = li_z(way->kind);
     spec.function = li_z("looped");

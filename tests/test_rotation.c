@@ -304,7 +304,7 @@ START_TEST(test_trg_212_a_rotation_that_finds_no_memory_is_had_at_the_next_time)
         options.clock = mine.clock;
         options.allocator = &allocator;
         ck_assert_int_eq(li_engine_new(&mine.engine, &options, NULL), LI_OK);
-        ck_assert_int_eq(li_trigger_kinds_add(mine.engine, li_services_kinds(), NULL), LI_OK);
+        ck_assert_int_eq(li_services_add(mine.engine, NULL), LI_OK);
         add_function(mine.engine, "rotate", rotate, &seen);
         add_trigger(&mine, "secrets", "rotate", "r", OPTIONS("\"every\":1,\"rotateNow\":false"));
         s.left = k;

@@ -546,7 +546,7 @@ START_TEST(test_trg_220_every_sample_has_the_shape_of_its_kind)
     li_engine *engine;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(engine, NULL), LI_OK);
     memset(names, 0, sizeof names);
     li_trigger_kind_each(engine, note_kind, names);
     for (i = 0; i < l->n; i++) {
@@ -577,7 +577,7 @@ START_TEST(test_trg_218_every_kind_of_trigger_and_source_has_a_sample)
 
     memset(names, 0, sizeof names);
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(engine, NULL), LI_OK);
     li_trigger_kind_each(engine, note_kind, names);
     for (k = 0; names[k][0]; k++) {
         for (i = 0; i < l->n && !is(l->rows[i].kind, names[k]); i++)

@@ -94,7 +94,6 @@ static void set_up(void)
 
     li_error_init(&err, sizeof err);
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "see", see, NULL);
     ck_assert_msg(li_destination_add(w.engine, "letters:", LI_Z, &letters, &err) == LI_OK, "%s", err.text);
     log.name = li_z("orders");
@@ -272,7 +271,6 @@ START_TEST(test_esm_246_records_of_a_cluster_are_decoded_and_none_is_lost_while_
                                        RD_KAFKA_V_VALUE((void *)(uintptr_t)"\0" "2{\"a\":1}", 9), RD_KAFKA_V_END), 0);
     ck_assert_int_eq(rd_kafka_flush(there.producer, 10000), 0);
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
     add_function(engine, "see", see, NULL);
     set_decoder(engine);
     f.busy_times = 1;

@@ -111,7 +111,6 @@ static void check_contract(int kind, const char *rule, li_contract *c, verdicts 
     options.clock = l.clock;
     options.allocator = &l.memory.allocator;
     ck_assert_int_eq(li_engine_new(&l.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(l.engine, li_sources_kinds(), NULL), LI_OK);
     li_contract_init(c, rule, note_verdict, v);
     li_contract_source(c, &env);
     ck_assert_int_eq(li_engine_free(l.engine), LI_OK);

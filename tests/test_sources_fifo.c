@@ -60,7 +60,6 @@ static void set_up(void)
     world_new(&w);
     memset(&f, 0, sizeof f);
     li_error_init(&err, sizeof err);
-    ck_assert_msg(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err) == LI_OK, "%s", err.text);
     add_function(w.engine, "see", see, NULL);
     options.name = li_z("orders.fifo");
     ck_assert_msg(li_local_fifo_new(w.engine, &options, &queue, &err) == LI_OK, "%s", err.text);

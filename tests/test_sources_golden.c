@@ -69,7 +69,6 @@ static void set_up(void)
     world_new(&w);
     memset(&f, 0, sizeof f);
     li_error_init(&err, sizeof err);
-    ck_assert_msg(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err) == LI_OK, "%s", err.text);
     add_function(w.engine, "see", see, NULL);
     stream = add_stream("orders");
 }

@@ -60,7 +60,6 @@ START_TEST(test_esm_52_bad_records_hold_up_nobody)
     seen[0] = '\0';
     dead = add_queue(w.engine, "dead");
     add_function(w.engine, "see", see, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     options.name = li_z("in");
     if (table[_i].retention_ms)
         options.retention_ms = table[_i].retention_ms;

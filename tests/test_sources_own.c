@@ -218,10 +218,6 @@ START_TEST(test_esm_350_a_stream_of_ones_own_is_read_in_order)
     begin(10);
     world_new(&w);
     add_function(w.engine, "handle", handle, NULL);
-    ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_NOTSUP);
-    check_contains(err.text, "li_mapping_kinds_add(engine, li_sources_kinds(), err)");
-    ck_assert_int_eq(own.n_freed, 1);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     f.fail_every = 2;
     ck_assert_msg(li_mapping_create(w.engine, &spec, &mapping, &err) == LI_OK, "%s", err.text);
     advance_s(&w, 10);
@@ -256,7 +252,6 @@ START_TEST(test_esm_357_a_source_with_positions_of_its_own_is_told_what_is_finis
 
     begin(10);
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     with_positions.caps = LI_SOURCE_OWN_POSITION;
     with_positions.change = own_change;
@@ -280,7 +275,6 @@ START_TEST(test_esm_350_a_stream_whose_records_are_leased_loses_none_while_its_f
     begin(RECORDS);
     own.lease_ms = 2000;
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     leased.caps = LI_SOURCE_LEASED;
     spec.source.ops = &leased;
@@ -302,7 +296,6 @@ START_TEST(test_esm_351_a_source_need_not_measure_its_texts)
     begin(RECORDS);
     own.is_unmeasured = 1;
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     f.fail_every = 2;
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
@@ -333,7 +326,6 @@ START_TEST(test_esm_351_lanes_that_cannot_be_taken_are_in_the_journal)
     own.has_long_name = 1;
     world_new(&w);
     ck_assert_int_eq(li_journal_listen(w.engine, see_too_large, &n), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
     advance_s(&w, 3);
@@ -374,7 +366,6 @@ START_TEST(test_esm_20_esm_248_a_source_says_how_it_does)
     options.clock = w.clock;
     options.logger = &lines;
     ck_assert_int_eq(li_engine_new(&w.engine, &options, &err), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, &mapping, &err), LI_OK);
     ck_assert_int_eq(li_journal_listen(w.engine, see_step, &n), LI_OK);
@@ -398,7 +389,6 @@ START_TEST(test_esm_148_a_mapping_that_is_changed_shows_no_trouble_of_its_source
 
     begin(0);
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, &mapping, &err), LI_OK);
     snprintf(uuid, sizeof uuid, "%s", li_mapping_get_uuid(mapping));
@@ -440,7 +430,6 @@ START_TEST(test_esm_248_a_function_that_fails_is_a_line_in_the_log_until_it_succ
     options.clock = w.clock;
     options.logger = &lines;
     ck_assert_int_eq(li_engine_new(&w.engine, &options, &err), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     function.name = li_z("scripted");
     function.handler = scripted;
     function.user = &s;
@@ -478,7 +467,6 @@ START_TEST(test_esm_179_a_source_that_refuses_us_stops_neither_what_it_gave_nor_
 
     begin(3);
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     f.fail_every = 1;
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, &mapping, &err), LI_OK);
@@ -517,7 +505,6 @@ static int run_without_memory(long k)
     options.clock = w.clock;
     options.allocator = &allocator;
     ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     h.left = k;
     if (li_mapping_create(w.engine, &spec, &mapping, NULL) == LI_OK) {
@@ -557,7 +544,6 @@ static int live(long writes)
     li_status status;
 
     stored_open(&w, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     stored_now.writes_left = writes;
     status = li_mapping_create(w.engine, &spec, NULL, &err);
@@ -595,7 +581,6 @@ START_TEST(test_gs_33_a_source_in_trouble_is_left_alone_for_a_while_and_loses_no
 
     begin(RECORDS);
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     own.n_troubles = 6;
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
@@ -615,7 +600,6 @@ START_TEST(test_gs_20_a_lane_that_is_taken_away_is_saved_and_stopped_and_goes_on
 
     begin(6);
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
     advance_s(&w, 1);
@@ -643,7 +627,6 @@ START_TEST(test_esm_364_a_store_that_fails_makes_the_stream_wait)
     begin(RECORDS);
     stored_new();
     stored_open(&w, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
     stored_now.writes_left = 0;
@@ -667,7 +650,6 @@ START_TEST(test_gs_27_a_batch_that_ended_just_before_its_engine_does_not_come_ag
     begin(3);
     stored_new();
     stored_open(&w, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
     for (i = 0; i < 100 && f.runs == 0; i++)
@@ -692,7 +674,6 @@ START_TEST(test_esm_105_a_change_before_the_lanes_are_known_does_not_begin_with_
     begin(3);
     own.is_unlisted = 1;
     world_new(&w);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
     add_function(w.engine, "handle", handle, NULL);
     with_positions.positions = 1u << LI_POSITION_LATEST;
     latest.traits = &with_positions;

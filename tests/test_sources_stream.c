@@ -93,7 +93,6 @@ static void furnish(void)
     li_error_init(&err, sizeof err);
     memset(&f, 0, sizeof f);
     f.bad_times = -1;
-    ck_assert_msg(li_mapping_kinds_add(w.engine, li_sources_kinds(), &err) == LI_OK, "%s", err.text);
     add_function(w.engine, "see", see, NULL);
 }
 

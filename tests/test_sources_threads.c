@@ -120,7 +120,6 @@ START_TEST(test_esm_108_order_holds_by_key_whatever_others_do_meanwhile)
     int i;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
     options.name = li_z("s");
     fifo.name = li_z("q.fifo");
     ck_assert_int_eq(li_local_stream_new(engine, &options, &stream, NULL), LI_OK);
@@ -229,7 +228,6 @@ START_TEST(test_esm_359_one_thread_at_a_time_calls_a_source_and_idle_mappings_ha
     int i, n_threads;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
     options.name = li_z("s");
     options.n_shards = 8;
     fifo.name = li_z("q.fifo");

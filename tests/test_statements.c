@@ -259,7 +259,7 @@ START_TEST(test_trg_103_a_websocket_event_names_its_route_its_type_and_its_conne
                                            "\"messageId\":\"m1\"", "\"body\":\"hi\"", "\"messageDirection\":\"IN\"", NULL };
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
 
-    ck_assert_int_eq(li_trigger_kinds_add(engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(engine, NULL), LI_OK);
     spec.kind = li_z("apigw-ws");
     spec.function = li_z("watch");
     spec.options = li_z("{\"apiId\":\"api\",\"routeKey\":\"$connect\"}");

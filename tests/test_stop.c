@@ -84,7 +84,6 @@ static void set_up(void)
     atomic_store(&pending, NULL);
     n_started = n_nested = n_reported = 0;
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(engine, li_sources_kinds(), NULL), LI_OK);
     add_function(engine, "echo", echo, NULL);
     spec.name = li_z("pending");
     spec.handler = go_pending;

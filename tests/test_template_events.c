@@ -58,8 +58,7 @@ static li_engine *make_engine(void)
     li_engine *made = NULL;
 
     ck_assert_int_eq(li_engine_new(&made, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(made, li_services_kinds(), NULL), LI_OK);
-    ck_assert_int_eq(li_mapping_kinds_add(made, li_sources_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(made, NULL), LI_OK);
     li_config_set(made, "local_queues.auto", 1, NULL);
     f.name = li_z("F");
     f.handler = do_nothing;

@@ -2,7 +2,7 @@
 #include "support/fixture.h"
 #include "support/hand_clock.h"
 #include "support/scarce.h"
-#include "trigger/seam.h"
+#include "trigger/kinds.h"
 
 #include <pthread.h>
 
@@ -947,11 +947,6 @@ static li_status count_check(const li_trigger *mine, const li_trigger *other, li
     return LI_OK;
 }
 
-static void attach_nothing(const lii_trigger_seam *seam)
-{
-    (void)seam;
-}
-
 START_TEST(test_trg_1_a_trigger_is_compared_with_those_of_its_source_alone)
 {
     static const lii_kind_code code = { .check = count_check };
@@ -960,8 +955,7 @@ START_TEST(test_trg_1_a_trigger_is_compared_with_those_of_its_source_alone)
                                            .type = LI_EVENT, .retries = "", .fields = fields, .members = "source:s!",
                                            .match = "source=source", .shape = "", .code = &code };
     static const lii_trigger_kind *const rows[] = { &kind };
-    static const li_trigger_kinds kinds = { LI_VERSION_NUMBER, sizeof(lii_trigger_seam), sizeof(lii_trigger_kind), 1, rows,
-                                            attach_nothing, NULL };
+    static const li_trigger_kinds kinds = { 1, rows, NULL };
     char options[64], id[16];
     world w;
     int i;
@@ -1051,8 +1045,7 @@ START_TEST(test_trg_86_a_request_asks_the_triggers_of_its_door_alone)
                                            .type = LI_EVENT, .flags = LII_KIND_ONE, .retries = "", .fields = fields, .members = "door:s",
                                            .place = "door", .shape = "", .code = &code };
     static const lii_trigger_kind *const rows[] = { &kind };
-    static const li_trigger_kinds kinds = { LI_VERSION_NUMBER, sizeof(lii_trigger_seam), sizeof(lii_trigger_kind), 1, rows,
-                                            attach_nothing, NULL };
+    static const li_trigger_kinds kinds = { 1, rows, NULL };
     char options[64], id[16], ids[64] = "";
     world w;
     int i;

@@ -379,7 +379,7 @@ START_TEST(test_trg_22_a_service_whose_part_is_not_added_is_told_where_it_is)
 
     world_new(&w);
     ck_assert_int_eq(try_trigger(&w, "alb", "echo", "a", options, &err), LI_E_INVALID);
-    check_contains(err.text, "liblambdainvoke-services");
+    check_contains(err.text, "li_services_add");
     ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), &err), LI_OK);
     ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), &err), LI_OK);
     add_trigger(&w, "alb", "echo", "a", options);

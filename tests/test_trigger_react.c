@@ -667,7 +667,7 @@ START_TEST(test_trg_1_triggers_are_there_after_a_restart)
         options.store.self = store.self;
         ck_assert_int_eq(li_engine_new(&o.engine, &options, NULL), LI_OK);
         if (round != 1)              /* the part's kinds may come later than the first look */
-            ck_assert_int_eq(li_trigger_kinds_add(o.engine, li_services_kinds(), NULL), LI_OK);
+            ck_assert_int_eq(li_services_add(o.engine, NULL), LI_OK);
         add_function(o.engine, "keeper", keep_event, &kept);
         if (round == 0) {
             add_trigger(&o, "sns", "keeper", "one", "{\"topic\":\"" TOPIC "\"}");
@@ -678,7 +678,7 @@ START_TEST(test_trg_1_triggers_are_there_after_a_restart)
             ck_assert_int_eq(li_trigger_remove(o.engine, "gone", LI_Z, NULL), LI_OK);
         } else {
             ck_assert_uint_eq(li_trigger_each(o.engine, NULL, 0, copy_info, &(li_trigger_info){ 0 }), round == 1 ? 2 : 3);
-            ck_assert_int_eq(li_trigger_kinds_add(o.engine, li_services_kinds(), NULL), LI_OK);
+            ck_assert_int_eq(li_services_add(o.engine, NULL), LI_OK);
             ck_assert_uint_eq(li_trigger_each(o.engine, NULL, 0, copy_info, &(li_trigger_info){ 0 }), 3);
             kept.runs = 0;
             ck_assert_uint_eq(happen(&o, "sns", "{\"topic\":\"" TOPIC "\",\"message\":\"m\"}"), 1);
@@ -744,7 +744,7 @@ START_TEST(test_rel_49_every_caller_of_every_thread_is_told_once)
 
     memset(&o, 0, sizeof o);
     ck_assert_int_eq(li_engine_new(&o.engine, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(o.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(o.engine, NULL), LI_OK);
     add_function(o.engine, "http", answer_http, NULL);
     add_trigger(&o, "alb", "http", "a", "{\"targetGroup\":\"arn:aws:elasticloadbalancing:us-east-1:1:targetgroup/a/1\"}");
     ck_assert_int_eq(li_engine_start(o.engine, 3, NULL), LI_OK);

@@ -867,7 +867,7 @@ START_TEST(test_trg_32_without_memory_or_store_a_put_is_whole_or_nothing)
         options.store.ops = &ops;
         options.store.self = store.self;
         ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
-        ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+        ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
         add_function(w.engine, "keeper", keep_event, &kept);
         if (round == 0) {
             ck_assert_int_eq(put_notification("b", LAMBDAS(LAMBDA("old", "keeper", CREATED)), NULL), LI_OK);

@@ -24,7 +24,7 @@ static void live(li_clock *clock, int has_services)
     options.store.self = stored_now.store.self;
     ck_assert_msg(li_engine_new(&w.engine, &options, &err) == LI_OK, "%s", err.text);
     if (has_services)
-        ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+        ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     add_function(w.engine, "f", scripted, &runs);
 }
 
@@ -73,7 +73,7 @@ START_TEST(test_rel_20_stored_schedules_of_a_part_fire_from_when_its_kinds_are_a
     live(NULL, 0);
     advance_s(&w, 150);
     ck_assert_int_eq(runs.runs, 0);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     advance_s(&w, 60);
     ck_assert_int_eq(runs.runs, 1);
     world_free(&w);

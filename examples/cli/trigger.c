@@ -236,7 +236,7 @@ static int kinds(const request *r, const char *kind)
         return print_document(r, "GET", "/_lambdainvoke/trigger-kinds", NULL, 0);
     status = li_engine_new(&engine, NULL, &err);
     if (status == LI_OK)
-        status = li_trigger_kinds_add(engine, li_services_kinds(), &err);
+        status = li_services_add(engine, &err);
     if (status == LI_OK)
         status = li_trigger_kind_form(engine, kind, LI_Z, print_json, NULL, &err);
     li_engine_free(engine);

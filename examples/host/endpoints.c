@@ -94,7 +94,7 @@ li_status endpoints_connect(const host_options *o, li_engine *engine, const li_p
                 is_known[i] = 1;
             }
         if (n > 0)
-            status = parts[k]->connect(engine, its, n, err);
+            status = li_engine_connect(engine, parts[k], its, n, err);
     }
     for (i = 0; status == LI_OK && i < o->n_endpoints; i++)
         if (!is_known[i] && !is_for_functions(o, o->endpoints[i])) {

@@ -64,15 +64,13 @@ static li_status make_engine(host *h, generation *g, li_error *err)
         status = li_engine_new(&g->engine, &options, err);
     if (status == LI_OK)
         status = check_region(&h->options, g->engine, err);
-    if (status == LI_OK)
-        status = li_mapping_kinds_add(g->engine, li_sources_kinds(), err);
     return status == LI_OK ? endpoints_connect(&h->options, g->engine, parts, n_parts, err) : status;
 }
 
 /* Settings come before the modules, which may need them, and after them, since they may have set others. */
 static li_status furnish(host *h, generation *g, li_error *err)
 {
-    li_status status = li_trigger_kinds_add(g->engine, li_services_kinds(), err);
+    li_status status = li_services_add(g->engine, err);
     int i;
 
     if (status == LI_OK)
@@ -159,9 +157,7 @@ int generation_try(host *h)
     options.region = li_z(h->options.region);
     status = li_engine_new(&g.engine, &options, &err);
     if (status == LI_OK)
-        status = li_trigger_kinds_add(g.engine, li_services_kinds(), &err);
-    if (status == LI_OK)
-        status = li_mapping_kinds_add(g.engine, li_sources_kinds(), &err);
+        status = li_services_add(g.engine, &err);
     if (status == LI_OK)
         status = li_durable_add(g.engine, &err);
     li_config_set(g.engine, "local_queues.auto", 1, NULL);

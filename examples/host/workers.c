@@ -128,7 +128,7 @@ int worker_run(char **argv)
         return 1;
     status = li_engine_new(&engine, &options, &err);
     if (status == LI_OK) {
-        li_trigger_kinds_add(engine, li_services_kinds(), NULL);
+        li_services_add(engine, NULL);
         li_config_set(engine, "local_queues.auto", 1, NULL);
         status = module(engine, &err);
     }

@@ -258,7 +258,7 @@ CALL(open_engine)
         status = li_engine_new(&w->engine, &options, &err);
     }
     if (status == LI_OK)
-        status = li_trigger_kinds_add(w->engine, li_services_kinds(), &err);
+        status = li_services_add(w->engine, &err);
     if (status != LI_OK && w) {
         li_engine_free(w->engine);
         li_clock_free(w->clock);

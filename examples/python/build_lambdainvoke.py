@@ -11,10 +11,7 @@ from cffi import FFI
 
 HERE = Path(__file__).resolve().parent
 SINGLE = HERE / "single"
-# Of the library those files that need no other package.
-SOURCES = ["single/lambdainvoke.c"] + [
-    f"single/lambdainvoke-{part}.c" for part in re.findall(r'^lambdainvoke_part\((\w+) "[^"]*" ""\)', (SINGLE / "CMakeLists.txt").read_text(), re.M)
-]
+SOURCES = ["single/lambdainvoke.c"]
 
 # What the engine calls, in Python.
 CALLBACKS = """

@@ -391,7 +391,11 @@ def main():
         if part == ["core"]:
             write_source(root, folder / "lambdainvoke.c", "the core", lowest, files, said)
             continue
-        write_source(root, folder / f"lambdainvoke-{part[0]}.c", f"the part `{part[0]}`", lowest, files, said)
+        path = folder / f"lambdainvoke-{part[0]}.c"
+        if files:
+            write_source(root, path, f"the part `{part[0]}`", lowest, files, said)
+        else:   # ISO C forbids a file without a declaration
+            path.write_text(f'/* {path.name} - kept for builds that list it. Its code is in lambdainvoke.c. */\n#include "lambdainvoke.h"\n')
         cmake.append(f'lambdainvoke_part({part[0]} "{";".join(uses)}" "{";".join(packages)}")')
         meson.append(f"  {[part[0], uses, packages]},")
     write_build(here / "CMakeLists.txt.in", folder / "CMakeLists.txt", {"VERSION": version, "HEADERS": " ".join(headers(root)), "PARTS": "\n".join(cmake)})

@@ -87,7 +87,6 @@ int main(void)
     function.handler = send_orders;
     function.user = &s;
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, &err) != LI_OK ||
-        li_mapping_kinds_add(engine, li_sources_kinds(), &err) != LI_OK ||
         li_local_stream_new(engine, &orders, &stream, &err) != LI_OK || li_function_register(engine, &function, NULL, &err) != LI_OK ||
         map(engine, li_local_stream_get_arn(stream), &err) != LI_OK) {
         fprintf(stderr, "stream: %s\n", err.text);

@@ -2,8 +2,7 @@
  *
  * A mapping takes one batch at a time, over AMQP 1.0. Its messages are acknowledged when the function has succeeded. After a failure they go
  * back to the broker and come again, with redelivered true; one that has failed six times goes to the broker's dead-letter queue. Do not rely
- * on the order of messages. Text and bytes messages reach the function, others are acknowledged and left out. The mapping needs the kinds of
- * liblambdainvoke-sources (sources.h).
+ * on the order of messages. Text and bytes messages reach the function, others are acknowledged and left out.
  *
  * The broker wants to hear from its clients while a function runs: each mapping that is enabled has a thread for that. */
 #ifndef LAMBDAINVOKE_ACTIVEMQ_H

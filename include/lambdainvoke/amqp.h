@@ -2,7 +2,7 @@
  *
  * A mapping takes one batch at a time. Its messages are acknowledged when the function has succeeded; after a failure they go back to the
  * queue with all that was fetched behind them, and come again first, with redelivered true. A quorum queue that has no delivery limit puts them
- * at its end instead. The mapping needs the kinds of liblambdainvoke-sources (sources.h). */
+ * at its end instead. */
 #ifndef LAMBDAINVOKE_AMQP_H
 #define LAMBDAINVOKE_AMQP_H
 

@@ -1,7 +1,7 @@
 /* aws.h - let mappings and destinations of an engine reach AWS services, or servers that speak like them, at places that you name.
  *
  * This is the part liblambdainvoke-aws: link with pkg-config lambdainvoke-aws. It stands on libcurl, and has one thread an engine for all
- * requests, from the first one on. It needs liblambdainvoke-sources, whose kinds are added to the engine first.
+ * requests, from the first one on.
  *
  * These connectors have never been run against real AWS. They are tested against stand-in servers, and against mocks that follow botocore's
  * service models.

@@ -1,6 +1,6 @@
 /* durable.h - write functions that remember their steps, sleep for up to a year without running, and go on after a crash.
  *
- * This is the part liblambdainvoke-durable: link with pkg-config lambdainvoke-durable, and add it to an engine. A function is durable
+ * Call li_durable_add once for the engine. A function is durable
  * when it is registered with the flag LI_FUNCTION_DURABLE; its attributes may have a DurableConfig, as the Lambda API has it.
  *
  * An execution is one run of such a function from its start to its end, over many invocations, its turns. In each the handler runs from

@@ -13,8 +13,9 @@ extern "C" {
 #endif
 
 /* Called for each invocation: answer LI_DONE (what was responded, or null), LI_PENDING (completes later from any thread),
- * or LI_FAILED (what li_invocation_fail said, or a general error). All else goes through invocation.h. No C++ exception may leave
- * it, nor any other function that the library calls: it ends the process, by std::terminate. Catch it and call li_invocation_fail.
+ * or LI_FAILED (what li_invocation_fail said, or a general error). All else goes through invocation.h. A handler, like every other
+ * callback, must not throw a C++ exception or call longjmp: that leaves the engine in an undefined state. Catch the exception and call
+ * li_invocation_fail, or use lambdainvoke.hpp, which does so for you.
  *   environment  what init made; NULL without init       user  of the spec */
 typedef int32_t (*li_handler)(li_invocation *invocation, void *environment, void *user);
 

@@ -3,7 +3,7 @@
  * A mapping is a member of a consumer group. Its function gets batches, each of one partition, in order; offsets are committed when their
  * records are finished, filtered or given up. A partition that another member takes over is left as soon as its batch has ended.
  * Keys and values go over as they are; those of a mapping with a schema registry are decoded by a function of yours (schema.h).
- * The mapping needs the kinds of liblambdainvoke-sources (sources.h):
+ * For example:
  *
  *     li_kafka_options options = LI_KAFKA_OPTIONS_INIT;
  *     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;

@@ -28,7 +28,7 @@ typedef struct li_mapping_spec {
     uint32_t max_concurrency;     /* ScalingConfig.MaximumConcurrency 2..1000; 0: none */
     uint32_t response_types;      /* LI_MAPPING_* */
     int32_t is_disabled;          /* 1: made disabled */
-    const li_filter_ops *filtering; /* who reads filters: li_pattern_filter_ops(); NULL: nobody. Static */
+    const li_filter_ops *filtering; /* the implementation of filters, static; NULL: the built-in one, li_pattern_filter_ops() */
     /* Streams and logs only; since 0.2. */
     uint64_t max_age_ms;          /* MaximumRecordAgeInSeconds 60000..604800000; 0: none */
     uint64_t position_ms;         /* StartingPositionTimestamp, with LI_POSITION_TIME */
@@ -57,10 +57,8 @@ LI_API li_status li_mapping_spec_init(li_mapping_spec *spec, size_t size);
  * Threads: any. Spec: ESM-1, 5, 8..11, 50, 55, 70..78, 220..228. Since 0.1. */
 LI_API li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_mapping **mapping, li_error *err);
 
-/* Let the engine poll streams and logs, too: li_sources_kinds() of liblambdainvoke-sources has them. Once an engine; what the store
- * has of them is polled from then on.
- * Errors: LI_E_MISMATCH the library and its part are of different versions; LI_E_NOMEM; what the store says. Threads: any.
- * Since 0.2. */
+/* Does nothing: every engine polls streams, Kafka topics and FIFO queues without a setup call.
+ * Errors: LI_E_INVALID an argument is NULL. Threads: any. Since 0.2. */
 typedef struct li_mapping_kinds li_mapping_kinds;
 LI_API li_status li_mapping_kinds_add(li_engine *engine, const li_mapping_kinds *kinds, li_error *err);
 

@@ -6,7 +6,7 @@
  *
  * The part's connect is told where the server is. A mapping then has the cluster's ARN as its source_arn, and says the database in its
  * properties: {"DocumentDBEventSourceConfig":{"DatabaseName":"shop","CollectionName":"orders","FullDocument":"UpdateLookup"}}. The last two
- * may be left out. The kinds of liblambdainvoke-sources (sources.h) are added to the engine first.
+ * may be left out.
  *
  * libmongoc waits for its server, so there is a thread for each server that has mappings; none for each mapping. libmongoc writes messages
  * to stderr unless it is told otherwise: this part turns them off when it is used first; mongoc_log_set_handler after that sets your own. */

@@ -46,7 +46,7 @@ typedef struct li_part {
     /* Since 0.2. */
     const char *services;          /* whose clients it has, with blanks between: "sqs sns"; NULL: none */
     /* Let an engine reach services at these places, as long as it lives: mappings read from them, and records are sent there. What is
-     * local of the same names is not used from then on. Called once an engine, after li_mapping_kinds_add, with those endpoints whose
+     * local of the same names is not used from then on. li_engine_connect calls it with those endpoints whose
      * service it knows, all of which are borrowed for the call. It does not wait for a server.
      * Errors: LI_E_INVALID a URI or a target, with *err; LI_E_NOMEM. NULL: it has no services */
     li_status (*connect)(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err);
@@ -75,6 +75,15 @@ LI_API li_status li_part_open(const li_part *const *parts, size_t n_parts, const
  *         directory cannot be made; LI_E_INVALID a new one has a blank behind its name. Threads: any. Since 0.1. */
 LI_API li_status li_part_open_data(const li_part *const *parts, size_t n_parts, const char *queue_uri, const char *directory,
                                    const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
+
+/* Connect an engine to outside services through an optional library, for as long as the engine lives. Event source mappings then read from
+ * these endpoints, and destinations send to them, in place of local sources of the same names. Call it once for each engine and library. It
+ * does not wait for a server.
+ *   part       li_part_aws(), li_part_kafka(), li_part_amqp(), li_part_activemq() or li_part_mongo()
+ *   endpoints  n of them, each for one of part->services; borrowed for the call
+ * Errors: LI_E_INVALID a NULL argument, URI or target; LI_E_NOTSUP the library has no client for an endpoint's service; LI_E_NOMEM.
+ * Threads: any. Since 0.3. */
+LI_API li_status li_engine_connect(li_engine *engine, const li_part *part, const li_endpoint *endpoints, size_t n, li_error *err);
 
 /* Write one line to the engine's logger, for a part that has no caller to return an error to. level is one of LI_LOG_*. Nothing happens if
  * engine is NULL or has no logger. Threads: any. Since 0.3. */

@@ -1,5 +1,4 @@
-/* process.h - run programs as processes of their own, and end them with all that they have started. This is the part
- * liblambdainvoke-executor.
+/* process.h - run programs as processes of their own, and end them with all that they have started.
  *
  * A program gets a session and a process group of its own, an empty signal mask, default actions for all signals, and no descriptor of
  * ours but the input that it is given. One thread reads what all programs print, looks at their memory and waits for their ends, by

@@ -1,5 +1,4 @@
-/* sample.h - make a sample event of an AWS service, by name and with parameters. This is the part liblambdainvoke-samples: link with
- * pkg-config lambdainvoke-samples. */
+/* sample.h - make a sample event of an AWS service, by name and with parameters. */
 #ifndef LAMBDAINVOKE_SAMPLE_H
 #define LAMBDAINVOKE_SAMPLE_H
 

@@ -1,8 +1,7 @@
 /* services.h - add the triggers of AWS services beyond S3 and schedules. They are API Gateway, load balancers, SNS, EventBridge,
  * Scheduler, CloudWatch, Cognito, SES, Step Functions and others.
  *
- * This is the part liblambdainvoke-services: link with pkg-config lambdainvoke-services, and add its kinds to an engine before the
- * engine's triggers are looked at. */
+ * Call li_services_add before you use the engine's triggers. They are opt-in so that a statically linked program does not carry them. */
 #ifndef LAMBDAINVOKE_SERVICES_H
 #define LAMBDAINVOKE_SERVICES_H
 
@@ -12,7 +11,11 @@
 extern "C" {
 #endif
 
-/* What li_trigger_kinds_add takes. Static. Threads: any; pure. Since 0.1. */
+/* Enable the triggers of all these services for an engine. Calling it again has no effect.
+ * Errors: LI_E_INVALID engine is NULL; LI_E_NOMEM; errors of the store, from which stored triggers are loaded. Threads: any. Since 0.3. */
+LI_API li_status li_services_add(li_engine *engine, li_error *err);
+
+/* The argument of li_trigger_kinds_add, which then does the same as li_services_add. Static. Threads: any; pure. Since 0.1. */
 LI_API const li_trigger_kinds *li_services_kinds(void);
 
 /* A request came to an API or a load balancer. */

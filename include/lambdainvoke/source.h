@@ -4,7 +4,7 @@
  * settling. One thread calls a source at a time, except wake. Spec: ESM-350..364.
  *
  * A source with traits is a stream or a log: its records keep their order and are held by the engine until they are finished.
- * liblambdainvoke-sources polls it (sources.h). The least that one has are traits of { .size, .features = LI_TRAIT_KEEPS, .window_from }, and
+ * The least that one has are traits of { .size, .features = LI_TRAIT_KEEPS, .window_from }, and
  * records with a sequence. A source without traits is a queue of one lane, as in 0.1: extend, commit and stop are not called, and a record
  * that failed goes back to it.
  *

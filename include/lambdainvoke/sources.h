@@ -1,7 +1,6 @@
 /* sources.h - let mappings poll streams and logs, and keep local streams, which behave like those of Kinesis.
  *
- * This is the part liblambdainvoke-sources: link with pkg-config lambdainvoke-sources, and add its kinds to an engine. Mappings of
- * streams then have their order, retries, limits, partial answers and on-failure destinations; li_mapping_create makes them.
+ * li_mapping_create creates a mapping of a stream, with ordering, retries, limits, partial batch responses and an on-failure destination.
  *
  * A local stream appears as arn:PARTITION:kinesis:REGION:ACCOUNT:stream/NAME of the engine. It is in memory and ends with the
  * engine, unless the setting local_sources.store is 1 when it is created. Then its shards and records are written to the engine's store
@@ -19,7 +18,7 @@
 extern "C" {
 #endif
 
-/* What li_mapping_kinds_add takes. Static. Threads: any; pure. Since 0.2. */
+/* The argument of li_mapping_kinds_add, which programs do not need to call. Static. Threads: any; pure. Since 0.2. */
 LI_API const li_mapping_kinds *li_sources_kinds(void);
 
 /* Write something on a mapping, as tags are: JSON of up to 64 KiB, which goes with it. get calls write once, before it returns.

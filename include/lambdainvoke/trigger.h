@@ -3,7 +3,7 @@
  * A function has as many triggers as it likes; each acts as a client of its own, and each event carries the data of one
  * trigger. A kind is a service (li_trigger_kind_each lists them): it says what a trigger's options are, what an occurrence
  * has to say, how the event looks, whether the service waits for the answer, what it makes of it, and how it tries again. "custom", "s3" and "schedule" are built in; the
- * kinds of other services come with liblambdainvoke-services (services.h).
+ * kinds of other services are added by li_services_add (services.h).
  * Triggers are kept in the engine's store; those of a durable one are back after a restart, from the engine's first step on. A
  * program that has triggers of its own puts them at each start (li_trigger_put). */
 #ifndef LAMBDAINVOKE_TRIGGER_H
@@ -271,9 +271,9 @@ typedef void (*li_trigger_kind_seen)(void *user, const li_trigger_kind_info *inf
 /* All kinds of an engine, in the order of their names. Threads: any. Spec: TRG-22. Since 0.1. */
 LI_API void li_trigger_kind_each(li_engine *engine, li_trigger_kind_seen each, void *user);
 
-/* Add the kinds of a part: li_trigger_kinds_add(engine, li_services_kinds(), err). Stored triggers of these kinds are there
+/* The long form of li_services_add: li_trigger_kinds_add(engine, li_services_kinds(), err). Stored triggers of these kinds are there
  * from then on. A second time does nothing.
- * Errors: LI_E_MISMATCH the part is of another version than the library; LI_E_NOMEM. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOMEM. Threads: any. Since 0.1. */
 typedef struct li_trigger_kinds li_trigger_kinds;
 LI_API li_status li_trigger_kinds_add(li_engine *engine, const li_trigger_kinds *kinds, li_error *err);
 

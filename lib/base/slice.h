@@ -54,4 +54,7 @@ int lii_is_plain(li_slice text, size_t most);    /* 1 to so many of a-z, A-Z, 0-
 /* A slice of a literal. */
 #define LII_S(literal) lii_piece((literal), sizeof(literal) - 1)
 
+/* The index of a word in a list whose words are separated by `between`, or -1. */
+int lii_word_place(const char *list, char between, li_slice word);
+
 #endif

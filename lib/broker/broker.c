@@ -101,7 +101,7 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
 li_status lii_broker_open(void *self, const li_source_host *host, li_error *err)
 {
     if (host->size < offsetof(li_source_host, uuid) + sizeof host->uuid || !host->state)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "queues of brokers are polled with li_mapping_kinds_add(engine, li_sources_kinds(), err)");
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a broker source needs a li_source_host of release 0.2 or later");
     ((lii_broker *)self)->host = host;
     return LI_OK;
 }

@@ -89,7 +89,7 @@ void lii_root_left(li_invocation *inv)
 
 li_durable *li_durable_of(li_invocation *inv)
 {
-    li_durable *found = inv && LII_CORE ? atomic_load(lii_invocation_turn(inv)) : NULL;
+    li_durable *found = inv ? atomic_load(lii_invocation_turn(inv)) : NULL;
     const char *binding;
     li_status status;
     lii_live *l = inv && !found ? lii_live_of(inv, &binding, &status) : NULL;

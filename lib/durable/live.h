@@ -28,7 +28,8 @@
 #include "durable/execution.h"
 #include "json/scan.h"
 #include "json/write.h"
-#include "source/mapping.h"
+#include "base/error.h"
+#include "engine/extend.h"
 
 typedef struct lii_live lii_live;
 typedef struct lii_durables lii_durables;
@@ -142,30 +143,7 @@ struct lii_durables {
 enum { LII_YOUNG_MS = 30000 };
 
 /* ---- registry.c */
-extern _Atomic(const lii_mapping_seam *) lii_durable_core;
-#define LII_CORE atomic_load_explicit(&lii_durable_core, memory_order_acquire)
-#define lii_engine_allocator(...) LII_CORE->lii_engine_allocator(__VA_ARGS__)
-#define lii_engine_now_ns(...)    LII_CORE->lii_engine_now_ns(__VA_ARGS__)
-#define lii_engine_new_id(...)    LII_CORE->lii_engine_new_id(__VA_ARGS__)
-#define lii_engine_registry(...)  LII_CORE->lii_engine_registry(__VA_ARGS__)
-#define lii_timer_set(...)        LII_CORE->lii_timer_set(__VA_ARGS__)
-#define lii_timer_cancel(...)     LII_CORE->lii_timer_cancel(__VA_ARGS__)
-#define lii_store_get(...)        LII_CORE->lii_store_get(__VA_ARGS__)
-#define lii_store_write(...)      LII_CORE->lii_store_write(__VA_ARGS__)
-#define lii_store_each(...)       LII_CORE->lii_store_each(__VA_ARGS__)
-#define lii_store_is_given(...)   LII_CORE->lii_store_is_given(__VA_ARGS__)
-#define lii_registry_removed(...) LII_CORE->lii_registry_removed(__VA_ARGS__)
-#define lii_engine_measure(...)   LII_CORE->lii_engine_measure(__VA_ARGS__)
-#define lii_engine_is_measured(...) LII_CORE->lii_engine_is_measured(__VA_ARGS__)
-#define lii_turns_set(...)        LII_CORE->lii_turns_set(__VA_ARGS__)
-#define lii_turns_found(...)      LII_CORE->lii_turns_found(__VA_ARGS__)
-#define lii_invocation_goes_on(...) LII_CORE->lii_invocation_goes_on(__VA_ARGS__)
-#define lii_invocation_turn(...)  LII_CORE->lii_invocation_turn(__VA_ARGS__)
-#define lii_invocation_id(...)    LII_CORE->lii_invocation_id(__VA_ARGS__)
-#define lii_event_move(...)       LII_CORE->lii_event_move(__VA_ARGS__)
-#define lii_engine_await(...)     LII_CORE->lii_engine_await(__VA_ARGS__)
-#define lii_event_ids(...)        LII_CORE->lii_event_ids(__VA_ARGS__)
-lii_durables *lii_durables_get(li_engine *engine);   /* NULL: the part was not added, or no memory */
+lii_durables *lii_durables_get(li_engine *engine);   /* NULL: li_durable_add was not called for this engine */
 
 /* One by its id, with a reference and locked. NULL: *status says why. */
 lii_live *lii_live_open(lii_durables *r, const li_id *id, li_status *status);

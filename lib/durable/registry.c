@@ -1,22 +1,7 @@
-/* registry.c - how this part is joined to an engine, and which executions are in memory. */
+/* registry.c - adds durable functions to an engine, and keeps track of the executions that are in memory. */
 #include <stdio.h>
 
 #include "durable/live.h"
-
-_Atomic(const lii_mapping_seam *) lii_durable_core;
-
-/* The library hands its functions to parts by the door of the mappings; this one leaves the mappings as they are. */
-static li_status attach(const lii_mapping_seam *seam, lii_mappings *mappings, li_error *err)
-{
-    (void)mappings;
-    if (seam->version != LI_VERSION_NUMBER || seam->size != sizeof *seam)
-        return lii_fail(err, LI_E_MISMATCH, LI_DETAIL_NONE, NULL, 0,
-                        "liblambdainvoke-durable is of version %s, and the library of another; both have to be the same", LI_VERSION_TEXT);
-    atomic_store_explicit(&lii_durable_core, seam, memory_order_release);    /* pairs with the acquire of each call */
-    return LI_OK;
-}
-
-static const li_mapping_kinds door = { .attach = attach };
 
 static void live_free(lii_live *l)
 {
@@ -91,7 +76,7 @@ static void *make(li_engine *engine)
 
 lii_durables *lii_durables_get(li_engine *engine)
 {
-    return engine && LII_CORE ? lii_engine_registry(engine, LII_REGISTRY_DURABLE, make, end) : NULL;
+    return engine ? lii_engine_registry(engine, LII_REGISTRY_DURABLE, NULL, NULL) : NULL;
 }
 
 static void take_host(void *user, const char *data, size_t len)
@@ -103,12 +88,12 @@ static void take_host(void *user, const char *data, size_t len)
 
 li_status li_durable_add(li_engine *engine, li_error *err)
 {
-    li_status status = engine ? li_mapping_kinds_add(engine, &door, err) : lii_is_null(err, "engine");
+    li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
     lii_durables *r;
 
     if (status != LI_OK)
         return status;
-    r = lii_durables_get(engine);
+    r = lii_engine_registry(engine, LII_REGISTRY_DURABLE, make, end);
     if (!r || (lii_store_is_given(engine) && lii_timer_set(engine, &r->first, lii_engine_now_ns(engine)) != LI_OK))
         return lii_no_memory(err, "durable executions");
     if (lii_store_is_given(engine))

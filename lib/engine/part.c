@@ -49,6 +49,29 @@ li_status li_part_open(const li_part *const *parts, size_t n_parts, const char *
     return lii_redact_error(err, LI_E_NOTSUP, text);
 }
 
+li_status li_engine_connect(li_engine *engine, const li_part *part, const li_endpoint *endpoints, size_t n, li_error *err)
+{
+    li_status status;
+    size_t i;
+
+    if (!engine || !part || (n > 0 && !endpoints))
+        return lii_is_null(err, !engine ? "engine" : !part ? "part" : "endpoints");
+    status = lii_engine_check_fork(engine, err);
+    if (status != LI_OK)
+        return status;
+    if (part->size < offsetof(li_part, connect) + sizeof part->connect || !part->connect || !part->services)
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, part->name,
+                         "the library \"%s\" has no clients of services; a queue or a store is opened with li_part_open", part->name);
+    for (i = 0; i < n; i++) {
+        li_slice service = lii_measured(endpoints[i].service);
+
+        if (lii_word_place(part->services, ' ', service) < 0)
+            return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, service.ptr, service.len,
+                            "the library \"%s\" has no client for the service \"%.*s\"; it has: %s", part->name, LII_TEXT(service), part->services);
+    }
+    return n > 0 ? part->connect(engine, endpoints, n, err) : LI_OK;
+}
+
 void li_part_log(const li_engine *engine, int32_t level, const char *text)
 {
     if (engine && text)

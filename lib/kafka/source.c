@@ -12,7 +12,7 @@ static li_status kafka_open(void *self, const li_source_host *host, li_error *er
     lii_kafka *k = self;
 
     if (host->size < offsetof(li_source_host, from) + sizeof(void *) || !host->from)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a topic is polled with li_mapping_kinds_add(engine, li_sources_kinds(), err)");
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "the Kafka source needs a li_source_host of release 0.2 or later");
     k->host = host;
     return LI_OK;
 }

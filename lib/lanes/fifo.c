@@ -448,9 +448,6 @@ li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *opti
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o.name.ptr, o.name.len,
                         "a FIFO queue has a name of [a-zA-Z0-9_-] that ends in .fifo, not \"%.*s\", hides messages, and delays them by 15 minutes at most",
                         LII_TEXT(o.name));
-    if (!LII_CORE)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
-                        "local queues of groups need li_mapping_kinds_add(engine, li_sources_kinds(), err) before");
     if (o.dead_letter_queue.len > 0 && li_local_fifo_get(engine, o.dead_letter_queue.ptr, o.dead_letter_queue.len, &dead) != LI_OK)
         return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, o.dead_letter_queue.ptr, o.dead_letter_queue.len,
                         "there is no local FIFO queue %.*s", LII_TEXT(o.dead_letter_queue));

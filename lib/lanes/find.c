@@ -7,6 +7,7 @@
 
 #include "lanes/fifo.h"
 #include "lanes/stream.h"
+#include "source/local_queue.h"
 
 enum { VISIBLE_LEAST_MS = 30000, VISIBLE_MOST_MS = 43200000, VISIBILITY_BY_TIMEOUT = 6 };
 

@@ -14,7 +14,7 @@ enum { FINDERS_MOST = 16 };
 
 typedef struct locals {
     const li_allocator *allocator;
-    lii_mappings *mappings;
+    li_engine *engine;
     pthread_mutex_t lock;
     li_local_stream *streams;
     li_local_fifo *queues;
@@ -32,6 +32,7 @@ static void *locals_make(li_engine *engine)
 
     if (all) {
         all->allocator = allocator;
+        all->engine = engine;
         pthread_mutex_init(&all->lock, NULL);
     }
     return all;
@@ -61,32 +62,25 @@ static void locals_free(void *registry)
     lii_free(all->allocator, all);
 }
 
-/* NULL: there is no memory, or no engine that has this part. */
+/* NULL: engine is NULL, or out of memory. */
 static locals *locals_of(li_engine *engine)
 {
-    return engine && LII_CORE ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, locals_make, locals_free) : NULL;
-}
-
-void lii_locals_attach(lii_mappings *mappings)
-{
-    locals *all = locals_of(mappings->engine);
-
-    if (all)
-        all->mappings = mappings;
+    return engine ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, locals_make, locals_free) : NULL;
 }
 
 /* Mappings of the store may have waited for what is there now. */
 static void wake_mappings(const locals *all)
 {
+    lii_mappings *mappings = lii_engine_registry(all->engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
     li_mapping *m;
 
-    if (!all->mappings)
+    if (!mappings)
         return;
-    pthread_mutex_lock(&all->mappings->lock);
-    for (m = all->mappings->first; m; m = m->next)
+    pthread_mutex_lock(&mappings->lock);
+    for (m = mappings->first; m; m = m->next)
         if (!m->locked.is_open)
             lii_mapping_wake_locked(m);
-    pthread_mutex_unlock(&all->mappings->lock);
+    pthread_mutex_unlock(&mappings->lock);
 }
 
 static li_status check_count(li_engine *engine, const char *limit, int64_t count, li_error *err)
@@ -118,7 +112,7 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
 
     memset(&f, 0, sizeof f);
     if (!all)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "finders need li_mapping_kinds_add(engine, li_sources_kinds(), err) before");
+        return engine ? lii_no_memory(err, "a source finder") : lii_is_null(err, "engine");
     status = lii_ops_read(&f, sizeof f, finder, "li_source_finder", err);
     if (status == LI_OK && !f.find)
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "find", LI_Z, "a finder needs find");
@@ -161,7 +155,7 @@ li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *deco
 
     memset(&d, 0, sizeof d);
     if (!all)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "a decoder needs li_mapping_kinds_add(engine, li_sources_kinds(), err) before");
+        return engine ? lii_no_memory(err, "a schema decoder") : lii_is_null(err, "engine");
     status = lii_ops_read(&d, sizeof d, decoder, "li_schema_decoder", err);
     if (status == LI_OK && !d.decode)
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "decode", LI_Z, "a decoder needs decode");

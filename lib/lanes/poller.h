@@ -3,8 +3,7 @@
  * plan.h decides what happens; this room carries it out. It owns the poller of each such mapping, its lanes, and what was fetched of
  * them. The registry of mappings is the core's (source/mapping.h), and so is the actor: its turn is the only one that calls the source
  * and the plan. Whoever has something for a poller (an answer, a source with news) puts it down in `posted` under the registry's lock
- * and wakes the mapping. The core's functions are hidden in it: it hands them over in a table when this part is added to an engine, and
- * they are called by their names. */
+ * and wakes the mapping. */
 #ifndef LII_LANES_POLLER_H
 #define LII_LANES_POLLER_H
 
@@ -128,46 +127,13 @@ struct lii_poller {
     } posted;
 };
 
-/* ---- kinds.c */
-extern _Atomic(const lii_mapping_seam *) lii_sources_core;              /* the same for all engines; NULL: no engine has this part */
-#define LII_CORE atomic_load_explicit(&lii_sources_core, memory_order_acquire)  /* pairs with the release of attach */
-#define lii_engine_allocator(...)    LII_CORE->lii_engine_allocator(__VA_ARGS__)
-#define lii_engine_logger(...)       LII_CORE->lii_engine_logger(__VA_ARGS__)
-#define lii_engine_setting(...)      LII_CORE->lii_engine_setting(__VA_ARGS__)
-#define lii_engine_is_shared(...)    LII_CORE->lii_engine_is_shared(__VA_ARGS__)
-#define lii_engine_now_ns(...)       LII_CORE->lii_engine_now_ns(__VA_ARGS__)
-#define lii_engine_ns_of_ms(...)     LII_CORE->lii_engine_ns_of_ms(__VA_ARGS__)
-#define lii_engine_new_id(...)       LII_CORE->lii_engine_new_id(__VA_ARGS__)
-#define lii_engine_registry(...)     LII_CORE->lii_engine_registry(__VA_ARGS__)
-#define lii_engine_journal(...)      LII_CORE->lii_engine_journal(__VA_ARGS__)
-#define lii_engine_measure(...)      LII_CORE->lii_engine_measure(__VA_ARGS__)
-#define lii_timer_set(...)           LII_CORE->lii_timer_set(__VA_ARGS__)
-#define lii_timer_cancel(...)        LII_CORE->lii_timer_cancel(__VA_ARGS__)
-#define lii_function_timeout(...)    LII_CORE->lii_function_timeout(__VA_ARGS__)
-#define lii_store_get(...)           LII_CORE->lii_store_get(__VA_ARGS__)
-#define lii_store_each(...)          LII_CORE->lii_store_each(__VA_ARGS__)
-#define lii_store_write(...)         LII_CORE->lii_store_write(__VA_ARGS__)
-#define lii_invoke_give(...)         LII_CORE->lii_invoke_give(__VA_ARGS__)
-#define lii_destination_find(...)    LII_CORE->lii_destination_find(__VA_ARGS__)
-#define lii_destination_put(...)     LII_CORE->lii_destination_put(__VA_ARGS__)
-#define lii_destination_release(...) LII_CORE->lii_destination_release(__VA_ARGS__)
-#define lii_source_local_new(...)    LII_CORE->lii_source_local_new(__VA_ARGS__)
-#define lii_mapping_wake(...)        LII_CORE->lii_mapping_wake(__VA_ARGS__)
-#define lii_mapping_wake_locked(...) LII_CORE->lii_mapping_wake_locked(__VA_ARGS__)
-#define lii_mapping_intern(...)      LII_CORE->lii_mapping_intern(__VA_ARGS__)
-
 /* ---- done.c */
 void lii_done_keep(lii_polled_lane *lane, const lii_plan_record *records);      /* those that are left of a lane that ends */
 int lii_done_has(lii_poller *poller, li_slice lane, li_slice sequence);         /* asked once for each record, in order */
 void lii_done_free(lii_poller *poller);
 
-/* ---- find.c: what a mapping has that names no source, or is the store's: its source by its ARN, and its filters */
-li_status lii_local_find(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
-li_status lii_filter_again(li_mapping *mapping);
-
 /* ---- locals.c */
 li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err);  /* LI_E_NOT_FOUND: nobody has it */
-void lii_locals_attach(lii_mappings *mappings);
 
 /* ---- options.c: what a spec says beyond a queue's, checked, and as JSON in the mapping's row */
 li_status lii_poller_check(const li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
@@ -176,10 +142,6 @@ li_status lii_poller_read(lii_poller *poller);
 li_slice lii_poller_properties(const li_mapping *mapping);              /* of its row; empty: none */
 
 /* ---- poller.c */
-li_status lii_poller_open(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
-uint64_t lii_poller_turn(li_mapping *mapping, int is_wanted);
-void lii_poller_close(li_mapping *mapping);
-
 void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);    /* of the group EventCount (ESM-243) */
 
 /* ---- lanes.c */

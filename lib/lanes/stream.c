@@ -151,9 +151,6 @@ li_status lii_stream_make(li_engine *engine, const li_local_stream_options *opti
         status = check(&o, err);
     if (status != LI_OK)
         return status;
-    if (!LII_CORE)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
-                        "local streams need li_mapping_kinds_add(engine, li_sources_kinds(), err) before");
     if (o.n_shards == 0)
         o.n_shards = lii_stream_last_shards(engine, o.name);
     s = stream_new(engine, &o, kind);

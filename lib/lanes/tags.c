@@ -9,7 +9,7 @@ static li_status key_of(li_engine *engine, const char *uuid, size_t uuid_len, ch
 {
     li_mapping_info info = { .size = sizeof info };
 
-    if (!LII_CORE || li_mapping_describe(engine, uuid, uuid_len, &info) != LI_OK)
+    if (li_mapping_describe(engine, uuid, uuid_len, &info) != LI_OK)
         return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_MAPPING_NOT_FOUND, uuid, uuid_len, "The resource you requested does not exist.");
     snprintf(key, KEY_SIZE, "%s/\ttags", info.uuid);      /* no lane's name begins so */
     return LI_OK;

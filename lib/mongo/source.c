@@ -14,7 +14,7 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
     int failed;
 
     if (host->size < offsetof(li_source_host, measure) + sizeof(void *) || !host->state)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a change stream is polled with li_mapping_kinds_add(engine, li_sources_kinds(), err)");
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a change stream needs a li_source_host of release 0.2 or later");
     pthread_mutex_lock(&server->lock);
     s->host = host;
     s->told = LI_OK;

@@ -2,7 +2,7 @@
 #ifndef LII_SERVICE_LOGS_H
 #define LII_SERVICE_LOGS_H
 
-#include "service/services.h"
+#include "trigger/kinds.h"
 
 enum { LII_LOG_FIELDS = 64 };
 

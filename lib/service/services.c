@@ -1,8 +1,15 @@
-/* services.c - the kinds of this part, a row each; a new service adds one line here. */
+/* services.c - the list of AWS services that invoke functions.
+ *
+ * This folder has a file for each service, or for a few similar ones. A file holds the service's row (lii_trigger_kind in
+ * trigger/trigger.h) and code for what a row cannot express: what a source event means, which triggers it reaches, and what the service
+ * does with the function's response. lib/trigger calls this code from any thread.
+ *
+ * The state of a service belongs to a trigger, to a source event, or to a registry of the engine (event buses, delivery streams, roles,
+ * operations that wait for a response). Each registry has its own lock, and its file says which locks may be taken under it. */
 #include <lambdainvoke/services.h>
 
 #include "service/iam.h"
-#include "service/services.h"
+#include "trigger/kinds.h"
 
 extern const lii_trigger_kind lii_alarm_kind;
 extern const lii_trigger_kind lii_alb_kind;
@@ -96,10 +103,14 @@ static const lii_trigger_kind *const rows[] = {
     &lii_sqs_kind,
 };
 
-static const li_trigger_kinds kinds = { LI_VERSION_NUMBER, sizeof(lii_trigger_seam), sizeof(lii_trigger_kind),
-                                        sizeof rows / sizeof *rows, rows, lii_services_attach, lii_role_allows };
+static const li_trigger_kinds kinds = { sizeof rows / sizeof *rows, rows, lii_role_allows };
 
 const li_trigger_kinds *li_services_kinds(void)
 {
     return &kinds;
+}
+
+li_status li_services_add(li_engine *engine, li_error *err)
+{
+    return li_trigger_kinds_add(engine, &kinds, err);
 }

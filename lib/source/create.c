@@ -1,4 +1,6 @@
 /* create.c - a mapping is made: its options checked, its source opened, its place in the registry taken (ESM-1..11, 73). */
+#include <lambdainvoke/pattern.h>
+
 #include "source/mapping.h"
 
 #include <stdio.h>
@@ -95,24 +97,19 @@ static li_status check_spec(li_engine *engine, li_mapping_spec *s, li_error *err
 /* Find the local queue of an ARN, which has to be of the engine's own partition, region and account. s NULL: the mapping is the store's. */
 static li_status find_local(li_mapping *m, const li_mapping_spec *s, li_error *err)
 {
-    const li_mapping_kinds *kinds = atomic_load(&m->registry->kinds);
     li_slice text = lii_slice(m->info.source_arn, LI_Z);
     li_engine *engine = m->engine;
     li_local_queue *queue = NULL;
     li_status status;
     lii_arn arn;
 
-    if (!m->is_local)
-        return kinds ? kinds->find(m, s, err) : LI_E_NOTSUP;
-    if (lii_arn_parse(text.ptr, text.len, &arn) != 0 || !lii_slice_is(arn.service, "sqs") ||
+    if (!m->is_local || lii_arn_parse(text.ptr, text.len, &arn) != 0 || !lii_slice_is(arn.service, "sqs") ||
         !lii_slice_is(arn.partition, li_engine_get_partition(engine)) || !lii_engine_owns(engine, &arn))
-        return kinds ? kinds->find(m, s, err) : unrecognized(text, err);
-    if (kinds && kinds->find(m, NULL, NULL) == LI_OK)
+        return lii_local_find(m, s, err);
+    if (lii_local_find(m, NULL, NULL) == LI_OK)
         return LI_OK;                  /* it is elsewhere, whatever is here */
     if (li_local_queue_get(engine, arn.resource.ptr, arn.resource.len, &queue) != LI_OK)
-        return kinds ? kinds->find(m, s, err) : lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, text.ptr, text.len,
-                        "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS "
-                        "Error Message: The specified queue does not exist.");
+        return lii_local_find(m, s, err);
     status = lii_source_local_new(lii_engine_allocator(engine), queue, li_engine_get_account(engine), &m->source);
     return status == LI_OK ? LI_OK : lii_no_memory(err, "a source");
 }
@@ -132,9 +129,9 @@ static li_status find_source(li_mapping *m, const li_mapping_spec *s, li_error *
         !m->ops.settle || !m->ops.release || !m->ops.close)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "source",
                          "a source needs open, lanes, start, fetch, encoded_size, encode, settle, release and close");
-    if (m->ops.traits ? !atomic_load(&m->registry->kinds) : m->ops.caps & (LI_SOURCE_SHARDED | LI_SOURCE_REVOKES | LI_SOURCE_GROUPS))
+    if (!m->ops.traits && m->ops.caps & (LI_SOURCE_SHARDED | LI_SOURCE_REVOKES | LI_SOURCE_GROUPS))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, m->ops.name,
-                         "streams and logs need traits, and li_mapping_kinds_add(engine, li_sources_kinds(), err)");
+                         "a source with shards, partitions or message groups must implement traits");
     if (lii_slice_is(lii_slice(m->ops.name, LI_Z), "sqs") && m->info.batch_size > FREE_BATCH && m->info.window_ms < 1000)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_BATCH_WINDOW, "window_ms",
                          "Maximum batch window in seconds must be greater than 0 if maximum batch size is greater than 10");
@@ -149,10 +146,9 @@ static li_status read_filters(li_mapping *m, const li_mapping_spec *s, li_error 
 
     if (filters.len == 0)
         return LI_OK;
-    if (!m->ops.view || !m->ops.data || !s->filtering)
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_OPTIONS, "filters", "%s",
-                         s->filtering ? "the source has no filters" : "filters need filtering: li_pattern_filter_ops()");
-    status = lii_ops_read(&m->filtering, sizeof m->filtering, s->filtering, "li_filter_ops", err);
+    if (!m->ops.view || !m->ops.data)
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_OPTIONS, "filters", "the source has no filters");
+    status = lii_ops_read(&m->filtering, sizeof m->filtering, s->filtering ? s->filtering : li_pattern_filter_ops(), "li_filter_ops", err);
     if (status != LI_OK)
         return status;
     if (!m->filtering.compile || !m->filtering.passes || !m->filtering.free)
@@ -358,11 +354,10 @@ static li_status go_live(li_mapping *m, li_mapping **there, li_error *err)
 
 li_status lii_mapping_open(li_mapping *m)
 {
-    const li_mapping_kinds *kinds = atomic_load(&m->registry->kinds);
-    li_status status = kinds || m->filters.len == 0 ? find_source(m, NULL, NULL) : LI_E_NOTSUP;
+    li_status status = find_source(m, NULL, NULL);
 
-    if (status == LI_OK && kinds)
-        status = kinds->filter(m);
+    if (status == LI_OK)
+        status = lii_filter_again(m);
     if (status == LI_OK)
         status = open_source(m, NULL);
     if (status != LI_OK) {
@@ -401,7 +396,7 @@ static li_status create(lii_mappings *r, const li_mapping_spec *s, li_mapping **
     if (status == LI_OK)
         status = read_filters(m, s, err);
     if (status == LI_OK)
-        status = m->ops.traits ? atomic_load(&r->kinds)->open(m, s, err) : open_source(m, err);
+        status = m->ops.traits ? lii_poller_open(m, s, err) : open_source(m, err);
     if (status == LI_OK)
         status = go_live(m, &there, err);
     if (status != LI_OK)

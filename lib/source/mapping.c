@@ -131,7 +131,7 @@ static void forget(li_mapping *m)
 void lii_mapping_end_source(li_mapping *m)
 {
     if (m->poller)
-        atomic_load(&m->registry->kinds)->close(m);
+        lii_poller_close(m);
     else if (m->source.ops)
         m->ops.close(m->source.self);
 }
@@ -372,20 +372,18 @@ size_t li_mapping_each(li_engine *engine, void (*each)(void *user, const li_mapp
     return n;
 }
 
-/* ---- a part that polls what is polled by no code here */
+/* ---- released functions that have nothing left to do: every engine polls all sources */
 
-static const lii_mapping_seam seam = { LI_VERSION_NUMBER, sizeof seam, sizeof(li_mapping), 0u,
-#define SEAM_F(type, name, parameters, arguments) name,
-#define SEAM_V(name, parameters, arguments) name,
-                                       LII_MAPPING_SEAM(SEAM_F, SEAM_V) };
+const li_mapping_kinds *li_sources_kinds(void)
+{
+    static const char unused;
+
+    return (const void *)&unused;
+}
 
 li_status li_mapping_kinds_add(li_engine *engine, const li_mapping_kinds *kinds, li_error *err)
 {
-    lii_mappings *r;
-    li_status status;
-
-    if (!kinds)
-        return lii_is_null(err, "kinds");
-    status = lii_mappings_get(engine, &r, err);
-    return status == LI_OK ? kinds->attach(&seam, r, err) : status;
+    if (!engine || !kinds)
+        return lii_is_null(err, engine ? "kinds" : "engine");
+    return lii_engine_check_fork(engine, err);
 }

@@ -24,6 +24,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include <lambdainvoke/sources.h>
+
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/intern.h"
@@ -144,79 +146,17 @@ struct lii_mappings {
     li_mapping *unused;
     li_mapping *made;
     size_t count;
-    _Atomic(const li_mapping_kinds *) kinds;   /* NULL: nobody polls sources with traits */
 };
 
-/* What a part gets of this library. */
-#define LII_MAPPING_SEAM(F, V)                                                                                          \
-    F(const li_allocator *, lii_engine_allocator, (const li_engine *engine), (engine))                                  \
-    F(const li_logger *, lii_engine_logger, (const li_engine *engine), (engine))                                        \
-    F(const atomic_llong *, lii_engine_setting, (li_engine *engine, const char *name), (engine, name))                  \
-    F(uint64_t, lii_engine_now_ns, (const li_engine *engine), (engine))                                                 \
-    F(uint64_t, lii_engine_ns_of_ms, (const li_engine *engine, uint64_t unix_ms), (engine, unix_ms))                    \
-    V(lii_engine_new_id, (li_engine *engine, li_id *id), (engine, id))                                                  \
-    F(void *, lii_engine_registry, (li_engine *engine, int which, void *(*make)(li_engine *), void (*end)(void *)),     \
-      (engine, which, make, end))                                                                                       \
-    V(lii_engine_journal, (li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt,    \
-                           const char *why), (engine, step, id, function, attempt, why))                                \
-    F(int, lii_engine_is_measured, (const li_engine *engine), (engine))                                                 \
-    V(lii_engine_measure, (li_engine *engine, const char *metric, const char *function, const char *resource,           \
-                           uint64_t value), (engine, metric, function, resource, value))                                \
-    F(li_status, lii_timer_set, (li_engine *engine, lii_timer *timer, uint64_t due_ns), (engine, timer, due_ns))        \
-    V(lii_timer_cancel, (li_engine *engine, lii_timer *timer), (engine, timer))                                         \
-    F(li_status, lii_function_timeout, (li_engine *engine, const char *name, uint64_t *timeout_ms),                     \
-      (engine, name, timeout_ms))                                                                                       \
-    F(li_status, lii_store_get, (li_engine *engine, li_slice table, li_slice key,                                       \
-                                 void (*value)(void *, const char *, size_t), void *user), (engine, table, key, value, user)) \
-    F(li_status, lii_store_write, (li_engine *engine, const li_store_change *changes, size_t n, li_error *err),         \
-      (engine, changes, n, err))                                                                                        \
-    F(li_status, lii_store_each, (li_engine *engine, li_slice table, int32_t (*each)(void *, li_slice, li_slice), void *user), \
-      (engine, table, each, user))                                                                                      \
-    F(int, lii_store_is_given, (const li_engine *engine), (engine))                                                     \
-    V(lii_registry_removed, (li_engine *engine, int which, void (*removed)(void *, const char *)), (engine, which, removed)) \
-    V(lii_turns_set, (li_engine *engine, const lii_turns *turns), (engine, turns))                                      \
-    F(uint64_t, lii_turns_found, (const li_engine *engine, uint64_t *sum), (engine, sum))                               \
-    F(int, lii_invocation_goes_on, (const li_invocation *invocation), (invocation))                                     \
-    F(_Atomic(void *) *, lii_invocation_turn, (li_invocation *invocation), (invocation))                                \
-    F(const li_id *, lii_invocation_id, (const li_invocation *invocation, const char **binding), (invocation, binding)) \
-    F(int, lii_engine_is_shared, (const li_engine *engine), (engine))                                                   \
-    V(lii_engine_await, (li_engine *engine, int change), (engine, change))                                              \
-    F(li_status, lii_event_move, (li_engine *engine, const li_id *id, uint64_t due_ms), (engine, id, due_ms))           \
-    V(lii_event_ids, (li_engine *engine, const char *name, void (*take)(void *, const li_id *), void *user), (engine, name, take, user)) \
-    F(li_status, lii_invoke_give, (li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, \
-                                   li_invoke_done done, void *user), (engine, name, event, options, done, user))        \
-    F(lii_target_entry *, lii_destination_find, (li_engine *engine, const char *target, li_status *status),             \
-      (engine, target, status))                                                                                         \
-    F(li_status, lii_destination_put, (const lii_target_entry *entry, const li_record *record, li_destination_done done, \
-                                       void *user), (entry, record, done, user))                                        \
-    V(lii_destination_release, (li_engine *engine, lii_target_entry *entry), (engine, entry))                           \
-    F(li_status, lii_source_local_new, (const li_allocator *allocator, li_local_queue *queue, const char *sender_id,    \
-                                        li_source *source), (allocator, queue, sender_id, source))                      \
-    V(lii_mapping_wake, (li_mapping *mapping), (mapping))                                                               \
-    F(li_status, lii_mapping_wake_locked, (li_mapping *mapping), (mapping))                                             \
-    F(const char *, lii_mapping_intern, (lii_mappings *mappings, li_slice text), (mappings, text))
+/* ---- lanes/find.c */
+/* Finds the source of an ARN that is not a local queue's. spec is NULL for a stored mapping. LI_E_NOTSUP: only its program has the source. */
+li_status lii_local_find(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
+li_status lii_filter_again(li_mapping *mapping);        /* compiles the filters of a stored mapping whose source was found */
 
-typedef struct lii_mapping_seam {
-    uint32_t version;                  /* LI_VERSION_NUMBER; what follows is compared by the part, which knows what it wants */
-    uint32_t size, mapping_size;
-    uint32_t reserved;
-#define LII_SEAM_F(type, name, parameters, arguments) type(*name) parameters;
-#define LII_SEAM_V(name, parameters, arguments) void(*name) parameters;
-    LII_MAPPING_SEAM(LII_SEAM_F, LII_SEAM_V)
-#undef LII_SEAM_F
-#undef LII_SEAM_V
-} lii_mapping_seam;
-
-/* A part that polls sources with traits. It is asked like a source: by the poller alone, but for attach and find. */
-struct li_mapping_kinds {
-    li_status (*attach)(const lii_mapping_seam *seam, lii_mappings *mappings, li_error *err);  /* sets mappings->kinds */
-    /* The source of an ARN that is no local queue's. spec NULL: the mapping is the store's; LI_E_NOTSUP: only its program has it. */
-    li_status (*find)(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
-    li_status (*filter)(li_mapping *mapping);                   /* of the store, and its source is found: its filters, if it has any */
-    li_status (*open)(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);        /* a new one; sets more */
-    uint64_t (*turn)(li_mapping *mapping, int is_wanted);       /* when to look again: as turn of poller.c */
-    void (*close)(li_mapping *mapping);                         /* its poller ends, and closes the source; poller is NULL then */
-};
+/* ---- lanes/poller.c: the poller of sources that have traits */
+li_status lii_poller_open(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
+uint64_t lii_poller_turn(li_mapping *mapping, int is_wanted);   /* returns when to poll again */
+void lii_poller_close(li_mapping *mapping);             /* also closes the source */
 
 /* ---- host.c */
 void lii_mapping_host(li_mapping *mapping);             /* its host, for all its lives */

@@ -130,13 +130,12 @@ static uint64_t turn(li_mapping *m, lii_source_batch *finished, int is_wanted)
 {
     lii_source_batch *next;
     uint64_t again_ms, due_ms = UINT64_MAX, timeout_ms = 0;
-    const li_mapping_kinds *kinds = m->more ? atomic_load(&m->registry->kinds) : NULL;
     int can_call;
     li_status status;
 
     m->is_stopped = !lii_engine_starts_work(m->engine, m->is_volatile || (m->is_local && !lii_store_is_given(m->engine)));
-    if (kinds)
-        return kinds->turn(m, is_wanted);
+    if (m->more)
+        return lii_poller_turn(m, is_wanted);
     can_call = is_wanted && !m->is_stopped && lii_function_timeout(m->engine, m->name, &timeout_ms) == LI_OK;
     status = m->source.ops || !is_wanted ? LI_OK : lii_mapping_open(m);
     if (!m->source.ops)

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "trigger/seam.h"
+#include "trigger/kinds.h"
 
 static const lii_trigger_kind *const built_in[] = { &lii_custom_kind, &lii_s3_kind, &lii_schedule_kind };
 enum { N_BUILT_IN = sizeof built_in / sizeof *built_in };
@@ -56,15 +56,9 @@ li_status li_trigger_kinds_add(li_engine *engine, const li_trigger_kinds *kinds,
     status = lii_engine_check_fork(engine, err);
     if (status != LI_OK)
         return status;
-    if (kinds->version != LI_VERSION_NUMBER || kinds->seam_size != sizeof(lii_trigger_seam) ||
-        kinds->row_size != sizeof(lii_trigger_kind))
-        return lii_error(err, LI_E_MISMATCH, LI_DETAIL_TRIGGER_KIND, NULL,
-                         "the part is of version %u and the library of %s; both have to be the same", (unsigned)kinds->version,
-                         LI_VERSION_TEXT);
     r = lii_triggers_bare(engine);
     if (!r)
         return lii_no_memory(err, "triggers");
-    kinds->attach(&lii_trigger_seam_table);
     atomic_store(&r->role_allows, kinds->role_allows);
     pthread_mutex_lock(&r->locked.lock);
     status = add_locked(r, kinds, err);
@@ -118,7 +112,7 @@ li_status lii_kind_known(li_engine *engine, li_slice name, const lii_trigger_kin
         }
     if (lii_word_place(services, ' ', name) >= 0)
         return lii_blame(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, name,
-                         "kind %.*s is in liblambdainvoke-services; add it: li_trigger_kinds_add(engine, li_services_kinds(), err)");
+                         "triggers of kind %.*s are not enabled: call li_services_add(engine, err) first");
     return lii_blame(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, name,
                      "no kind of trigger is called \"%.*s\"; lambdainvoke-triggers(7) has them");
 }

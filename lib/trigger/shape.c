@@ -171,20 +171,6 @@ li_status lii_form_fits(const lii_field *f, const lii_value *v, const char *exam
 
 /* ---- words, paths and shapes */
 
-int lii_word_place(const char *list, char between, li_slice word)
-{
-    const char separators[2] = { between, '\0' };
-    size_t n;
-    int i;
-
-    for (i = 0; *list; i++, list += n + (list[n] == between)) {
-        n = strcspn(list, separators);
-        if (n == word.len && memcmp(list, word.ptr, n) == 0)
-            return i;
-    }
-    return -1;
-}
-
 lii_json_value lii_json_path(lii_json_value value, const char *path, size_t path_len)
 {
     const char *p = path, *end = path + lii_len(path, path_len);

@@ -21,7 +21,7 @@ int main(void)
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_mapping_kinds_add(engine, li_sources_kinds(), NULL) != LI_OK)
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK)
         return 1;
     function.name = li_z("orders");
     function.handler = handle;

@@ -21,7 +21,7 @@ int main(void)
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_mapping_kinds_add(engine, li_sources_kinds(), NULL) != LI_OK)
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK)
         return 1;
     function.name = li_z("orders");
     function.handler = handle;
@@ -35,7 +35,7 @@ int main(void)
     mapping.batch_size = 100;
     mapping.window_ms = 500;
     if (li_function_register(engine, &function, NULL, &err) != LI_OK ||
-        li_part_mongo()->connect(engine, &place, 1, &err) != LI_OK || li_mapping_create(engine, &mapping, NULL, &err) != LI_OK) {
+        li_engine_connect(engine, li_part_mongo(), &place, 1, &err) != LI_OK || li_mapping_create(engine, &mapping, NULL, &err) != LI_OK) {
         fprintf(stderr, "%s\n", err.text);
         return 1;
     }

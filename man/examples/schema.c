@@ -38,7 +38,7 @@ int main(void)
     li_engine *engine;
 
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK ||
-        li_mapping_kinds_add(engine, li_sources_kinds(), NULL) != LI_OK || li_schema_decoder_set(engine, &decoder, NULL) != LI_OK)
+        li_schema_decoder_set(engine, &decoder, NULL) != LI_OK)
         return 1;
     log.name = li_z("orders");
     function.name = li_z("orders");

@@ -30,7 +30,7 @@ int main(void)
     trigger.function = li_z("hello");
     trigger.options = li_z("{\"apiId\":\"shop\",\"routeKey\":\"GET /greet/{name}\"}");
     if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
-        li_trigger_kinds_add(engine, li_services_kinds(), NULL) != LI_OK || li_trigger_add(engine, &trigger, NULL, NULL) != LI_OK)
+        li_services_add(engine, NULL) != LI_OK || li_trigger_add(engine, &trigger, NULL, NULL) != LI_OK)
         return 1;
     request.method = li_z("GET");
     request.target = li_z("/greet/ada?lang=en");

@@ -162,7 +162,7 @@ int main(void)
     mapping.source.ops = &ops;
     mapping.source.self = &self;
     if (!self.file || li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK ||
-        li_mapping_kinds_add(engine, li_sources_kinds(), NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+        li_function_register(engine, &function, NULL, NULL) != LI_OK ||
         li_mapping_create(engine, &mapping, NULL, NULL) != LI_OK)
         return 1;
     append(&self, "1\n2\n3\n4\n5");

@@ -63,7 +63,7 @@ static int connect_to(li_engine *engine, const char *service, const char *place,
     e.service = li_z(service);
     e.target = li_z(target);
     e.uri = li_z(getenv(place));
-    return li_part_aws()->connect(engine, &e, 1, err) != LI_OK;
+    return li_engine_connect(engine, li_part_aws(), &e, 1, err) != LI_OK;
 }
 
 /* ---- SQS */

@@ -204,7 +204,7 @@ static int run(const char *path)
     sigemptyset(&end);
     sigaddset(&end, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &end, NULL);
-    if (ledger < 0 || (kind->has_store && open_store(path, &options, &err) != LI_OK) || li_engine_new(&engine, &options, &err) != LI_OK || li_mapping_kinds_add(engine, li_sources_kinds(), &err) != LI_OK ||
+    if (ledger < 0 || (kind->has_store && open_store(path, &options, &err) != LI_OK) || li_engine_new(&engine, &options, &err) != LI_OK ||
         li_destination_callback_new(give_up, NULL, &target) != LI_OK || li_destination_add(engine, "ledger:", LI_Z, &target, &err) != LI_OK ||
         li_function_register(engine, &function, NULL, &err) != LI_OK ||
         (kind->connect && kind->connect(engine, &err) != 0) || kind->source(&mapping, &err) != 0 ||

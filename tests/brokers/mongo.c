@@ -48,7 +48,7 @@ static int connect_cluster(li_engine *engine, li_error *err)
 {
     li_endpoint place = { .size = sizeof place, .service = li_z("docdb"), .target = li_z("arn:aws:rds:"), .uri = li_z(getenv("MONGODB_URI")) };
 
-    return li_part_mongo()->connect(engine, &place, 1, err) != LI_OK;
+    return li_engine_connect(engine, li_part_mongo(), &place, 1, err) != LI_OK;
 }
 
 static int map_stream(li_mapping_spec *spec, li_error *err)

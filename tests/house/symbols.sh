@@ -62,7 +62,7 @@ same 'the headers' "$dir/declared" 'man/' "$dir/named"
 twice=$(grep -rhoE '^((typedef )?(struct|union|enum) lii?_[a-z0-9_]+ \{|\} lii?_[a-z0-9_]+;)' include lib | sed 's/^typedef //' | sort | uniq -d)
 [ -z "$twice" ] || { echo "the name of two types: $twice"; bad=1; }
 # A static program links all parts: a function's name stands once, too.
-for archive in "$BUILD"/liblambdainvoke*.a; do nm -g --defined-only "$archive" 2>/dev/null; done |
+for archive in "$BUILD"/liblambdainvoke*.a; do [ -L "$archive" ] || nm -g --defined-only "$archive" 2>/dev/null; done |
     awk 'NF == 3 { print $3 }' | sort | uniq -d > "$dir/twice"
 [ -s "$dir/twice" ] && { bad=1; sed 's/^/in two static libraries: /' "$dir/twice"; }
 [ $bad = 0 ] && echo "$(wc -l < "$dir/declared") symbols, four lists the same"

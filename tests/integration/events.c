@@ -95,7 +95,7 @@ static li_engine *engine_new(program *p, li_clock *clock)
     spec.handler = record;
     spec.user = p;
     if (li_engine_new(&engine, &options, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK ||
-        li_trigger_kinds_add(engine, li_services_kinds(), NULL) != LI_OK ||
+        li_services_add(engine, NULL) != LI_OK ||
         li_version_publish(engine, "record", LI_Z, NULL, NULL, NULL) != LI_OK) {
         fprintf(stderr, "no engine\n");
         exit(1);

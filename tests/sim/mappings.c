@@ -210,7 +210,7 @@ static void begin(life *l)
     if (li_clock_virtual_new(NULL, NULL, &l->clock) != LI_OK)
         abort();
     options.clock = l->clock;
-    if (li_engine_new(&l->engine, &options, NULL) != LI_OK || li_mapping_kinds_add(l->engine, li_sources_kinds(), NULL) != LI_OK ||
+    if (li_engine_new(&l->engine, &options, NULL) != LI_OK ||
         li_function_register(l->engine, &function, NULL, NULL) != LI_OK || li_local_stream_new(l->engine, &stream, &l->stream, NULL) != LI_OK ||
         li_local_fifo_new(l->engine, &queue, &l->queue, NULL) != LI_OK)
         abort();

@@ -44,8 +44,7 @@ static void live(const char *uri, const char *user)
 
     stored_open(&w, NULL);
     add_function(w.engine, "see", see, NULL);
-    ck_assert_int_eq(li_mapping_kinds_add(w.engine, li_sources_kinds(), NULL), LI_OK);
-    ck_assert_msg(li_part_mongo()->connect(w.engine, &place, 1, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_engine_connect(w.engine, li_part_mongo(), &place, 1, &err) == LI_OK, "%s", err.text);
 }
 
 static li_status map(const char *config, int32_t position, uint64_t position_ms)

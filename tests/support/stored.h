@@ -53,7 +53,7 @@ static inline void stored_open(world *w, const li_allocator *allocator)
     options.store.ops = &stored_now.ops;
     options.store.self = stored_now.store.self;
     ck_assert_msg(li_engine_new(&w->engine, &options, &err) == LI_OK, "%s", err.text);
-    ck_assert_int_eq(li_trigger_kinds_add(w->engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w->engine, NULL), LI_OK);
 }
 
 #endif

@@ -12,7 +12,7 @@
 static inline void services_new(world *w)
 {
     world_new(w);
-    ck_assert_int_eq(li_trigger_kinds_add(w->engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w->engine, NULL), LI_OK);
 }
 
 /* A function that keeps its newest event and answers as told. */

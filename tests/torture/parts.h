@@ -48,7 +48,7 @@ static void some_kinds(run *r, size_t first, size_t step)
     kinds k = { { NULL }, { NULL }, { NULL }, 0 };
     size_t i;
 
-    TRY(r, li_trigger_kinds_add(r->engine, li_services_kinds(), NULL));
+    TRY(r, li_services_add(r->engine, NULL));
     add(r, "agrees", agrees, NULL);
     TRY(r, li_version_publish(r->engine, "agrees", LI_Z, NULL, NULL, NULL));
     li_trigger_kind_each(r->engine, collect_kind, &k);
@@ -96,7 +96,7 @@ static void buses(run *r)
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
     uint64_t n = 0;
 
-    TRY(r, li_trigger_kinds_add(r->engine, li_services_kinds(), NULL));
+    TRY(r, li_services_add(r->engine, NULL));
     add(r, "echo", echo, NULL);
     add(r, "agrees", agrees, NULL);
     spec.kind = li_z("events");

@@ -584,7 +584,6 @@ static void ordered(run *r)
 
     memset(seen, 0, sizeof seen);
     add(r, "counts", count_records, NULL);
-    TRY(r, li_mapping_kinds_add(r->engine, li_sources_kinds(), NULL));
     stream.name = li_z("orders");
     TRY(r, li_local_stream_new(r->engine, &stream, &orders, NULL));
     stream.name = li_z("clicks");

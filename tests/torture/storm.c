@@ -675,7 +675,7 @@ static int storm(double seconds, uint32_t n, uint64_t seed, const char *path)
     quick.function_wait_ms = quick.system_wait_ms = 1;
     quick.system_cap_ms = 4;
     if (li_retry_aws_new(&quick, &options.retry) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK ||
-        li_trigger_kinds_add(engine, li_services_kinds(), NULL) != LI_OK)
+        li_services_add(engine, NULL) != LI_OK)
         return 1;
     li_config_set(engine, "delivery.wait_ms", 1, NULL);
     add_queue("done");

@@ -66,7 +66,7 @@ class Engine:
         try:
             check(lib.li_engine_new(engine, options, self._detail), self._detail)
             self._engine = engine[0]
-            check(lib.li_trigger_kinds_add(self._engine, lib.li_services_kinds(), self._detail), self._detail)
+            check(lib.li_services_add(self._engine, self._detail), self._detail)
             if self._is_real:
                 check(lib.li_engine_start(self._engine, workers, self._detail), self._detail)
         except Error:

@@ -130,7 +130,6 @@ class Function:
         set_text(spec.function, self._name, keep)
         if filters:
             set_text(spec.filters, need_json(filters, "the list of filters"), keep)
-            spec.filtering = lib.li_pattern_filter_ops()
         spec.batch_size, spec.window_ms = need_number(batch, "batch"), need_number(window, "window", 1000)
         spec.response_types = {None: lib.LI_MAPPING_REPORT_IF_PRESENT, True: lib.LI_MAPPING_REPORT_BATCH_ITEM_FAILURES, False: 0}[partial]
         detail = self._engine._new_detail()

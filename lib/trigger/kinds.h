@@ -1,0 +1,19 @@
+/* kinds.h - what the triggers of AWS services (lib/service) build on, and the list of them that an engine is given.
+ *
+ * The list is added at run time so that a statically linked program which uses no service trigger does not carry them. */
+#ifndef LII_TRIGGER_KINDS_H
+#define LII_TRIGGER_KINDS_H
+
+#include "schedule/next.h"
+#include "trigger/by_form.h"
+#include "trigger/firing.h"
+#include "trigger/trigger.h"
+
+/* The argument of li_trigger_kinds_add. */
+struct li_trigger_kinds {
+    size_t n;
+    const lii_trigger_kind *const *rows;
+    int (*role_allows)(const li_trigger *t);   /* for services that invoke through a role, when policies are enforced */
+};
+
+#endif
