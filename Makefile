@@ -4,10 +4,9 @@
 #   V=1                     shows each command
 #   BUILD=DIR               where everything made goes
 #   SAN=address,undefined   builds and checks with sanitizers, in a directory of its own inside BUILD
-#   T=TOPIC                 `make check` runs the suite of tests/test_TOPIC.c alone
+#   T=TOPIC                 `make check` runs the suite of tests/suites/*/test_TOPIC.c alone
 #
-# Of what the library is made stands in lib/parts.mk, of what the programs in examples/examples.mk; how all is checked and measured in
-# tests/tests.mk and bench/bench.mk.
+# lib/parts.mk lists the sources of the libraries. The programs, packages, examples, tests and benchmarks each have a .mk file in their folder.
 
 BUILD ?= build
 # One folder has one name, in this run and the next: what depends on what is kept by name.
@@ -166,6 +165,8 @@ $(CORE_SO): private LIBS := $(CJSON_LIBS)
 $(O)/core.map: lib/symbols.txt
 $(O)/lambdainvoke.pc: private ABOUT := The invocation semantics of AWS Lambda as an embeddable library
 
+include lib/server/server.mk
+include lib/cli/cli.mk
 include examples/examples.mk
 
 # What is not made for want of a package, a word each: ~ stands for a space.
@@ -189,7 +190,7 @@ run: all ## serve the Lambda API on 127.0.0.1:9001 with the example handlers; OP
 	@echo '  AWS_ACCESS_KEY_ID=x AWS_SECRET_ACCESS_KEY=x aws lambda list-functions --region us-east-1 --endpoint-url http://127.0.0.1:9001'
 	$(HOST) --listen 127.0.0.1:9001 --clock real --admin $(patsubst %,--handlers %,$(MODULES)) $(OPTIONS)
 
-include examples/packages.mk
+include lib/packaging/packages.mk
 include tests/tests.mk
 include bench/bench.mk
 
@@ -219,7 +220,7 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 	$(Q)install -m 644 $(patsubst %,$(O)/%,$(PC_NAMES)) $(D_LIB)/pkgconfig
 	$(Q)install -m 644 $(CMAKE_FILES) $(D_LIB)/cmake/lambdainvoke
 	$(Q)install -m 755 $(HOST) $(CLI) $(D_BIN)
-	$(if $(D_UNIT),$(Q)mkdir -p $(D_UNIT) && sed 's|@BINDIR@|$(BINDIR)|' examples/host/lambdainvoked.service > $(D_UNIT)/lambdainvoked.service)
+	$(if $(D_UNIT),$(Q)mkdir -p $(D_UNIT) && sed 's|@BINDIR@|$(BINDIR)|' lib/packaging/lambdainvoked.service > $(D_UNIT)/lambdainvoked.service)
 	$(Q)for page in $(MAN); do s=$${page##*.}; install -m 644 $$page $(D_MAN)/man$$s || exit 1; \
 	    for f in $$($(call man_links,$$page)); do echo ".so man$$s/$${page##*/}" > $(D_MAN)/man$$s/$$f.$$s; done; done
 

@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "bench.h"
-#include "lanes/stream.h"
+#include "mapping/local/stream.h"
 
 enum { SIZE = 256, LARGE = 10000, IDLE = 1000 };
 

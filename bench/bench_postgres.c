@@ -13,7 +13,7 @@
 
 #include <lambdainvoke/postgres.h>
 
-#include "postgres/postgres.h"
+#include "storage/postgres/postgres.h"
 #include "../tests/support/postgres.h"
 
 enum { BYTES = 256, MOST = 256, TIMES = 40 };

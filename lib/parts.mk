@@ -3,10 +3,9 @@
 
 # The core, liblambdainvoke, exports what lib/symbols.txt lists.
 sources_in = $(sort $(wildcard $(foreach d,$(1),lib/$(d)/*.c lib/$(d)/*/*.c)))
-CORE_SRC := $(call sources_in,base json broker schedule match queue store retry destination engine trigger service samples source lanes \
-	durable executor open)
+CORE_SRC := $(call sources_in,base json schedule match backend engine trigger service samples mapping durable executor connector/mq) lib/open.c
 # The core does not export its utilities, so each shared part and each program links the ones that it uses (low.a).
-LOW_SRC := $(call sources_in,base json broker) lib/engine/names.c lib/source/event_sqs.c lib/source/event_log.c
+LOW_SRC := $(call sources_in,base json connector/mq)
 
 # Releases 0.1 and 0.2 had these libraries, whose code is now in the core. NAME.so.0 is a stub for programs that were linked with it: it
 # has the released symbol versions and depends on the core. (A symbolic link would not do, because ldconfig leaves it out of its cache.)
@@ -18,17 +17,17 @@ MERGED := match services samples sources durable executor
 #   needs   packages, as pkg-config calls them, without which it is left out
 #   may     packages that it uses where they are there
 #
-# name   | folder      | uses     | needs   | may                | what it is, for pkg-config
+# name   | folder                 | uses | needs          | may                     | what it is, for pkg-config
 define PARTS_TABLE
-api      | lib/api     |          |         | libcjson nettle minizip | The Lambda API of liblambdainvoke: a request in, a response out
-template | lib/template | api      |       | libcjson yaml-0.1  | SAM and CloudFormation templates as calls of the Lambda API
-aws      | lib/aws     |          | libcurl |                    | Clients of AWS services for liblambdainvoke: queues as event sources, and destinations
-amqp     | lib/amqp    |          | librabbitmq |                | Queues of RabbitMQ as event sources of liblambdainvoke
-activemq | lib/activemq |         | libqpid-proton |             | Queues of ActiveMQ as event sources of liblambdainvoke
-mongo    | lib/mongo   |          | $(MONGOC) |             | Change streams of DocumentDB and MongoDB as event sources of liblambdainvoke
-kafka    | lib/kafka   |          | rdkafka |                    | Topics of Apache Kafka as event sources of liblambdainvoke
-sqlite   | lib/sqlite  |          | sqlite3 |                    | A durable queue and store of liblambdainvoke in one SQLite file
-postgres | lib/postgres |         | libpq   |                    | A queue and store of liblambdainvoke in PostgreSQL, for many hosts
+api      | lib/api                |      |                | libcjson nettle minizip | The Lambda API of liblambdainvoke: a request in, a response out
+template | lib/template           | api  |                | libcjson yaml-0.1       | SAM and CloudFormation templates as calls of the Lambda API
+aws      | lib/connector/aws      |      | libcurl        |                         | Clients of AWS services for liblambdainvoke: queues as event sources, and destinations
+amqp     | lib/connector/rabbitmq |      | librabbitmq    |                         | Queues of RabbitMQ as event sources of liblambdainvoke
+activemq | lib/connector/activemq |      | libqpid-proton |                         | Queues of ActiveMQ as event sources of liblambdainvoke
+mongo    | lib/connector/mongo    |      | $(MONGOC)      |                         | Change streams of DocumentDB and MongoDB as event sources of liblambdainvoke
+kafka    | lib/connector/kafka    |      | rdkafka        |                         | Topics of Apache Kafka as event sources of liblambdainvoke
+sqlite   | lib/storage/sqlite     |      | sqlite3        |                         | A durable queue and store of liblambdainvoke in one SQLite file
+postgres | lib/storage/postgres   |      | libpq          |                         | A queue and store of liblambdainvoke in PostgreSQL, for many hosts
 endef
 
 # What a part's sources are told.
@@ -49,6 +48,8 @@ part_packages = $(strip $(call part_cell,$(1),4) $(foreach p,$(call part_cell,$(
 part_about = $(call part_cell,$(1),6)
 part_src = $(sort $(wildcard $(call part_dir,$(1))/*.c $(call part_dir,$(1))/*/*.c))
 PARTS_MADE := $(foreach p,$(PARTS),$(if $(call part_lacks,$(p)),,$(p)))
+HAVE_SQLITE := $(filter sqlite,$(PARTS_MADE))
+HAVE_POSTGRES := $(filter postgres,$(PARTS_MADE))
 PARTS_SRC := $(sort $(foreach p,$(PARTS_MADE),$(call part_src,$(p))))
 
 # ---- how a part is made

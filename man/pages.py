@@ -2,6 +2,7 @@
 lambdainvoke-triggers(7) from what the program says: `make man` after a change of one of them. The comments of the headers are the
 only source of the text."""
 import json
+import glob
 import os
 import re
 import subprocess
@@ -443,9 +444,9 @@ ID = r"\b(?:%s)-\d+" % "|".join(area for area, _ in AREAS)
 def tests_by_id():
     """Spec ids in the names of the Check tests, and of functions that try real clients: (area, number) -> names."""
     found = {}
-    for folder, file_of, test_of in (("tests", r"test_\w+\.c$", r"^START_TEST\((\w+)\)"),
-                                     ("tests/integration", r"\w+\.py$", r"^def (test_\w+)\(")):
-        files = sorted(f for f in os.listdir(os.path.join(ROOT, folder)) if re.match(file_of, f))
+    for folder, file_of, test_of in (("tests/suites", "*/test_*.c", r"^START_TEST\((\w+)\)"),
+                                     ("tests/integration", "*.py", r"^def (test_\w+)\(")):
+        files = sorted(glob.glob(os.path.join(ROOT, folder, file_of)), key=os.path.basename)
         for name in (name for f in files for name in re.findall(test_of, read(folder, f), re.M)):
             for area, numbers in re.findall(r"(?:^test|_)_?(inv|rel|trg|esm|pat|dur)((?:_\d+)+)", name):
                 ids = [int(n) for n in numbers.split("_")[1:]]
@@ -483,7 +484,7 @@ def semantics_page(rows):
     page = ['.\\" Made by man/pages.py from man/semantics.tsv', ".Dd " + DATE, ".Dt LAMBDAINVOKE-SEMANTICS 7", ".Os", ".Sh NAME",
             ".Nm lambdainvoke-semantics", ".Nd what the library promises, and the test that shows it", ".Sh DESCRIPTION"]
     page += fill("Each statement has a number, under which tests, manual pages and the source speak of it, and the name of a test "
-                 "that fails when it is not so. The file of a test is tests/test_TOPIC.c, which make check T=TOPIC runs, or in tests/integration. What is not "
+                 "that fails when it is not so. The file of a test is tests/suites/*/test_TOPIC.c, which make check T=TOPIC runs, or in tests/integration. What is not "
                  "listed here is not promised.")
     for area, title in AREAS:
         page += [".Ss " + title, ".Bd -ragged", ".Bl -tag -width Ds"]
@@ -499,6 +500,8 @@ def ids_in_sources():
     found = {}
     for top in "include", "lib":
         for folder, _, files in sorted(os.walk(os.path.join(ROOT, top))):
+            if os.path.relpath(folder, ROOT).startswith(("lib/server", "lib/cli")):    # programs, not the library
+                continue
             for path in (os.path.relpath(os.path.join(folder, f), ROOT) for f in sorted(files) if f.endswith((".c", ".h"))):
                 for id_ in re.findall(ID, read(path)):
                     found.setdefault(id_, path)

@@ -4,7 +4,7 @@
 # ---- the jobs
 
 scripts = $(patsubst tests/%.sh,%,$(sort $(wildcard tests/$(1)/*.sh)))
-SUITE_JOBS := $(patsubst tests/test_%.c,suite/%,$(TEST_SRC))
+SUITE_JOBS := $(addprefix suite/,$(SUITES))
 PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(EXAMPLE_PROGS))
 SCRIPT_JOBS := $(foreach folder,house compat integration packages,$(call scripts,$(folder)))
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))

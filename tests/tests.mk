@@ -4,9 +4,10 @@
 
 # Suites of a part that is not made are left out with it.
 PARTS_LACKED := $(filter-out $(PARTS_MADE),$(PARTS))
-TEST_SRC := $(filter-out $(PARTS_LACKED:%=tests/test_%.c) $(foreach p,$(PARTS_LACKED),tests/test_$(p)_%.c) $(if $(HAVE_SQLITE),,tests/test_durable.c tests/test_local_queue_lives.c) \
-	$(if $(filter kafka,$(PARTS_LACKED)),tests/test_schema.c), \
-	$(sort $(wildcard tests/test_*.c)))
+suites = $(wildcard $(patsubst %,tests/suites/*/test_%.c,$(1)))
+TEST_SRC := $(sort $(filter-out $(call suites,$(PARTS_LACKED) $(PARTS_LACKED:%=%_*) $(if $(HAVE_SQLITE),,durable local_queue_lives) \
+	$(if $(filter kafka,$(PARTS_LACKED)),schema)),$(call suites,*)))
+SUITES := $(sort $(patsubst test_%.c,%,$(notdir $(TEST_SRC))))
 TEST_HELP_SRC := $(sort $(wildcard tests/contract/*.c tests/support/*.c))
 NAIVE_SRC := $(filter tests/support/naive_%,$(TEST_HELP_SRC))
 TEST_PROG := $(if $(call have,check),$(O)/tests/check)
@@ -16,16 +17,17 @@ FUZZ_TESTS := $(patsubst tests/%.c,$(O)/tests/%,$(FUZZ_SRC))
 
 # The suites are compiled without optimization: that takes a third of the time, and they spend their own time in the library.
 $(call objects,tests/main.c $(TEST_SRC) $(TEST_HELP_SRC)): private OPTIMIZE := -O0
+$(call objects,$(TEST_SRC)): private OUR_CPPFLAGS += -Itests
 
-# The list of suites: each tests/test_TOPIC.c has Suite *suite_TOPIC(void).
+# The list of suites: each tests/suites/*/test_TOPIC.c has Suite *suite_TOPIC(void).
 $(O)/tests/suites.h: $(O)/sources
-	@mkdir -p $(@D); { echo '/* made from the names of tests/test_*.c */'; \
-	for t in $(patsubst tests/test_%.c,%,$(TEST_SRC)); do echo "SUITE($$t)"; done; } > $@
+	@mkdir -p $(@D); { echo '/* made from the file names in tests/suites */'; \
+	for t in $(SUITES); do echo "SUITE($$t)"; done; } > $@
 $(O)/obj/tests/main.o: MORE_CPPFLAGS := -I$(O)/tests
 $(O)/obj/tests/main.o: $(O)/tests/suites.h
 
-$(call objects,$(wildcard tests/test_postgres*.c)): MORE_CPPFLAGS := $(call pkg,cflags,libpq)
-$(call objects,$(wildcard tests/test_mongo*.c)): MORE_CPPFLAGS := $(call pkg,cflags,$(MONGOC))
+$(call objects,$(call suites,postgres*)): MORE_CPPFLAGS := $(call pkg,cflags,libpq)
+$(call objects,$(call suites,mongo*)): MORE_CPPFLAGS := $(call pkg,cflags,$(MONGOC))
 
 # tests/support/count.c stands between the library and these.
 COUNTED := $(patsubst %,-Wl$(comma)--wrap=%,pthread_mutex_lock pthread_mutex_trylock malloc calloc realloc)
@@ -33,7 +35,7 @@ $(O)/tests/check: $(call objects,tests/main.c $(TEST_SRC) $(TEST_HELP_SRC)) $(PA
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) $(COUNTED) -o $@ $(filter %.o,$^) $(ALL_A) $(call pkg,libs,check)
 
-# What the host loads to be a world of tests/test_worlds*.c.
+# What the host loads to be a world of tests/suites/*/test_worlds*.c.
 WORLDS := $(if $(HOST),$(O)/tests/worlds.so)
 $(WORLDS): $(call objects,tests/worlds/module.c tests/support/furnish.c) $(CORE_SO)
 	$(call say,LD,$@)

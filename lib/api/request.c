@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "api/request.h"
-#include "engine/names.h"
+#include "base/format/names.h"
 
 static lii_request *take_spare(li_api *api)
 {

@@ -122,7 +122,7 @@ li_status lii_store_each(li_engine *engine, li_slice table, int32_t (*each)(void
                          void *user);
 
 /* What a registry keeps in the store lives from the engine's first step or start on, though nobody asks for it: functions, queues
- * and kinds of parts are there by then. The registry takes part by a row in lib/open/open.c. */
+ * and kinds of parts are there by then. The registry takes part by a row in lib/open.c. */
 typedef struct lii_stored {
     const char *table;                     /* of the store; NULL: the end of the list */
     li_status (*live)(li_engine *engine);  /* called without a lock when the table has rows. An error: again a second later */

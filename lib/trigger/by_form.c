@@ -2,7 +2,7 @@
  * lets the service in (TRG-20, 194, 195). */
 #include "trigger/by_form.h"
 
-#include "engine/names.h"
+#include "base/format/names.h"
 
 static const char latest[] = "$LATEST";
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "engine/names.h"
+#include "base/format/names.h"
 #include "trigger/trigger.h"
 
 const char *li_trigger_get_id(const li_trigger *trigger)

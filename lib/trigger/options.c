@@ -2,8 +2,8 @@
  * equal members, the event by its template. */
 #include <stdio.h>
 
+#include "base/format/names.h"
 #include "base/time.h"
-#include "engine/names.h"
 #include "trigger/trigger.h"
 
 enum { ARN_MAX = 1024 };

@@ -2,8 +2,8 @@
  * (TRG-14..20). */
 #include <stdio.h>
 
+#include "base/format/names.h"
 #include "base/options.h"
-#include "engine/names.h"
 #include "trigger/policy.h"
 
 enum { POLICY_MAX = 20480, NAME_SIZE = LII_POLICY_NAME_SIZE };

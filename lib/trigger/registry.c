@@ -1,7 +1,7 @@
 /* registry.c - the registry of triggers of an engine: made, read from the store, found by id, by source and in order of creation. */
 #include <stdio.h>
 
-#include "engine/names.h"
+#include "base/format/names.h"
 #include "trigger/dispatch.h"
 #include "trigger/firing.h"
 #include "trigger/trigger.h"

@@ -2,8 +2,8 @@
 #include "trigger/trigger.h"
 
 #include "base/crc.h"
+#include "base/format/names.h"
 #include "base/options.h"
-#include "engine/names.h"
 #include "trigger/by_form.h"
 #include "trigger/firing.h"
 #include "trigger/policy.h"

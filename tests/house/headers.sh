@@ -3,7 +3,7 @@
 cd "$(dirname "$0")/../.." || exit 1
 CC=${CC:-cc} CXX=${CXX:-c++}
 bad=0 n=0
-parts=$(sed -n 's/^# headers: *//p' lib/*/symbols.txt)   # included one by one, not by lambdainvoke.h
+parts=$(sed -n 's/^# headers: *//p' $(find lib/*/ -name symbols.txt))   # included one by one, not by lambdainvoke.h
 for header in include/lambdainvoke/*.h include/lambdainvoke/contract/*.h; do
     name=${header#include/}
     n=$((n + 1))

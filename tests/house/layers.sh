@@ -14,52 +14,50 @@ trap 'rm -rf "$work"' EXIT
 folders='
 base
 json base
+base/format base json
 match base json
 schedule base json
-queue base json
-store base json
-retry base json
-destination base json
+backend/queue base json
+backend/store base json
+backend/retry base json
+backend/destination base json
 engine base json
 trigger base json schedule match
-source base json match
-open base trigger source
+mapping base json match
+mapping/local base json mapping
+open.c trigger mapping
 service base json schedule match trigger
+samples base json
+durable base json
+executor base
 api base json
 template base json
-lanes base json source
-durable base json source
-aws base json source
-executor base
-sqlite base json
-postgres base json
-kafka base json source
-broker base json
-amqp base json broker
-activemq base json broker
-mongo base json
-samples base json
+storage/sqlite base json
+storage/postgres base json
+connector/aws base json
+connector/kafka base json
+connector/mongo base json
+connector/mq base json
+connector/rabbitmq base json connector/mq
+connector/activemq base json connector/mq
+server base json
+cli base json
 '
-# headers that more may include: the door of the engine, and what an engine is made of
+# Single headers that a folder may include as well. Whoever may include json/ may include base/format/ too.
 more='
 engine engine/extend.h
-engine engine/names.h
-engine queue/local_queue.h
-engine destination/local_queue.h
-engine destination/function.h
-destination queue/local_queue.h
-source queue/local_queue.h
+engine backend/queue/local_queue.h
+engine backend/destination/local_queue.h
+engine backend/destination/function.h
+backend/destination backend/queue/local_queue.h
 trigger engine/extend.h
-trigger engine/names.h
-source engine/extend.h
-open engine/extend.h
-source engine/names.h
+mapping engine/extend.h
+mapping backend/queue/local_queue.h
+mapping/local engine/extend.h
+mapping/local backend/queue/local_queue.h
 service engine/extend.h
-service engine/names.h
-api engine/names.h
-samples trigger/template.h
-lanes engine/extend.h
 durable engine/extend.h
+samples trigger/template.h
 '
 # the rooms of the engine, the highest first; the whole (engine/*.c) stands above them
 rooms='settings call event environment invocation function base'
@@ -69,6 +67,7 @@ includes() # a folder like lib: lines "FILE HEADER" for each private include tha
     (cd "$1" && grep -rHo --include='*.[ch]' '^#include "[^"]*"' .) | sed 's|^\./||; s|:#include "| |; s|"$||' |
         awk -v folders="$folders" -v more="$more" -v rooms="$rooms" '
             function room(path, part) { return split(path, part, "/") > 2 ? part[2] : "" }
+            function folder(path, part) { split(path, part, "/"); return (part[1] "/" part[2], part[1] "/" part[2]) in may ? part[1] "/" part[2] : part[1] }
             BEGIN {
                 n = split(folders, line, "\n")
                 for (i = 1; i <= n; i++) { m = split(line[i], word, " "); for (j = 1; j <= m; j++) may[word[1], word[j]] = 1 }
@@ -79,7 +78,9 @@ includes() # a folder like lib: lines "FILE HEADER" for each private include tha
                 level[""] = n + 1
             }
             {
-                from = to = $1; sub(/\/.*/, "", from); to = $2; sub(/\/.*/, "", to)
+                from = folder($1); to = folder($2)
+                if ($2 !~ /\//) next
+                if (to == "base/format" && (from, "json") in may || from == "mapping" && to == "mapping/local") next
                 if ((from " " $2) in door) next
                 if (!((from, to) in may) || to == "engine" && level[room($2)] > level[room($1)]) print $1, $2
             }'
@@ -123,9 +124,9 @@ calls() # a folder of objects: lines "CALLER FUNCTION CALLED" for each call insi
 
 if [ "${1:-}" = --mutants ]; then
     CC=${CC:-cc}
-    mkdir -p "$work/lib/engine/base" "$work/lib/queue" "$work/o/base" "$work/o/event"
+    mkdir -p "$work/lib/engine/base" "$work/lib/backend/queue" "$work/o/base" "$work/o/event"
     echo '#include "engine/event/event.h"' > "$work/lib/engine/base/timers.c"
-    echo '#include "engine/base/state.h"' > "$work/lib/queue/memory.c"
+    echo '#include "engine/base/state.h"' > "$work/lib/backend/queue/memory.c"
     [ "$(includes "$work/lib" | wc -l)" = 2 ] || { echo 'an include that goes up is not seen'; exit 1; }
     echo 'void up(void); void down(void); void down(void) { up(); }' | $CC -c -x c - -o "$work/o/base/timers.o"
     echo 'void up(void); void down(void); void up(void) { down(); }' | $CC -c -x c - -o "$work/o/event/lane.o"

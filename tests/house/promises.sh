@@ -1,4 +1,4 @@
-# What the library promises about itself: it never ends the process and never prints; the host stays thin; the project
+# What the library promises about itself: it never ends the process and never prints; the project
 # speaks of itself alone.
 so=$BUILD/liblambdainvoke.so
 if [ -f "$so" ] && [ -z "${SAN:-}" ]; then
@@ -12,17 +12,9 @@ if [ -f "$so" ] && [ -z "${SAN:-}" ]; then
     [ -z "$bad" ] || { echo "the library needs: $bad"; exit 1; }
     ! grep '^Requires' "$BUILD/lambdainvoke.pc" || { echo 'lambdainvoke.pc requires what the library does not'; exit 1; }
 fi
-# The host is a user like any other: it includes public headers only.
-bad=$(find examples/host -type f -name '*.[ch]' | while read -r file; do
-    sed -n 's/^ *# *include *[<"]\([^>"]*\)[>"].*/\1/p' "$file" | while read -r header; do
-        case $header in ../*) ;; *) [ -e "lib/$header" ] || continue ;; esac
-        echo "$file includes $header, which is not public"
-    done
-done)
-[ -z "$bad" ] || { echo "$bad"; exit 1; }
 lines=$(wc -l <examples/minimal/minimal.c)
 [ "$lines" -lt 30 ] || { echo "minimal.c has $lines lines"; exit 1; }
 bad=$(grep -rnE '/(home|root|work)/|shared/(spec|accept|data|DESIGN|STYLE)' --include='*.[ch]' --include='*.cc' --include='*.py' --include='*.sh' \
     --include='*.md' --include=Makefile --include='*.mk' . 2>/dev/null | grep -v '^./build' | grep -v 'tests/house/')
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
-echo 'no exit, no print; the server includes public headers only'
+echo 'no exit, no print'

@@ -45,9 +45,9 @@ headers_of() # symbols.txt of a part: the headers that its line "# headers: ..."
     sed -n 's/^# headers: *//p' "$1" | tr ' ' '\n' | sed 's|^|include/lambdainvoke/|'
 }
 
-for list in lib/*/symbols.txt; do headers_of "$list"; done > "$dir/of-parts"
+for list in $(find lib/*/ -name symbols.txt); do headers_of "$list"; done > "$dir/of-parts"
 part lib/symbols.txt "$BUILD/liblambdainvoke.so" $(ls include/lambdainvoke/*.h | grep -vxF -f "$dir/of-parts")
-for list in lib/*/symbols.txt; do
+for list in $(find lib/*/ -name symbols.txt); do
     name=$(sed -n '1s/.*liblambdainvoke-\([a-z]*\).*/\1/p' "$list")
     case $LEFT_OUT in
         *liblambdainvoke-"$name"~*) declared $(headers_of "$list") >> "$dir/all" ;;

@@ -19,7 +19,7 @@ ${CC:-cc} ${SAN:+-fsanitize=$SAN} -Iinclude "$tmp/version.c" -o "$tmp/version" -
 "$tmp/version" >"$tmp/said" && read -r text number <"$tmp/said" || exit 1
 [ "$text" = "$number" ] || fail "LI_VERSION_TEXT is $text, but LI_VERSION_NUMBER means $number (include/lambdainvoke/types.h)"
 
-symbols() { cat "$1"/lib/symbols.txt "$1"/lib/*/symbols.txt | grep '^li_' | sort; }
+symbols() { find "$1"/lib -name symbols.txt -exec cat {} + | grep '^li_' | sort; }
 newest=$(symbols . | cut -d ' ' -f 2 | sort -V | tail -n 1)
 [ "$newest" = "${text%.*}" ] || fail "li_version() is $text, but the newest symbol version is li_$newest"
 

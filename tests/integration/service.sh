@@ -4,6 +4,6 @@ command -v systemd-analyze >/dev/null || { echo 'systemd-analyze is missing'; ex
 [ -x "${BUILD:-build}/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-sed "s|@BINDIR@|$(cd "${BUILD:-build}" && pwd)|" examples/host/lambdainvoked.service > "$folder/lambdainvoked.service"
+sed "s|@BINDIR@|$(cd "${BUILD:-build}" && pwd)|" lib/packaging/lambdainvoked.service > "$folder/lambdainvoked.service"
 said=$(systemd-analyze verify --man=no "$folder/lambdainvoked.service" 2>&1) && [ -z "$said" ] || { echo "$said"; exit 1; }
 echo 'systemd finds nothing to say'

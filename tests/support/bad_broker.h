@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "broker/broker.h"
+#include "connector/mq/broker.h"
 
 /* ---- whom a source tells */
 

@@ -9,7 +9,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#include "mongo/mongo.h"
+#include "connector/mongo/mongo.h"
 
 enum { MONGO_CHANGES = 1000, MONGO_CONNECTIONS = 16, MONGO_BEGAN = 1767139200, MONGO_QUERY = 2004, MONGO_MESSAGE = 2013 };
 

@@ -4,7 +4,7 @@
 
 #include <poll.h>
 
-#include "mongo/mongo.h"
+#include "connector/mongo/mongo.h"
 #include "stored.h"
 
 #define CLUSTER "arn:aws:rds:us-east-1:000000000000:cluster:shop"

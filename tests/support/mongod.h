@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "certificate.h"
-#include "mongo/mongo.h"
+#include "connector/mongo/mongo.h"
 
 enum { MONGOD_LOG_MB = 16, MONGOD_TRIES = 1200 };
 

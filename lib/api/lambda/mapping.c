@@ -1,6 +1,6 @@
 /* mapping.c - the operations on event source mappings (ESM-1..38). */
 #include "api/lambda/mapping.h"
-#include "engine/names.h"
+#include "base/format/names.h"
 
 #include <cjson/cJSON.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* mapping_properties.c - event source mappings as AWS writes them: read from a body, written to an answer (ESM-9, 13, 30..37). */
 #include "api/lambda/mapping.h"
-#include "engine/names.h"
+#include "base/format/names.h"
 
 #include <cjson/cJSON.h>
 #include <stdio.h>

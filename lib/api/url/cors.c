@@ -1,6 +1,6 @@
 /* cors.c - what pages of other origins may do with a function URL (INV-542..544). */
 #include "api/url/url.h"
-#include "json/cors.h"
+#include "base/format/cors.h"
 
 static void add(void *user, const char *name, const char *value, size_t len)
 {

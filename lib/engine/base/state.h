@@ -16,6 +16,7 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
+#include "backend/queue/local_queue.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/error.h"
@@ -30,7 +31,6 @@
 #include "engine/base/limits.h"
 #include "engine/base/thread.h"
 #include "engine/extend.h"
-#include "queue/local_queue.h"
 
 /* Functions by their plain names (function/index.c). */
 typedef struct lii_index_table lii_index_table;

@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "destination/function.h"
-#include "destination/local_queue.h"
+#include "backend/destination/function.h"
+#include "backend/destination/local_queue.h"
+#include "backend/queue/local_queue.h"
 #include "engine/event/event.h"
-#include "queue/local_queue.h"
 
 enum { TARGET_MAX = 1024 };
 

@@ -9,8 +9,8 @@
 #ifndef LII_ENGINE_FUNCTION_FUNCTION_H
 #define LII_ENGINE_FUNCTION_FUNCTION_H
 
+#include "base/format/names.h"
 #include "engine/base/state.h"
-#include "engine/names.h"
 
 enum { LII_FAST = 8 };           /* slots of a version */
 

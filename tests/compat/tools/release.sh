@@ -31,7 +31,7 @@ renew() # folder, files...: empties the folder if the files or the compilers are
     sum=$({ echo "${CC:-} ${CXX:-} ${LEFT_OUT:-}"; cat "$0" tests/compat/tools/release.sh "$@"; } | cksum)
     [ "$(cat "$folder/sum" 2>/dev/null)" = "$sum" ] || { rm -rf "$folder" && mkdir -p "$folder" && echo "$sum" >"$folder/sum"; }
 }
-renew "$cache/rebuilt" include/lambdainvoke/*.h* include/lambdainvoke/*/*.h lib/symbols.txt lib/*/symbols.txt
+renew "$cache/rebuilt" include/lambdainvoke/*.h* include/lambdainvoke/*/*.h $(find lib -name symbols.txt)
 renew "$cache/linked"
 
 # ---- the release's libraries, without code

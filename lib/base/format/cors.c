@@ -1,0 +1,111 @@
+/* cors.c - which headers let the page of another origin go on (INV-542..544). */
+#include "base/format/cors.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/buf.h"
+
+static lii_json_value member(const lii_cors *cors, const char *name)
+{
+    return lii_json_get(cors->allowed, name, strlen(name));
+}
+
+/* Whether a list has a word, in any case, or a star. is_pattern: a star may also end what the word begins with. */
+static int allows(lii_json_value list, li_slice word, int is_pattern)
+{
+    lii_json_value one;
+    char text[260];
+    size_t at = 0, n;
+
+    while (lii_json_next(list, &at, NULL, &one)) {
+        n = lii_json_text(one, text, sizeof text);
+        if (n == 0 || n > sizeof text)
+            continue;
+        if ((n == 1 && text[0] == '*') || (n == word.len && strncasecmp(text, word.ptr, n) == 0))
+            return 1;
+        if (is_pattern && text[n - 1] == '*' && word.len >= n && strncasecmp(text, word.ptr, n - 1) == 0)
+            return 1;
+    }
+    return 0;
+}
+
+static int allows_all(lii_json_value list, li_slice words)
+{
+    size_t i = 0, n;
+
+    while (i < words.len) {
+        const char *comma = memchr(words.ptr + i, ',', words.len - i);
+
+        n = comma ? (size_t)(comma - words.ptr) : words.len;
+        while (i < n && words.ptr[i] == ' ')
+            i++;
+        while (n > i && words.ptr[n - 1] == ' ')
+            n--;
+        if (n > i && !allows(list, lii_slice(words.ptr + i, n - i), 0))
+            return 0;
+        i = comma ? (size_t)(comma - words.ptr) + 1 : words.len;
+    }
+    return 1;
+}
+
+static void add_list(lii_json_value list, const char *name, lii_cors_header add, void *user)
+{
+    lii_json_value one;
+    size_t at = 0;
+    lii_buf text;
+
+    lii_buf_init(&text, &lii_malloc_allocator);
+    while (lii_json_next(list, &at, NULL, &one)) {
+        lii_buf_add_z(&text, text.len ? "," : "");
+        if (lii_buf_reserve(&text, one.len) == LI_OK)
+            text.len += lii_json_text(one, text.data + text.len, one.len);
+    }
+    if (text.len > 0 && !memchr(text.data, '\n', text.len) && !memchr(text.data, '\r', text.len))
+        add(user, name, text.data, text.len);
+    lii_buf_fini(&text);
+}
+
+/* The origin that may, and whether with credentials. */
+static void add_origin(const lii_cors *cors, lii_cors_header add, void *user)
+{
+    int is_any = allows(member(cors, "AllowOrigins"), LII_S("*"), 0);
+
+    add(user, "Access-Control-Allow-Origin", is_any ? "*" : cors->origin.ptr, is_any ? 1 : cors->origin.len);
+    if (!is_any)
+        add(user, "Vary", "Origin", 6);
+    if (member(cors, "AllowCredentials").type == LII_JSON_TRUE)
+        add(user, "Access-Control-Allow-Credentials", "true", 4);
+}
+
+static int allows_origin(const lii_cors *cors)
+{
+    return cors->origin.ptr && allows(member(cors, "AllowOrigins"), cors->origin, cors->is_api);
+}
+
+static int is_open(const lii_cors *cors, lii_json_value list)
+{
+    return cors->is_api && list.type == LII_JSON_NONE;
+}
+
+void lii_cors_preflight(const lii_cors *cors, lii_cors_header add, void *user)
+{
+    lii_json_value methods = member(cors, "AllowMethods"), headers = member(cors, "AllowHeaders"), age = member(cors, "MaxAge");
+
+    if (!allows_origin(cors) || (!is_open(cors, methods) && !allows(methods, cors->method, 0)) ||
+        (!is_open(cors, headers) && !allows_all(headers, cors->headers)))
+        return;
+    add_origin(cors, add, user);
+    add_list(methods, "Access-Control-Allow-Methods", add, user);
+    add_list(headers, "Access-Control-Allow-Headers", add, user);
+    if (age.type == LII_JSON_NUMBER)
+        add(user, "Access-Control-Max-Age", age.ptr, age.len);
+}
+
+void lii_cors_answer(const lii_cors *cors, lii_cors_header add, void *user)
+{
+    if (!allows_origin(cors))
+        return;
+    add_origin(cors, add, user);
+    add_list(member(cors, "ExposeHeaders"), "Access-Control-Expose-Headers", add, user);
+}

@@ -1,0 +1,10 @@
+# cli.mk - builds lambdainvoke, the command-line tool.
+
+CLI_SRC := $(call sources_in,cli)
+CLI := $(O)/lambdainvoke
+
+# The command line reads JSON with the library's own scanner.
+$(call objects,$(CLI_SRC)): MORE_CPPFLAGS := $(if $(HAVE_SQLITE),-DCLI_SQLITE=1) $(if $(HAVE_POSTGRES),-DCLI_POSTGRES=1)
+$(O)/lambdainvoke: $(call objects,$(CLI_SRC)) $(O)/low.a $(CORE_SO) $(PARTS_SO)
+	$(call say,LD,$@)
+	$(Q)$(LINK) $(RPATH) -o $@ $(filter %.o,$^) $(ALL_SO) $(O)/low.a $(CJSON_LIBS)

@@ -1,0 +1,283 @@
+/* durable.c - lambdainvoke durable: the executions of a host. */
+#include "cli/durable.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include <lambdainvoke/durable.h>
+#include <lambdainvoke/lambdainvoke.h>
+
+#include "cli/cli.h"
+#include "cli/http.h"
+#include "json/write.h"
+
+#define EXECUTION "/2025-12-01/durable-executions/"
+typedef struct request {
+    const char *endpoint, *payload, *error;
+    int is_heartbeat;
+    char **words;
+    int n_words;
+    char arn[LI_DURABLE_ARN_SIZE];
+} request;
+
+static int read_options(request *r, int argc, char **argv)
+{
+    const cli_option options[] = { { "endpoint", &r->endpoint, NULL }, { "payload", &r->payload, NULL }, { "error", &r->error, NULL },
+                                   { "heartbeat", NULL, &r->is_heartbeat }, { NULL, NULL, NULL } };
+    int first, c;
+
+    memset(r, 0, sizeof *r);
+    first = cli_read_options("durable", options, argc, argv);
+    if (first < 0)
+        return CLI_USAGE;
+    r->words = argv + first;
+    r->n_words = argc - first;
+    for (c = 1; c < argc; c++)
+        if (cli_check_text("durable", argv[c]) != CLI_OK)
+            return CLI_USAGE;
+    for (c = 1; c < r->n_words; c++)
+        if (!r->words[c][0])
+            return cli_usage("durable", "an empty argument after", r->words[c - 1]);
+    if ((r->payload != NULL) + (r->error != NULL) + r->is_heartbeat > 1)
+        return cli_usage("durable", "one of --payload, --error and --heartbeat", NULL);
+    return CLI_OK;
+}
+
+/* path is freed. CLI_OK: the host has done it, and reply has its words; free their text. */
+static int ask(const request *r, const char *method, char *path, const char *body, size_t len, cli_reply *reply)
+{
+    char message[400];
+    int status = path ? cli_http("durable", r->endpoint, method, path, "Content-Type: application/json\r\n", body, len, reply) : CLI_FAILED;
+
+    free(path);
+    if (status != CLI_OK || reply->status < 300)
+        return status;
+    cli_http_message(reply, message, sizeof message);
+    cli_tame(message);
+    cli_fail("durable", "the host answers %d%s%s", reply->status, message[0] ? ": " : "", message);
+    free(reply->text);
+    return CLI_FAILED;
+}
+
+lii_json_value cli_member(lii_json_value object, const char *name)
+{
+    return lii_json_get(object, name, strlen(name));
+}
+
+void cli_print_time(double seconds)
+{
+    time_t t = (time_t)seconds;
+    struct tm parts;
+    char text[32];
+
+    if (gmtime_r(&t, &parts) && strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &parts) > 0)
+        fputs(text, stdout);
+}
+
+/* ---- list */
+
+static int list(const request *r)
+{
+    char *path = r->n_words == 2 ? cli_path("durable", "/_lambdainvoke/executions?function=", r->words[1], NULL) : strdup("/_lambdainvoke/executions");
+    lii_json_value all, key, one;
+    cli_reply reply;
+    size_t at = 0;
+
+    if (ask(r, "GET", path, NULL, 0, &reply) != CLI_OK)
+        return CLI_FAILED;
+    if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) != 0) {
+        free(reply.text);
+        return cli_fail("durable", "the answer is not JSON");
+    }
+    all = cli_member(lii_json_root(reply.body, reply.body_len), "Executions");
+    while (lii_json_next(all, &at, &key, &one)) {
+        cli_print_text(cli_member(one, "Status"), 20);
+        putchar('\t');
+        cli_print_time(strtod(cli_member(one, "StartTimestamp").ptr, NULL));
+        putchar('\t');
+        cli_print_text(cli_member(one, "DurableExecutionArn"), 1000);
+        putchar('\n');
+    }
+    free(reply.text);
+    return cli_flush("durable");
+}
+
+/* ---- show, export: all pages as one history */
+
+static int add_page(lii_buf *out, const cli_reply *reply, char marker[64])
+{
+    lii_json_value next;
+    size_t n;
+
+    if (lii_json_check(reply->body, reply->body_len, LII_JSON_DEPTH, NULL) != 0)
+        return cli_fail("durable", "the answer is not JSON");
+    if (!cli_history_add(out, lii_json_root(reply->body, reply->body_len), &next))
+        return cli_fail("durable", "the answer is no history");
+    n = next.type == LII_JSON_STRING ? lii_json_text(next, marker, 63) : 0;
+    marker[n < 64 ? n : 0] = '\0';
+    return CLI_OK;
+}
+
+static int read_history(const request *r, lii_buf *out)
+{
+    char marker[64] = "";
+    cli_reply reply;
+    int status;
+
+    cli_history_begin(out);
+    do {
+        status = ask(r, "GET", cli_path("durable", EXECUTION, r->words[1], "/history?IncludeExecutionData=true&MaxItems=1000&Marker=", marker, NULL),
+                     NULL, 0, &reply);
+        if (status == CLI_OK) {
+            status = add_page(out, &reply, marker);
+            free(reply.text);
+        }
+    } while (status == CLI_OK && marker[0]);
+    return status == CLI_OK ? cli_history_end(out, (lii_json_value){ NULL, 0, LII_JSON_NONE }) : status;
+}
+
+static int print_head(const request *r)
+{
+    lii_json_value root;
+    cli_reply reply;
+
+    if (ask(r, "GET", cli_path("durable", EXECUTION, r->words[1], "?IncludeExecutionData=false", NULL), NULL, 0, &reply) != CLI_OK)
+        return CLI_FAILED;
+    if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) == 0) {
+        root = lii_json_root(reply.body, reply.body_len);
+        cli_print_text(cli_member(root, "DurableExecutionName"), 64);
+        printf("  ");
+        cli_print_text(cli_member(root, "Status"), 12);
+        putchar('\n');
+    }
+    free(reply.text);
+    return CLI_OK;
+}
+
+static int show(const request *r)
+{
+    int is_export = strcmp(r->words[0], "export") == 0, status;
+    lii_buf history;
+
+    status = read_history(r, &history);
+    if (status == CLI_OK && is_export)
+        fwrite(history.data, 1, history.len, stdout);
+    else if (status == CLI_OK && (status = print_head(r)) == CLI_OK)
+        status = cli_time_line(history.data, history.len);
+    lii_buf_fini(&history);
+    return status == CLI_OK ? cli_flush("durable") : status;
+}
+
+/* ---- stop, pause, resume, answer, replay */
+
+static char *write_error(const char *message, size_t *len)
+{
+    lii_json_writer w;
+    lii_buf out;
+
+    lii_buf_init(&out, &lii_malloc_allocator);
+    lii_json_begin(&w, &out);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "ErrorType", "Error", LI_Z);
+    lii_json_member_string(&w, "ErrorMessage", message, LI_Z);
+    lii_json_close(&w, '}');
+    return lii_buf_take(&out, len);
+}
+
+static int send(const request *r)
+{
+    int is_answer = strcmp(r->words[0], "answer") == 0, status;
+    const char *what = !is_answer ? r->words[0] : r->error ? "fail" : r->is_heartbeat ? "heartbeat" : "succeed";
+    size_t len = r->payload ? strlen(r->payload) : 0;
+    char *body = r->error ? write_error(r->error, &len) : NULL;
+    cli_reply reply;
+
+    status = ask(r, "POST", cli_path("durable", is_answer ? "/2025-12-01/durable-execution-callbacks/" : EXECUTION, r->words[1], "/", what, NULL),
+                 body ? body : r->payload, len, &reply);
+    if (status == CLI_OK)
+        free(reply.text);
+    free(body);
+    return status;
+}
+
+static int replay(const request *r)
+{
+    lii_json_value difference;
+    char text[400];
+    cli_reply reply;
+    lii_buf history;
+    size_t len;
+    int status = cli_history_read(r->words[1], &history);
+
+    if (status == CLI_OK)
+        status = ask(r, "POST", cli_path("durable", "/_lambdainvoke/functions/", r->words[2], "/replay", NULL), history.data, history.len, &reply);
+    lii_buf_fini(&history);
+    if (status != CLI_OK)
+        return status;
+    if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) == 0) {
+        difference = cli_member(lii_json_root(reply.body, reply.body_len), "Difference");
+        if (difference.type == LII_JSON_STRING) {
+            len = lii_json_text(difference, text, sizeof text - 1);
+            text[len < sizeof text ? len : sizeof text - 1] = '\0';
+            cli_tame(text);
+            status = cli_fail("durable", "%s", text);
+        }
+    } else {
+        status = cli_fail("durable", "the answer is not JSON");
+    }
+    free(reply.text);
+    return status;
+}
+
+/* The ARN of an execution. Without quotes a shell takes the $LATEST in it for a variable, which is empty: it is put back. */
+static int read_arn(request *r)
+{
+    static const char behind[] = ":/durable-execution/";
+    const char *word = r->words[1], *lost = strstr(word, behind);
+
+    if (strncmp(word, "arn:", 4) != 0)
+        return cli_fail("durable", "%s is no ARN of an execution: `lambdainvoke durable list` prints them", word);
+    if (lost && strlen(word) + 7 < sizeof r->arn) {
+        snprintf(r->arn, sizeof r->arn, "%.*s:$LATEST%s", (int)(lost - word), word, lost + 1);
+        r->words[1] = r->arn;
+    }
+    return CLI_OK;
+}
+
+static int run(int argc, char **argv)
+{
+    static const struct { const char *verb; int least, most, has_arn; int (*run)(const request *r); } verbs[] = {
+        { "list", 1, 2, 0, list }, { "show", 2, 2, 1, show }, { "export", 2, 2, 1, show }, { "stop", 2, 2, 1, send }, { "pause", 2, 2, 1, send },
+        { "resume", 2, 2, 1, send }, { "answer", 2, 2, 0, send }, { "replay", 3, 3, 0, replay }
+    };
+    request r;
+    size_t i;
+
+    if (read_options(&r, argc, argv) != CLI_OK)
+        return CLI_USAGE;
+    if (r.n_words > 0 && strcmp(r.words[0], "answer") != 0 && (r.payload || r.is_heartbeat || (r.error && strcmp(r.words[0], "stop") != 0)))
+        return cli_usage("durable", r.error ? "--error is for answer and stop" : "--payload and --heartbeat are for answer", NULL);
+    for (i = 0; r.n_words > 0 && i < sizeof verbs / sizeof verbs[0]; i++)
+        if (strcmp(r.words[0], verbs[i].verb) == 0 && r.n_words >= verbs[i].least && r.n_words <= verbs[i].most)
+            return verbs[i].has_arn && read_arn(&r) != CLI_OK ? CLI_FAILED : verbs[i].run(&r);
+    return cli_usage("durable", "list [FUNCTION], show ARN, answer CALLBACK, stop ARN, pause ARN, resume ARN, export ARN or replay FILE FUNCTION", NULL);
+}
+
+const cli_command cli_durable = {
+    "durable", "list | show | answer | stop | pause | resume | export | replay [argument ...]", "executions of durable functions of a running lambdainvoked",
+    "  list [FUNCTION]       state, start and ARN of each execution, the newest first, 1000 at most\n"
+    "  show ARN              a time line: what ran, slept and failed, what it waits for, and until when\n"
+    "  answer CALLBACK       with --payload TEXT (nothing), --error TEXT, or --heartbeat: the answer will come\n"
+    "  stop ARN              end it now; --error TEXT says why\n"
+    "  pause ARN             begin no more turns of it, while its waits and callbacks go on; resume ARN ends that\n"
+    "  export ARN            its history as JSON, as `aws lambda get-durable-execution-history` has it\n"
+    "  replay FILE FUNCTION  try such a history, ours or one of AWS, on the function of today; no step runs. It is one in C,\n"
+    "                        or in Python or Node with AWS's SDK\n"
+    "\n"
+    "  --endpoint URL        http://HOST:PORT (LAMBDAINVOKE_ENDPOINT, else http://127.0.0.1:9001)\n"
+    "\n"
+    "`list` and `replay` need a host with --admin. Exit status: 0; 1 the host refuses, or the function makes other calls than\n"
+    "the history has: the first difference is named; 2 usage.\n",
+    run
+};

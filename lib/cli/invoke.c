@@ -1,0 +1,142 @@
+/* invoke.c - lambdainvoke invoke: a function of a host is called, its answer printed. */
+#include <stdlib.h>
+#include <string.h>
+
+#include <lambdainvoke/durable.h>
+
+#include "cli/cli.h"
+#include "cli/http.h"
+#include "json/scan.h"
+
+typedef struct request {
+    const char *function, *endpoint, *payload, *file, *type, *qualifier;
+    int log;
+} request;
+
+/* 0: go on; 1: *exit_status is the program's. */
+static int read_options(request *r, int argc, char **argv, int *exit_status)
+{
+    const cli_option options[] = { { "endpoint", &r->endpoint, NULL }, { "payload", &r->payload, NULL }, { "payload-file", &r->file, NULL },
+                                   { "type", &r->type, NULL }, { "qualifier", &r->qualifier, NULL }, { "log", NULL, &r->log },
+                                   { NULL, NULL, NULL } };
+    int first;
+
+    memset(r, 0, sizeof *r);
+    first = cli_read_options("invoke", options, argc, argv);
+    if (first < 0)
+        return *exit_status = CLI_USAGE;
+    if (first + 1 != argc)
+        return *exit_status = cli_usage("invoke", first == argc ? "which function?" : "one function only", NULL);
+    if (r->type && strpbrk(r->type, "\r\n"))
+        return *exit_status = cli_usage("invoke", "--type is RequestResponse, Event or DryRun", NULL);
+    if (r->payload && r->file)
+        return *exit_status = cli_usage("invoke", "--payload or --payload-file, not both", NULL);
+    r->function = argv[first];
+    return 0;
+}
+
+/* What people save as JSON may begin with a mark or be UTF-16. Anything else goes as it is: there are functions for it. */
+static char *read_payload(const request *r, size_t *len)
+{
+    char *text = r->file ? cli_read_file("invoke", r->file, len) : strdup(r->payload ? r->payload : "{}"), *plain;
+    size_t n;
+
+    if (text && !r->file)
+        *len = strlen(text);
+    if (!text || lii_json_check(text, *len, LII_JSON_DEPTH, NULL) == 0)
+        return text;
+    n = *len;
+    plain = malloc(n + 1);
+    if (plain)
+        plain = cli_plain("invoke", memcpy(plain, text, n + 1), &n);
+    if (!plain || lii_json_check(plain, n, LII_JSON_DEPTH, NULL) != 0) {
+        free(plain);
+        return text;
+    }
+    free(text);
+    *len = n;
+    return plain;
+}
+
+static size_t decode_base64(char *text)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    unsigned bits = 0, have = 0;
+    size_t n = 0;
+    char *p;
+
+    for (p = text; *p && *p != '='; p++) {
+        const char *digit = strchr(digits, *p);
+
+        if (!digit)
+            continue;
+        bits = bits << 6 | (unsigned)(digit - digits);
+        have += 6;
+        if (have >= 8) {
+            have -= 8;
+            text[n++] = (char)(bits >> have & 0xFF);
+        }
+    }
+    return n;
+}
+
+static int show(const request *r, cli_reply *reply)
+{
+    char error[64], log[8192], message[400], execution[LI_DURABLE_ARN_SIZE];
+
+    if (r->log && cli_http_header(reply, "X-Amz-Log-Result", log, sizeof log))
+        fwrite(log, 1, decode_base64(log), stderr);
+    fwrite(reply->body, 1, reply->body_len, stdout);
+    if (reply->body_len > 0 && reply->body[reply->body_len - 1] != '\n')
+        putchar('\n');
+    if (reply->body_len == 0 && cli_http_header(reply, "X-Amz-Durable-Execution-Arn", execution, sizeof execution))
+        puts(execution);
+    cli_http_message(reply, message, sizeof message);
+    if (reply->status >= 300)
+        return cli_fail("invoke", "the host answers %d%s%s%s", reply->status, message[0] ? ": " : "", message,
+                        strstr(message, "unqualified ARN") ? " Add --qualifier '$LATEST', a version or an alias." : "");
+    if (cli_http_header(reply, "X-Amz-Function-Error", error, sizeof error))
+        return cli_fail("invoke", "the function failed (%s)", error);
+    return cli_flush("invoke");
+}
+
+static int run(int argc, char **argv)
+{
+    char headers[200], *path, *body = NULL;
+    cli_reply reply;
+    size_t len = 0;
+    request r;
+    int status = CLI_OK;
+
+    if (read_options(&r, argc, argv, &status))
+        return status;
+    path = cli_path("invoke", "/2015-03-31/functions/", r.function, r.qualifier ? "/invocations?Qualifier=" : "/invocations",
+                    r.qualifier, NULL);
+    if (path)
+        body = read_payload(&r, &len);
+    snprintf(headers, sizeof headers, "Content-Type: application/json\r\nX-Amz-Invocation-Type: %.40s\r\n%s",
+             r.type ? r.type : "RequestResponse", r.log ? "X-Amz-Log-Type: Tail\r\n" : "");
+    status = body ? cli_http("invoke", r.endpoint, "POST", path, headers, body, len, &reply) : CLI_FAILED;
+    free(path);
+    free(body);
+    if (status != CLI_OK)
+        return status;
+    status = show(&r, &reply);
+    free(reply.text);
+    return status;
+}
+
+const cli_command cli_invoke = {
+    "invoke", "FUNCTION [option ...]", "call a function of a running lambdainvoked",
+    "Calls a function and prints its answer; for an event of a durable function, the ARN of its execution.\n"
+    "\n"
+    "  --payload JSON       what it gets ({})\n"
+    "  --payload-file FILE  the same from a file; - is standard input\n"
+    "  --type T             RequestResponse, Event or DryRun\n"
+    "  --qualifier Q        version or alias\n"
+    "  --log                the end of its log on standard error\n"
+    "  --endpoint URL       http://HOST:PORT (LAMBDAINVOKE_ENDPOINT, else http://127.0.0.1:9001)\n"
+    "\n"
+    "The exit status is 1 when the host refuses or the function fails.\n",
+    run
+};

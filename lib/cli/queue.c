@@ -1,0 +1,156 @@
+/* queue.c - lambdainvoke queue: what is in a file or a database of lambdainvoked --queue, looked over, read out, moved and copied. */
+#include <string.h>
+
+#include "cli/queue.h"
+
+#include <lambdainvoke/postgres.h>
+#include <lambdainvoke/sqlite.h>
+
+static int is_database(const char *uri)
+{
+    return strncmp(uri, "postgres:", 9) == 0 || strncmp(uri, "postgresql:", 11) == 0;
+}
+
+static const char *file_of(const char *uri)
+{
+    return strncmp(uri, "sqlite:", 7) == 0 ? uri + 7 : uri;
+}
+
+static li_status write_text(void *user, const char *text, size_t len)
+{
+    (void)user;
+    return fwrite(text, 1, len, stdout) == len ? LI_OK : LI_E_IO;
+}
+
+static int end(li_status status, const li_error *err)
+{
+    return status == LI_OK ? cli_flush("queue") : cli_fail("queue", "%s", err->text[0] ? err->text : li_strerror(status));
+}
+
+#ifdef CLI_SQLITE
+static void say_line(void *user, const char *line)
+{
+    (void)user;
+    printf("  %s\n", line);
+}
+
+static int check(const char *path)
+{
+    li_sqlite_report r = LI_SQLITE_REPORT_INIT;
+    li_error err = LI_ERROR_INIT;
+    li_status status = li_sqlite_check(path, LI_Z, &r, say_line, NULL, &err);
+
+    if (status != LI_OK && status != LI_E_CORRUPT)
+        return cli_fail("queue", "%s", err.text);
+    if (r.schema > 0)
+        printf("%s: %llu events, %llu bytes; %llu settings; %llu damaged, %llu set aside; %llu frames at the log's end never committed; "
+               "schema %u%s\n", path, (unsigned long long)r.events, (unsigned long long)r.bytes, (unsigned long long)r.settings,
+               (unsigned long long)r.damaged, (unsigned long long)r.quarantined, (unsigned long long)r.torn_frames, r.schema,
+               r.is_virtual ? ", of a virtual clock" : "");
+    return end(status, &err);
+}
+
+static int export_file(const char *path)
+{
+    li_error err = LI_ERROR_INIT;
+
+    return end(li_sqlite_export(path, LI_Z, NULL, write_text, NULL, &err), &err);
+}
+
+static int backup(const char *path, const char *to)
+{
+    li_error err = LI_ERROR_INIT;
+
+    return li_sqlite_backup(path, LI_Z, to, LI_Z, &err) == LI_OK ? CLI_OK : cli_fail("queue", "%s", err.text);
+}
+#else
+static int check(const char *path)
+{
+    (void)path;
+    return cli_fail("queue", "this lambdainvoke was built without SQLite");
+}
+
+static int export_file(const char *path)
+{
+    return check(path);
+}
+
+static int backup(const char *path, const char *to)
+{
+    (void)to;
+    return check(path);
+}
+#endif
+
+#ifdef CLI_POSTGRES
+static int export_database(const char *uri)
+{
+    li_error err = LI_ERROR_INIT;
+
+    return end(li_postgres_export(uri, LI_Z, write_text, NULL, &err), &err);
+}
+
+static int schema(const char *name)
+{
+    li_error err = LI_ERROR_INIT;
+
+    return end(li_postgres_schema(name, LI_Z, write_text, NULL, &err), &err);
+}
+#else
+static int export_database(const char *uri)
+{
+    (void)uri;
+    return cli_fail("queue", "this lambdainvoke was built without libpq");
+}
+
+static int schema(const char *name)
+{
+    return export_database(name);
+}
+#endif
+
+li_status queue_open(const char *uri, li_queue *queue, li_store *store, li_error *err)
+{
+    const li_part *parts[] = {
+#ifdef CLI_SQLITE
+        li_part_sqlite(),
+#endif
+#ifdef CLI_POSTGRES
+        li_part_postgres(),
+#endif
+        NULL
+    };
+    char file[4096];
+
+    snprintf(file, sizeof file, "sqlite:%.4000s", file_of(uri));
+    return li_part_open(parts, sizeof parts / sizeof parts[0] - 1, is_database(uri) ? uri : file, LI_Z, NULL, queue, store, err);
+}
+
+static int run(int argc, char **argv)
+{
+    if (argc == 3 && strcmp(argv[1], "check") == 0)
+        return check(file_of(argv[2]));
+    if (argc == 3 && strcmp(argv[1], "export") == 0)
+        return is_database(argv[2]) ? export_database(argv[2]) : export_file(file_of(argv[2]));
+    if (argc >= 3 && strcmp(argv[1], "import") == 0)
+        return queue_import(argv[2], argv + 3, argc - 3);
+    if (argc == 4 && strcmp(argv[1], "backup") == 0)
+        return backup(file_of(argv[2]), argv[3]);
+    if ((argc == 2 || argc == 3) && strcmp(argv[1], "schema") == 0)
+        return schema(argc == 3 ? argv[2] : NULL);
+    return cli_usage("queue", "check FILE, export URI, import URI, backup FILE TO or schema is needed", NULL);
+}
+
+const cli_command cli_queue = {
+    "queue", "check FILE | export URI | import URI [FILE ...] | backup FILE TO | schema [NAME]",
+    "events in a file or a database: looked over, moved, copied",
+    "check FILE       looks over structure, log and every row, and changes nothing; status 1 when something is damaged\n"
+    "export URI       prints what can be read as JSON lines, {\"event\": {...}} and {\"setting\": {...}}; status 1 when\n"
+    "                 something had to be left out. URI is a file, or postgresql://HOST/DATABASE\n"
+    "import URI       brings such lines, of files or standard input, into a file or a database: events with their ids,\n"
+    "                 times and counters, and settings that are not there yet. To import the same twice does no harm\n"
+    "backup FILE TO   copies it as of one moment, also while it is in use, when cp would miss what is in its log; TO must\n"
+    "                 not exist\n"
+    "schema [NAME]    prints the SQL that makes a database's tables, for who may make them when the host may not\n",
+    run
+};

@@ -1,0 +1,381 @@
+/* queue_import.c - lambdainvoke queue import: what `queue export` printed goes into a file or a database.
+ *
+ * Events keep their ids, times, counters and outcomes. What was brought is noted in the store for two weeks, so that importing the same
+ * again does nothing, even if the events have run meanwhile. Settings that are there already stay as they are. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/queue.h"
+
+#include "base/base64.h"
+#include "base/slice.h"
+#include "base/table.h"
+#include "base/format/lines.h"
+#include "json/scan.h"
+
+enum { AT_ONCE = 500, KEPT_MS = 1209600000 };
+
+typedef struct importer {
+    li_queue queue;
+    li_store store;
+    li_queue_host queue_host;
+    li_store_host store_host;
+    lii_table known;             /* ids of events, and tables and keys of settings: value is the key */
+    lii_buf bytes;               /* of the events in hand */
+    li_queue_event events[AT_ONCE];
+    li_slice records[AT_ONCE];
+    int32_t outcomes[AT_ONCE];
+    size_t n;
+    li_status told;              /* by the last put or resolve */
+    li_status status;
+    uint64_t n_events, n_settings, n_known;
+    li_error err;
+} importer;
+
+static uint64_t now_ms(void *engine)
+{
+    struct timespec now;
+
+    (void)engine;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static void wake(void *engine, uint32_t lane)
+{
+    (void)engine, (void)lane;
+}
+
+static li_status key_told(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id, uint64_t accepted_ms)
+{
+    (void)engine, (void)lane, (void)key, (void)key_len, (void)id, (void)accepted_ms;
+    return LI_OK;
+}
+
+static uint64_t keys_since(void *engine)         /* none is too old: only an engine knows its window */
+{
+    (void)engine;
+    return 0;
+}
+
+static void told(void *user, li_status status)
+{
+    ((importer *)user)->told = status;
+}
+
+/* ---- what is there */
+
+static void know(importer *m, const char *table, li_slice key)
+{
+    size_t len = strlen(table) + 1 + key.len;
+    char *name = malloc(len);
+
+    if (name) {
+        memcpy(name, table, strlen(table) + 1);
+        memcpy(name + len - key.len, key.ptr, key.len);
+    }
+    if (!name || lii_table_put(&m->known, name, len, name, NULL) != LI_OK) {
+        free(name);
+        m->status = LI_E_NOMEM;
+    }
+}
+
+static int is_known(importer *m, const char *table, li_slice key)
+{
+    size_t len = strlen(table) + 1 + key.len;
+    char *name = malloc(len);
+    int is_there;
+
+    if (!name)
+        return 0;
+    memcpy(name, table, strlen(table) + 1);
+    memcpy(name + len - key.len, key.ptr, key.len);
+    is_there = lii_table_get(&m->known, name, len) != NULL;
+    free(name);
+    return is_there;
+}
+
+static int32_t know_event(void *user, const li_event_header *header, int32_t is_leased)
+{
+    (void)is_leased;
+    know(user, LII_LINES_IMPORTED, lii_slice((const char *)header->id.bytes, sizeof header->id.bytes));
+    return 0;
+}
+
+static void know_lane(void *user, uint32_t lane, const char *name, size_t name_len)
+{
+    importer *m = user;
+
+    (void)name, (void)name_len;
+    m->queue.ops->each(m->queue.self, lane, know_event, m);
+}
+
+typedef struct old_notes {
+    importer *m;
+    lii_buf keys;                /* of 16 bytes each */
+} old_notes;
+
+static int32_t know_note(void *user, li_slice key, li_slice value)
+{
+    old_notes *old = user;
+    char text[24] = "";
+
+    memcpy(text, value.ptr, value.len < sizeof text ? value.len : sizeof text - 1);
+    if (key.len == sizeof(li_id) && strtoull(text, NULL, 10) + KEPT_MS < now_ms(NULL))
+        lii_buf_add(&old->keys, key.ptr, key.len);
+    else
+        know(old->m, LII_LINES_IMPORTED, key);
+    return 0;
+}
+
+static void forget_old(importer *m)
+{
+    old_notes old = { m, { 0 } };
+    li_store_change c;
+    size_t at;
+
+    lii_buf_init(&old.keys, &lii_malloc_allocator);
+    memset(&c, 0, sizeof c);
+    c.table = lii_slice(LII_LINES_IMPORTED, LI_Z);
+    c.is_removal = 1;
+    m->store.ops->each(m->store.self, c.table, know_note, &old);
+    for (at = 0; at < old.keys.len; at += sizeof(li_id)) {
+        c.key = lii_slice(old.keys.data + at, sizeof(li_id));
+        m->store.ops->write(m->store.self, &c, 1, NULL);
+    }
+    lii_buf_fini(&old.keys);
+}
+
+/* ---- events, so many at once */
+
+static li_status resolve(importer *m, size_t i)
+{
+    const li_queue_ops *ops = m->queue.ops;
+    li_lease lease;
+    li_status status = ops->take_id(m->queue.self, m->events[i].header.lane, &m->events[i].header.id, UINT64_MAX, &lease);
+
+    if (status == LI_OK)
+        status = ops->resolve(m->queue.self, lease.token, m->outcomes[i], m->records[i].ptr, m->records[i].len, told, m);
+    if (status == LI_OK)
+        ops->flush(m->queue.self);
+    return status == LI_OK ? m->told : status;
+}
+
+static li_status note_events(importer *m)
+{
+    li_store_change changes[AT_ONCE];
+    char time[24];
+    size_t i;
+
+    snprintf(time, sizeof time, "%llu", (unsigned long long)now_ms(NULL));
+    memset(changes, 0, sizeof changes);
+    for (i = 0; i < m->n; i++) {
+        changes[i].table = lii_slice(LII_LINES_IMPORTED, LI_Z);
+        changes[i].key = lii_slice((const char *)m->events[i].header.id.bytes, sizeof(li_id));
+        changes[i].value = lii_slice(time, LI_Z);
+    }
+    return m->store.ops->write(m->store.self, changes, m->n, &m->err);
+}
+
+/* Offsets in m->bytes become addresses only now: it may have moved. */
+static li_status put_events(importer *m)
+{
+    li_status status;
+    size_t i;
+
+    if (m->n == 0)
+        return LI_OK;
+    for (i = 0; i < m->n; i++) {
+        m->events[i].payload = m->bytes.data + (uintptr_t)m->events[i].payload;
+        m->events[i].tail = m->bytes.data + (uintptr_t)m->events[i].tail;
+        m->records[i].ptr = m->bytes.data + (uintptr_t)m->records[i].ptr;
+    }
+    status = m->queue.ops->put(m->queue.self, m->events, m->n, told, m, &m->err);
+    if (status == LI_OK) {
+        m->queue.ops->flush(m->queue.self);
+        status = m->told;
+    }
+    for (i = 0; i < m->n && status == LI_OK; i++)
+        if (m->outcomes[i])
+            status = resolve(m, i);
+    if (status == LI_OK)
+        status = note_events(m);
+    m->n_events += m->n;
+    m->n = 0;
+    lii_buf_clear(&m->bytes);
+    return status;
+}
+
+/* ---- lines */
+
+/* A member that is text, or base64 under its other name: appended to the bytes. Its offset, and length; -1: there is none. */
+static int read_bytes(importer *m, lii_json_value object, const char *name, size_t *at, size_t *len)
+{
+    lii_json_value text = lii_json_get(object, name, strlen(name)), digits;
+    char name_64[32];
+
+    snprintf(name_64, sizeof name_64, "%sBase64", name);
+    digits = lii_json_get(object, name_64, strlen(name_64));
+    *at = m->bytes.len;
+    *len = 0;
+    if ((text.type != LII_JSON_STRING && digits.type != LII_JSON_STRING) || lii_buf_reserve(&m->bytes, text.len + digits.len + 1) != LI_OK)
+        return -1;
+    if (text.type == LII_JSON_STRING)
+        *len = lii_json_unescape(text.ptr + 1, text.len - 2, m->bytes.data + *at);
+    else
+        *len = lii_base64_read(digits.ptr + 1, digits.len - 2, m->bytes.data + *at);
+    if (*len == SIZE_MAX)
+        return -1;
+    m->bytes.len += *len;
+    return 0;
+}
+
+static uint64_t number(lii_json_value object, const char *name)
+{
+    int64_t value = 0;
+
+    lii_json_i64(lii_json_get(object, name, strlen(name)), &value);
+    return value > 0 ? (uint64_t)value : 0;
+}
+
+static int take_event(importer *m, lii_json_value event)
+{
+    li_queue_event *e = &m->events[m->n];
+    size_t at, len, payload, tail, record;
+    char id[LI_ID_TEXT_SIZE] = "";
+
+    memset(e, 0, sizeof *e);
+    lii_json_text(lii_json_get(event, "requestId", 9), id, sizeof id - 1);
+    if (li_id_parse(id, LI_Z, &e->header.id) != LI_OK || read_bytes(m, event, "function", &at, &len) != 0 || len == 0)
+        return -1;
+    if (m->queue.ops->lane(m->queue.self, m->bytes.data + at, len, &e->header.lane, NULL) != LI_OK || read_bytes(m, event, "payload", &payload, &len) != 0)
+        return -1;
+    e->header.payload_len = (uint32_t)len;
+    read_bytes(m, event, "tail", &tail, &len);
+    e->header.tail_len = (uint32_t)len;
+    e->payload = (const char *)(uintptr_t)payload;
+    e->tail = (const char *)(uintptr_t)tail;
+    e->header.accepted_ms = number(event, "acceptedMs");
+    e->header.due_ms = number(event, "dueMs");
+    e->header.starts = (uint8_t)number(event, "starts");
+    e->header.function_failures = (uint8_t)number(event, "functionFailures");
+    e->header.system_failures = (uint16_t)number(event, "systemFailures");
+    m->outcomes[m->n] = (int32_t)number(event, "outcome");
+    read_bytes(m, event, "record", &record, &len);
+    m->records[m->n].ptr = (const char *)(uintptr_t)record;
+    m->records[m->n].len = len;
+    if (is_known(m, LII_LINES_IMPORTED, lii_slice((const char *)e->header.id.bytes, sizeof(li_id)))) {
+        m->n_known++;
+        return 0;
+    }
+    know_event(m, &e->header, 0);
+    m->n++;
+    return 0;
+}
+
+static void seen(void *user, const char *data, size_t len)
+{
+    (void)data, (void)len;
+    *(int *)user = 1;
+}
+
+static int take_setting(importer *m, lii_json_value setting)
+{
+    size_t at[3], len[3];
+    li_store_change c;
+    int is_there = 0;
+
+    if (read_bytes(m, setting, "table", &at[0], &len[0]) != 0 || read_bytes(m, setting, "key", &at[1], &len[1]) != 0 ||
+        read_bytes(m, setting, "value", &at[2], &len[2]) != 0)
+        return -1;
+    memset(&c, 0, sizeof c);
+    c.table = lii_slice(m->bytes.data + at[0], len[0]);
+    c.key = lii_slice(m->bytes.data + at[1], len[1]);
+    c.value = lii_slice(m->bytes.data + at[2], len[2]);
+    m->store.ops->get(m->store.self, c.table, c.key, seen, &is_there);
+    if (is_there) {
+        m->n_known++;
+        return 0;
+    }
+    m->n_settings++;
+    m->status = m->store.ops->write(m->store.self, &c, 1, &m->err);
+    return 0;
+}
+
+static int take_line(void *user, const char *line, size_t len, size_t line_number)
+{
+    lii_json_value root, event, setting;
+    lii_json_error bad = { 0, 0, 0, "an event or a setting of `queue export` is needed" };
+    importer *m = user;
+    int failed = -1;
+
+    if (lii_json_check(line, len, LII_JSON_DEPTH, &bad) == 0) {
+        root = lii_json_root(line, len);
+        event = lii_json_get(root, "event", 5);
+        setting = lii_json_get(root, "setting", 7);
+        if (event.type == LII_JSON_OBJECT) {
+            failed = take_event(m, event);
+        } else if (setting.type == LII_JSON_OBJECT) {
+            m->status = put_events(m);           /* they have the buffer */
+            failed = take_setting(m, setting);
+            lii_buf_clear(&m->bytes);
+        }
+    }
+    if (failed)
+        return cli_fail("queue", "line %zu: %s", line_number, bad.reason ? bad.reason : "a member is missing or wrong");
+    if (m->status == LI_OK && (m->n == AT_ONCE || m->bytes.len > 8 << 20))
+        m->status = put_events(m);
+    return m->status == LI_OK ? CLI_OK : cli_fail("queue", "%s", m->err.text[0] ? m->err.text : li_strerror(m->status));
+}
+
+static li_status attach(importer *m, const char *uri)
+{
+    li_status status = queue_open(uri, &m->queue, &m->store, &m->err);
+
+    if (status != LI_OK)
+        return status;
+    m->queue_host = (li_queue_host){ .size = sizeof(li_queue_host), .allocator = &lii_malloc_allocator, .now_ms = now_ms, .wake = wake,
+                                     .engine = m, .max_events = UINT64_MAX, .max_bytes = UINT64_MAX, .key = key_told, .keys_since = keys_since };
+    m->store_host = (li_store_host){ .size = sizeof(li_store_host), .allocator = &lii_malloc_allocator, .now_ms = now_ms, .engine = m };
+    status = m->queue.ops->open(m->queue.self, &m->queue_host, &m->err);
+    if (status == LI_OK && (status = m->store.ops->open(m->store.self, &m->store_host, &m->err)) != LI_OK)
+        m->queue.ops->close(m->queue.self);
+    if (status != LI_OK) {
+        m->queue.ops->free(m->queue.self);
+        m->store.ops->free(m->store.self);
+    }
+    return status;
+}
+
+int queue_import(const char *uri, char **files, int n_files)
+{
+    static importer m;
+    size_t at = 0;
+    lii_table_slot *slot;
+    int exit_status;
+
+    li_error_init(&m.err, sizeof m.err);
+    if (attach(&m, uri) != LI_OK)
+        return cli_fail("queue", "%s", m.err.text);
+    lii_table_init(&m.known, &lii_malloc_allocator);
+    lii_buf_init(&m.bytes, &lii_malloc_allocator);
+    m.queue.ops->lanes(m.queue.self, know_lane, &m);
+    forget_old(&m);
+    exit_status = cli_each_line("queue", files, n_files, take_line, &m);
+    if (exit_status == CLI_OK && (m.status = put_events(&m)) != LI_OK)
+        exit_status = cli_fail("queue", "%s", m.err.text[0] ? m.err.text : li_strerror(m.status));
+    m.store.ops->close(m.store.self);
+    m.queue.ops->close(m.queue.self);
+    m.store.ops->free(m.store.self);
+    m.queue.ops->free(m.queue.self);
+    while ((slot = lii_table_next(&m.known, &at)) != NULL) {
+        free(slot->value);
+        at++;
+    }
+    lii_table_fini(&m.known);
+    lii_buf_fini(&m.bytes);
+    printf("%llu events and %llu settings imported, %llu were there already\n", (unsigned long long)m.n_events, (unsigned long long)m.n_settings,
+           (unsigned long long)m.n_known);
+    return exit_status;
+}

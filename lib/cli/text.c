@@ -1,0 +1,150 @@
+/* text.c - texts of users in a terminal: no sign of them steers it, and columns stay columns. */
+#include <locale.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <wchar.h>
+
+#include "base/utf8.h"
+#include "cli/durable.h"
+
+enum { LINE = 80 };
+
+/* What turns the direction of all that follows on a line. */
+static int is_turn(uint32_t c)
+{
+    return c == 0x200E || c == 0x200F || c == 0x61C || (c >= 0x202A && c <= 0x202E) || (c >= 0x2066 && c <= 0x2069);
+}
+
+/* The sign at p, len bytes, and how many columns it takes; -1: it is not for terminals. */
+static int measure(const char *p, size_t n, size_t *len)
+{
+    static locale_t signs;               /* of a language that has all: a name looks the same with LANG=C */
+    const unsigned char *b = (const unsigned char *)p;
+    uint32_t c = b[0];
+    locale_t before;
+    size_t i, good;
+    int columns;
+
+    *len = lii_utf8_length(b, n, &good);
+    if (*len == 0)
+        *len = 1;
+    if (*len == 1)
+        return c >= ' ' && c < 127 ? 1 : -1;
+    c &= 0x7Fu >> *len;
+    for (i = 1; i < *len; i++)
+        c = c << 6 | (b[i] & 0x3Fu);
+    if (!signs && (signs = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0)) == (locale_t)0)
+        return c < 0xA0 ? -1 : 1;
+    before = uselocale(signs);
+    columns = is_turn(c) ? -1 : wcwidth((wchar_t)c);
+    uselocale(before);
+    return columns;
+}
+
+/* How much of a text fits; *columns: how many it then takes. */
+static size_t fit(const char *text, size_t len, int most, int *columns)
+{
+    size_t at = 0, n;
+    int wide;
+
+    for (*columns = 0; at < len; at += n, *columns += wide) {
+        wide = measure(text + at, len - at, &n);
+        wide = wide < 0 ? 1 : wide;
+        if (*columns + wide > most)
+            break;
+    }
+    return at;
+}
+
+static void put(const char *text, size_t len)
+{
+    size_t at, n;
+
+    for (at = 0; at < len; at += n)
+        if (measure(text + at, len - at, &n) < 0)
+            putchar('?');
+        else
+            fwrite(text + at, 1, n, stdout);
+}
+
+static char *plain(lii_json_value text, size_t *len)
+{
+    size_t size = text.type == LII_JSON_STRING ? text.len : 0;
+    char *out = malloc(size + 1);
+
+    *len = out && size > 0 ? lii_json_text(text, out, size) : 0;
+    return out;
+}
+
+void cli_tame(char *text)
+{
+    size_t len = strlen(text), at, n;
+
+    for (at = 0; at < len; at += n)
+        if (measure(text + at, len - at, &n) < 0 && text[at] != '\n')
+            memset(text + at, '?', n);
+}
+
+void cli_print_text(lii_json_value text, int width)
+{
+    int most = width < 0 ? -width : width, columns, digits = 0;
+    size_t len, n;
+    char *out = plain(text, &len);
+
+    n = fit(out, len, most, &columns);
+    if (n < len && most > 10) {          /* what counts them stays: parallel-bran..17 */
+        while (digits < 5 && out[len - 1 - (size_t)digits] >= '0' && out[len - 1 - (size_t)digits] <= '9')
+            digits++;
+        n = fit(out, len, most - 2 - digits, &columns);
+        put(out, n);
+        columns += printf("..%.*s", digits, out + len - digits);
+    } else {
+        put(out, n);
+    }
+    for (; width < 0 && columns < most; columns++)
+        putchar(' ');
+    free(out);
+}
+
+/* Where a line ends: at its newline, else before the last word that does not fit; *next: where the following one begins. */
+static size_t line_of(const char *text, size_t len, int room, size_t *next)
+{
+    size_t end = 0, n;
+    int columns;
+
+    while (end < len && text[end] != '\n')
+        end++;
+    n = fit(text, end, room, &columns);
+    *next = n;
+    if (n == end) {
+        *next = end < len ? end + 1 : end;
+    } else {
+        for (end = n; end > 0 && text[end] != ' ';)
+            end--;
+        if (end > 0) {
+            n = end;
+            *next = end + 1;
+        }
+    }
+    while (n > 0 && (text[n - 1] == ' ' || text[n - 1] == '\r'))
+        n--;
+    return n;
+}
+
+void cli_print_lines(lii_json_value text, int column, int most)
+{
+    size_t len, at, n, next;
+    char *out = plain(text, &len);
+    int lines = 0;
+
+    for (at = 0; at < len && lines < most; at += next, lines++) {
+        n = line_of(out + at, len - at, LINE - (lines ? 0 : column), &next);
+        put(out + at, n);
+        putchar('\n');
+    }
+    if (len == 0)
+        putchar('\n');
+    if (at < len)
+        puts("...");
+    free(out);
+}

@@ -1,0 +1,176 @@
+/* message.c - pure: a message of ActiveMQ as Lambda's functions see it, without its data (ESM-120). */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "connector/activemq/activemq.h"
+#include "json/write.h"
+
+enum { JMS_BYTES = 3, JMS_TEXT = 5, ATOM_MOST = 48 };
+
+static li_slice digits_of(int64_t n, char out[ATOM_MOST])
+{
+    snprintf(out, ATOM_MOST, "%" PRId64, n);
+    return lii_slice(out, LI_Z);
+}
+
+/* Whatever has a type in AMQP is text to the function. */
+static li_slice text_of(pn_atom_t atom, char out[ATOM_MOST])
+{
+    switch (atom.type) {
+    case PN_STRING:
+    case PN_SYMBOL:
+    case PN_BINARY:
+        return lii_slice(atom.u.as_bytes.start ? atom.u.as_bytes.start : "", atom.u.as_bytes.size);
+    case PN_BOOL:
+        return lii_slice(atom.u.as_bool ? "true" : "false", LI_Z);
+    case PN_BYTE:
+        return digits_of(atom.u.as_byte, out);
+    case PN_UBYTE:
+        return digits_of(atom.u.as_ubyte, out);
+    case PN_SHORT:
+        return digits_of(atom.u.as_short, out);
+    case PN_USHORT:
+        return digits_of(atom.u.as_ushort, out);
+    case PN_INT:
+        return digits_of(atom.u.as_int, out);
+    case PN_UINT:
+        return digits_of(atom.u.as_uint, out);
+    case PN_LONG:
+        return digits_of(atom.u.as_long, out);
+    case PN_ULONG:
+        snprintf(out, ATOM_MOST, "%" PRIu64, atom.u.as_ulong);
+        break;
+    case PN_TIMESTAMP:
+        return digits_of(atom.u.as_timestamp, out);
+    case PN_FLOAT:
+        return lii_slice(out, lii_broker_number((double)atom.u.as_float, 1, out));
+    case PN_DOUBLE:
+        return lii_slice(out, lii_broker_number(atom.u.as_double, 0, out));
+    default:
+        return lii_slice(NULL, 0);
+    }
+    return lii_slice(out, LI_Z);
+}
+
+static void member(lii_json_writer *w, const char *name, li_slice text)
+{
+    lii_json_key(w, name);
+    if (text.ptr)
+        lii_json_string(w, text.ptr, text.len);
+    else
+        lii_json_null(w);
+}
+
+static void number(lii_json_writer *w, const char *name, int64_t value)
+{
+    lii_json_key(w, name);
+    lii_json_int(w, value);
+}
+
+/* The next name and value of a map that was entered; 0: there is none. */
+static int next_pair(pn_data_t *map, li_slice *name)
+{
+    pn_bytes_t bytes;
+
+    if (!pn_data_next(map))
+        return 0;
+    bytes = pn_data_type(map) == PN_STRING ? pn_data_get_string(map) : pn_data_get_symbol(map);
+    *name = lii_slice(bytes.start, bytes.size);
+    return pn_data_next(map);
+}
+
+static void properties(lii_json_writer *w, pn_data_t *map)
+{
+    char digits[ATOM_MOST];
+    li_slice name;
+
+    lii_json_key(w, "properties");
+    lii_json_open(w, '{');
+    pn_data_rewind(map);
+    if (pn_data_next(map) && pn_data_type(map) == PN_MAP && pn_data_enter(map))
+        while (next_pair(map, &name)) {
+            li_slice value = text_of(pn_data_get_atom(map), digits);
+
+            lii_json_key_text(w, name.ptr, name.len);
+            lii_json_string(w, value.ptr ? value.ptr : "", value.len);
+        }
+    lii_json_close(w, '}');
+}
+
+/* Of what kind a message was that came by JMS; 0: it does not say. */
+static int jms_kind(pn_data_t *map)
+{
+    li_slice name;
+
+    pn_data_rewind(map);
+    if (pn_data_next(map) && pn_data_type(map) == PN_MAP && pn_data_enter(map))
+        while (next_pair(map, &name))
+            if (lii_slice_is(name, "x-opt-jms-msg-type"))
+                return pn_data_get_byte(map);
+    return 0;
+}
+
+/* "jms/text-message" or "jms/bytes-message", and its data; NULL: it is another. ActiveMQ says of objects only that Java has written them, and
+ * sends a text that is null as the value null. */
+static const char *kind_of(pn_message_t *message, li_slice *data)
+{
+    pn_data_t *body = pn_message_body(message);
+    int kind = jms_kind(pn_message_annotations(message));
+    const char *content = pn_message_get_content_type(message);
+    int has_value;
+    pn_type_t type;
+    pn_bytes_t bytes;
+
+    pn_data_rewind(body);
+    has_value = pn_data_next(body);
+    type = has_value ? pn_data_type(body) : PN_NULL;
+    if ((content && strcmp(content, "application/x-java-serialized-object") == 0) || (kind != 0 && kind != JMS_BYTES && kind != JMS_TEXT) || (type != PN_STRING && type != PN_BINARY && type != PN_NULL))
+        return NULL;
+    bytes = type == PN_STRING ? pn_data_get_string(body) : type == PN_BINARY ? pn_data_get_binary(body) : pn_bytes(0, NULL);
+    *data = lii_slice(bytes.start, bytes.size);
+    return kind == JMS_TEXT || (kind == 0 && has_value && type != PN_BINARY) ? "jms/text-message" : "jms/bytes-message";
+}
+
+/* AMQP does not tell when the broker has got a message and sent it: it is when it was made, and when it came here. */
+li_status lii_activemq_write(lii_message *event, pn_message_t *message, const char *queue)
+{
+    int64_t made_ms = pn_message_get_creation_time(message) ? pn_message_get_creation_time(message) : (int64_t)event->arrival_ms;
+    int64_t expires_ms = pn_message_get_expiry_time(message), left_ms = (int64_t)pn_message_get_ttl(message);
+    char id[ATOM_MOST];
+    const char *kind;
+    li_slice data;
+    lii_json_writer w;
+
+    kind = kind_of(message, &data);
+    if (!kind)
+        return LI_E_NOTSUP;
+    lii_json_begin(&w, &event->text);
+    lii_json_open(&w, '{');
+    member(&w, "messageID", text_of(pn_message_get_id(message), id));
+    member(&w, "messageType", lii_slice(kind, LI_Z));
+    number(&w, "timestamp", made_ms);
+    number(&w, "deliveryMode", pn_message_is_durable(message) ? 2 : 1);
+    member(&w, "correlationID", text_of(pn_message_get_correlation_id(message), id));
+    member(&w, "replyTo", lii_slice(pn_message_get_reply_to(message), LI_Z));
+    lii_json_key(&w, "destination");
+    lii_json_open(&w, '{');
+    member(&w, "physicalName", lii_slice(queue, LI_Z));
+    lii_json_close(&w, '}');
+    lii_json_key(&w, "redelivered");
+    lii_json_bool(&w, pn_message_get_delivery_count(message) > 0);
+    member(&w, "type", lii_slice(pn_message_get_subject(message), LI_Z));
+    number(&w, "expiration", expires_ms || !left_ms ? expires_ms : (int64_t)event->arrival_ms + left_ms);
+    number(&w, "priority", pn_message_get_priority(message));
+    number(&w, "brokerInTime", made_ms);
+    number(&w, "brokerOutTime", (int64_t)event->arrival_ms);
+    properties(&w, pn_message_properties(message));
+    lii_buf_add(&event->body, data.ptr, data.len);
+    return event->text.status == LI_OK ? event->body.status : event->text.status;
+}
+
+/* The reader keeps what the last message had and this one has not, unless it is told. */
+li_status lii_activemq_read(lii_message *event, pn_message_t *reader, const char *bytes, size_t len, const char *queue)
+{
+    pn_message_clear(reader);
+    return pn_message_decode(reader, bytes, len) == 0 ? lii_activemq_write(event, reader, queue) : LI_E_NOTSUP;
+}

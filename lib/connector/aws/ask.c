@@ -1,0 +1,87 @@
+/* ask.c - one request whose caller waits for its answer: for what has to be there before anything reads from it. */
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "connector/aws/aws.h"
+#include "connector/aws/judge.h"
+
+enum { TIMEOUT_MS = 10000, END_S = 20 };
+
+typedef struct waiting {
+    pthread_mutex_t lock;
+    pthread_cond_t over;
+    int is_over;
+} waiting;
+
+static void done(lii_aws_request *r)
+{
+    waiting *w = r->user;
+
+    pthread_mutex_lock(&w->lock);
+    w->is_over = 1;
+    pthread_cond_signal(&w->over);
+    pthread_mutex_unlock(&w->lock);
+}
+
+/* Its own end comes first, unless there is no thread for it. */
+static void wait_for(waiting *w)
+{
+    struct timespec end;
+
+    clock_gettime(CLOCK_REALTIME, &end);
+    end.tv_sec += END_S;
+    pthread_mutex_lock(&w->lock);
+    while (!w->is_over && pthread_cond_timedwait(&w->over, &w->lock, &end) == 0)
+        ;
+    pthread_mutex_unlock(&w->lock);
+}
+
+static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li_error *err)
+{
+    char text[LII_AWS_TEXT];
+
+    if (r->status == LI_OK)
+        return answer && r->answer.len > 0 ? answer->write(answer->self, r->answer.data, r->answer.len) : LI_OK;
+    if (strstr(r->code, "InUse") || strstr(r->code, "Exists"))
+        return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "it is there already (%s)", r->code);
+    lii_aws_describe(r, r->status, text);
+    return lii_fail(err, r->status, LI_DETAIL_NONE, r->action, LI_Z, "%s", text);
+}
+
+li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err)
+{
+    waiting w = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0 };
+    lii_aws *client = lii_aws_new(&lii_malloc_allocator);
+    lii_aws_place *places = NULL;
+    char text[LII_AWS_REGION], name[100];
+    lii_aws_request r;
+    li_status status;
+
+    if (!client)
+        return lii_no_memory(err, "a client of AWS services");
+    status = lii_aws_place_add(client, &places, endpoint, err);
+    if (status == LI_OK) {
+        snprintf(text, sizeof text, "%.*s", LII_TEXT(lii_measured(region)));
+        snprintf(name, sizeof name, "%.*s", LII_TEXT(lii_measured(action)));
+        lii_aws_request_begin(&r, places, text);
+        r.action = name;
+        r.type = strncmp(name, "Kinesis", 7) == 0 ? "application/x-amz-json-1.1" : r.type;
+        r.timeout_ms = TIMEOUT_MS;
+        r.done = done;
+        r.user = &w;
+        r.status = LI_E_TIMEOUT;
+        body = lii_measured(body);
+        lii_buf_add(&r.body, body.ptr, body.len);
+        lii_aws_send(&r, 0);
+        wait_for(&w);
+    }
+    lii_aws_stop(client);
+    if (status == LI_OK) {
+        status = answer_of(&r, answer, err);
+        lii_aws_request_end(&r);
+    }
+    lii_aws_places_free(places);
+    lii_aws_free(client);
+    return status;
+}

@@ -1,0 +1,284 @@
+/* destination.c - records to queues, topics, buses and buckets, each as Lambda sends them (INV-220, 235..237, ESM-200..203). */
+#include "connector/aws/aws.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/base64.h"
+#include "base/crc.h"
+#include "base/time.h"
+#include "connector/aws/judge.h"
+#include "json/write.h"
+
+/* One record on its way. */
+typedef struct delivery {
+    lii_aws_request request;
+    li_destination_done done;
+    void *user;
+    lii_aws_place *place;
+    li_slice target;
+    char *error;                       /* li_record.error */
+    size_t error_size;
+    int is_redirected;
+    char path[1400];
+} delivery;
+
+/* PutEvents responds with 200 even if it rejects the entry. */
+static li_status status_of(lii_aws_request *r)
+{
+    lii_json_value entry;
+    size_t at = 0;
+
+    if (r->status == LI_OK && strcmp(r->place->service, "events") == 0 && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0 &&
+        lii_json_next(lii_json_get(lii_json_root(r->answer.data, r->answer.len), "Entries", LI_Z), &at, NULL, &entry) &&
+        lii_json_get(entry, "ErrorCode", LI_Z).type == LII_JSON_STRING)
+        return lii_aws_judge_entry(r, entry);
+    return r->status;
+}
+
+/* A failure is logged once, until the endpoint accepts a record or fails in another way. */
+static void report(const delivery *d, li_status status)
+{
+    const lii_aws_request *r = &d->request;
+    uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status) + 2 * lii_crc32(d->target.ptr, d->target.len);
+    char failure[LII_AWS_TEXT], text[LII_AWS_TEXT + 400];
+
+    if (status != LI_OK) {
+        lii_aws_describe(r, status, failure);
+        snprintf(text, sizeof text, "destination %.*s: %s%s%s", (int)(d->target.len < 300 ? d->target.len : 300), d->target.ptr, failure,
+                 r->bucket_region[0] ? " The bucket is in " : "", r->bucket_region);
+        if (d->error)
+            snprintf(d->error, d->error_size, "%s", text);
+        if (key != d->place->logged)
+            li_part_log(d->place->engine, LI_LOG_WARN, text);
+    }
+    d->place->logged = key;
+}
+
+/* When S3 names another region, the request is signed for that region and sent once more to the same endpoint. The host that a redirect
+ * names is never contacted (REL-82). A server that is unreachable or has an internal error may accept the record later. */
+static void delivered(lii_aws_request *r)
+{
+    delivery *d = r->user;
+    const li_allocator *allocator = lii_aws_allocator(r->place->client);
+    li_status status = status_of(r);
+
+    if (r->path && r->bucket_region[0] && strcmp(r->bucket_region, r->region) != 0 && !d->is_redirected) {
+        d->is_redirected = 1;
+        memcpy(r->region, r->bucket_region, sizeof r->region);
+        lii_aws_send(r, 0);
+        return;
+    }
+    report(d, status);
+    d->done(d->user, status == LI_E_IO || status == LI_E_TIMEOUT ? LI_E_BUSY : status);
+    lii_aws_request_end(r);
+    lii_free(allocator, d);
+}
+
+/* ---- attributes: those that queues and topics show, and the trace, which is a queue's own */
+
+static int is_number(const li_record_attribute *a)
+{
+    return lii_slice_is(a->type, "Number");
+}
+
+static void write_attribute(lii_json_writer *w, li_slice name, const char *type, li_slice value)
+{
+    int is_binary = strcmp(type, "Binary") == 0;
+
+    lii_json_key_text(w, name.ptr, name.len);
+    lii_json_open(w, '{');
+    lii_json_member_string(w, "DataType", type, LI_Z);
+    lii_json_key(w, is_binary ? "BinaryValue" : "StringValue");
+    if (is_binary) {
+        lii_buf_add_byte(w->out, '"');
+        lii_base64(w->out, value.ptr, value.len);
+        lii_buf_add_byte(w->out, '"');
+        w->needs_comma = 1;
+    } else {
+        lii_json_string(w, value.ptr, value.len);
+    }
+    lii_json_close(w, '}');
+}
+
+static const char *type_of(const li_record_attribute *a)
+{
+    return is_number(a) ? "Number" : a->type.len >= 6 && memcmp(a->type.ptr, "Binary", 6) == 0 ? "Binary" : "String";
+}
+
+/* ---- services */
+
+static void write_queue(const li_record *record, const lii_aws_arn *arn, delivery *d)
+{
+    lii_json_writer w;
+    size_t i;
+
+    d->request.action = "AmazonSQS.SendMessage";
+    lii_json_begin(&w, &d->request.body);
+    lii_json_open(&w, '{');
+    lii_json_key(&w, "QueueUrl");                      /* a queue is found by the end of it, as its server has it */
+    lii_buf_addf(&d->request.body, "\"%s/%.*s/%.*s\"", d->request.place->uri, LII_TEXT(arn->account), LII_TEXT(arn->resource));
+    w.needs_comma = 1;
+    lii_json_member_string(&w, "MessageBody", record->body.ptr, record->body.len);
+    if (record->n_attributes > 0) {
+        lii_json_key(&w, "MessageAttributes");
+        lii_json_open(&w, '{');
+        for (i = 0; i < record->n_attributes; i++)
+            write_attribute(&w, record->attributes[i].name, type_of(&record->attributes[i]), record->attributes[i].value);
+        lii_json_close(&w, '}');
+    }
+    if (record->trace.len > 0) {
+        lii_json_key(&w, "MessageSystemAttributes");
+        lii_json_open(&w, '{');
+        write_attribute(&w, LII_S("AWSTraceHeader"), "String", record->trace);
+        lii_json_close(&w, '}');
+    }
+    lii_json_close(&w, '}');
+}
+
+/* A form: NAME=VALUE, joined by &. */
+static void add_field(lii_buf *out, const char *name, li_slice value)
+{
+    static const char digits[] = "0123456789ABCDEF";
+    size_t i;
+
+    if (out->len > 0)
+        lii_buf_add_byte(out, '&');
+    lii_buf_add_z(out, name);
+    lii_buf_add_byte(out, '=');
+    for (i = 0; i < value.len; i++) {
+        unsigned char c = (unsigned char)value.ptr[i];
+
+        if ((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c != 0 && strchr("-_.~", c))) {
+            lii_buf_add_byte(out, (char)c);
+        } else {
+            const char escaped[3] = { '%', digits[c >> 4], digits[c & 15] };
+
+            lii_buf_add(out, escaped, 3);
+        }
+    }
+}
+
+static void write_topic(const li_record *record, const lii_aws_arn *arn, delivery *d)
+{
+    lii_buf *out = &d->request.body;
+    char name[80];
+    size_t i;
+
+    (void)arn;
+    d->request.operation = "Publish";
+    d->request.type = "application/x-www-form-urlencoded";
+    add_field(out, "Action", LII_S("Publish"));
+    add_field(out, "Version", LII_S("2010-03-31"));
+    add_field(out, "TopicArn", record->target);
+    add_field(out, "Message", record->body);
+    for (i = 0; i < record->n_attributes; i++) {
+        const li_record_attribute *a = &record->attributes[i];
+
+        snprintf(name, sizeof name, "MessageAttributes.entry.%zu.Name", i + 1);
+        add_field(out, name, a->name);
+        snprintf(name, sizeof name, "MessageAttributes.entry.%zu.Value.DataType", i + 1);
+        add_field(out, name, lii_slice(type_of(a), LI_Z));
+        snprintf(name, sizeof name, "MessageAttributes.entry.%zu.Value.StringValue", i + 1);
+        add_field(out, name, a->value);
+    }
+}
+
+static void write_bus(const li_record *record, const lii_aws_arn *arn, delivery *d)
+{
+    lii_json_writer w;
+
+    (void)arn;
+    d->request.type = "application/x-amz-json-1.1";
+    d->request.action = "AWSEvents.PutEvents";
+    lii_json_begin(&w, &d->request.body);
+    lii_buf_add_z(&d->request.body, "{\"Entries\":[");
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "Source", "lambda", LI_Z);
+    lii_json_member_string(&w, "DetailType", record->is_success ? "Lambda Function Invocation Result - Success"
+                                                                : "Lambda Function Invocation Result - Failure", LI_Z);
+    lii_json_member_string(&w, "Detail", record->body.ptr, record->body.len);
+    lii_json_member_string(&w, "EventBusName", record->target.ptr, record->target.len);
+    lii_json_key(&w, "Resources");
+    lii_json_open(&w, '[');
+    lii_json_string(&w, record->target.ptr, record->target.len);
+    lii_json_string(&w, record->function_arn.ptr, record->function_arn.len);
+    lii_json_close(&w, ']');
+    lii_json_close(&w, '}');
+    lii_buf_add_z(&d->request.body, "]}");
+}
+
+/* The same record has the same key when it is sent again. */
+static void write_object(const li_record *record, const lii_aws_arn *arn, delivery *d)
+{
+    char id[LI_ID_TEXT_SIZE];
+    li_slice folder = record->folder;
+    lii_date t;
+
+    lii_date_read(record->time_ms, &t);
+    li_id_format(&record->id, id);
+    d->request.type = "application/octet-stream";
+    d->request.operation = "PutObject";
+    d->request.method = "PUT";
+    d->request.path = d->path;
+    snprintf(d->path, sizeof d->path, "/%.*s/%s%.*s/%04d/%02d/%02d/%04d-%02d-%02dT%02d.%02d.%02d-%s", LII_TEXT(arn->resource),
+             folder.len > 0 ? "" : "aws/lambda/async/", (int)(folder.len > 0 ? folder.len : record->function_name.len),
+             folder.len > 0 ? folder.ptr : record->function_name.ptr, t.year, t.month, t.day, t.year, t.month, t.day, t.hour, t.minute,
+             t.second, id);
+    lii_buf_add(&d->request.body, record->body.ptr, record->body.len);
+}
+
+static li_status put(const li_record *record, void *self, void (*write)(const li_record *, const lii_aws_arn *, delivery *),
+                     li_destination_done done, void *user)
+{
+    lii_aws_place *place = self;
+    const li_allocator *allocator = lii_aws_allocator(place->client);
+    char region[LII_AWS_REGION];
+    lii_aws_arn arn;
+    delivery *d;
+
+    if (lii_aws_arn_read(record->target.ptr, lii_measured(record->target).len, &arn) != 0)
+        return LI_E_INVALID;
+    d = lii_calloc(allocator, 1, sizeof *d);
+    if (!d)
+        return LI_E_NOMEM;
+    snprintf(region, sizeof region, "%.*s", (int)arn.region.len, arn.region.ptr);
+    lii_aws_request_begin(&d->request, place, region[0] ? region : li_engine_get_region(place->engine));   /* a bucket's ARN has no region */
+    d->place = place;
+    d->target = lii_measured(record->target);
+    if (record->size >= offsetof(li_record, error_size) + sizeof record->error_size) {
+        d->error = record->error;
+        d->error_size = record->error_size;
+    }
+    d->request.done = delivered;
+    d->request.user = d;
+    d->done = done;
+    d->user = user;
+    write(record, &arn, d);
+    lii_aws_send(&d->request, 0);
+    return LI_OK;
+}
+
+#define SERVICE(name, write, text)                                                                                                  \
+    static li_status name##_put(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)           \
+    {                                                                                                                               \
+        (void)err;                                                                                                                  \
+        return put(record, self, write, done, user);                                                                                \
+    }                                                                                                                               \
+    static const li_destination_ops name = { sizeof(name), 1, LI_DESTINATION_DURABLE, text, name##_put, NULL };
+
+SERVICE(queue, write_queue, "sqs")
+SERVICE(topic, write_topic, "sns")
+SERVICE(bus, write_bus, "events")
+SERVICE(bucket, write_object, "s3")
+
+const li_destination_ops *lii_aws_destination_of(const lii_aws_place *place)
+{
+    static const li_destination_ops *const all[] = { &queue, &topic, &bus, &bucket };
+    size_t i;
+
+    for (i = 0; i < sizeof all / sizeof all[0]; i++)
+        if (strcmp(all[i]->name, place->service) == 0)
+            return all[i];
+    return NULL;
+}

@@ -1,0 +1,204 @@
+/* judge.c - classifies the outcome of a request, and reports failures with the service's own error code and message.
+ *
+ * client.c calls lii_aws_judge for every response. Sources and destinations call the other functions. The throttling and transient codes are
+ * those of botocore's retry rules (botocore/retries/standard.py), plus the throttling errors in the models of the services used here. */
+#include "connector/aws/judge.h"
+
+#include <curl/curl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/crc.h"
+#include "base/utf8.h"
+
+/* Each code has a space on both sides. */
+static const struct {
+    li_status status;
+    const char *codes;
+} classes[] = {
+    { LI_E_THROTTLED, " Throttling ThrottlingException ThrottledException RequestThrottledException TooManyRequestsException "
+                      "ProvisionedThroughputExceededException TransactionInProgressException RequestLimitExceeded BandwidthLimitExceeded "
+                      "LimitExceededException RequestThrottled SlowDown PriorRequestNotComplete EC2ThrottledException "
+                      "Throttled OverLimit KmsThrottled KMS.ThrottlingException KMSThrottling KMSThrottlingException " },
+    { LI_E_IO, " RequestTimeout RequestTimeoutException InternalError InternalException InternalFailure InternalFailureException "
+               "InternalServerError ServiceUnavailable " },
+    { LI_E_DENIED, " AccessDenied AccessDeniedException AuthorizationError NotAuthorized NotAuthorizedForSourceException KmsAccessDenied "
+                   "KMSAccessDenied KMSAccessDeniedException AuthorizationHeaderMalformed ExpiredToken ExpiredTokenException "
+                   "IncompleteSignature IncompleteSignatureException InvalidAccessKeyId InvalidClientTokenId InvalidSecurity "
+                   "InvalidSignatureException InvalidToken MissingAuthenticationToken MissingAuthenticationTokenException RequestExpired "
+                   "RequestTimeTooSkewed SignatureDoesNotMatch UnrecognizedClientException " },
+    { LI_E_NOT_FOUND, " ResourceNotFoundException QueueDoesNotExist AWS.SimpleQueueService.NonExistentQueue NotFound NoSuchBucket " },
+    { LI_E_STATE, " ExpiredIteratorException ExpiredNextTokenException " },
+    { LI_E_PRECONDITION, " TrimmedDataAccessException " },
+};
+
+static li_status of_code(const char *code, li_status otherwise)
+{
+    char word[LII_AWS_CODE + 2];
+    size_t i;
+
+    snprintf(word, sizeof word, " %s ", code);
+    for (i = 0; i < sizeof classes / sizeof classes[0]; i++)
+        if (strstr(classes[i].codes, word))
+            return classes[i].status;
+    return otherwise;
+}
+
+static li_status of_http(long http)
+{
+    return http == 429 || http == 503 || http == 509 ? LI_E_THROTTLED
+           : http == 401 || http == 403 ? LI_E_DENIED
+           : http == 404 ? LI_E_NOT_FOUND
+           : http == 408 || http >= 500 ? LI_E_IO : LI_E_INVALID;
+}
+
+static int is_bad_certificate(int curl)
+{
+    return curl == CURLE_PEER_FAILED_VERIFICATION || curl == CURLE_SSL_CACERT_BADFILE || curl == CURLE_SSL_ISSUER_ERROR;
+}
+
+static void judge_connection(lii_aws_request *r, int curl)
+{
+    r->status = r->answer.status != LI_OK ? r->answer.status
+                : curl == CURLE_ABORTED_BY_CALLBACK ? LI_E_CANCELLED
+                : curl == CURLE_OUT_OF_MEMORY ? LI_E_NOMEM
+                : curl == CURLE_OPERATION_TIMEDOUT ? LI_E_TIMEOUT
+                : is_bad_certificate(curl) ? LI_E_DENIED : LI_E_IO;
+    if (is_bad_certificate(curl) || curl == CURLE_SSL_CONNECT_ERROR || curl == CURLE_SSL_CIPHER)
+        snprintf(r->code, sizeof r->code, "TLS error");
+    if (r->answer.status != LI_OK || !r->message[0])
+        snprintf(r->message, sizeof r->message, "%s", r->answer.status != LI_OK ? li_strerror(r->status) : curl_easy_strerror((CURLcode)curl));
+}
+
+/* ---- the body of an error */
+
+/* Copies the first line, as far as it is valid UTF-8. After a signature error, the further lines quote the request with its session token. */
+static void copy_line(li_slice text, char *out, size_t size)
+{
+    size_t len = 0;
+
+    while (len < text.len && len < size - 1 && (unsigned char)text.ptr[len] >= ' ')
+        len++;
+    snprintf(out, size, "%.*s", (int)lii_utf8_end(text.ptr, len), len > 0 ? text.ptr : "");
+}
+
+/* Copies the first of two members that is a string. */
+static void copy_member(lii_json_value object, const char *name, const char *other, char *out, size_t size)
+{
+    lii_json_value value = lii_json_get(object, name, LI_Z);
+    char text[LII_AWS_MESSAGE];
+    size_t len = lii_json_text(value.type == LII_JSON_STRING ? value : lii_json_get(object, other, LI_Z), text, sizeof text);
+
+    copy_line(lii_slice(text, len < sizeof text ? len : sizeof text), out, size);
+}
+
+void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size)
+{
+    const char *at = xml->len > 0 ? memmem(xml->data, xml->len, tag, strlen(tag)) : NULL, *end;
+
+    at = at ? at + strlen(tag) : NULL;
+    end = at ? memchr(at, '<', (size_t)(xml->data + xml->len - at)) : NULL;
+    copy_line(lii_slice(at, end ? (size_t)(end - at) : 0), out, size);
+}
+
+/* A code can have a namespace and a suffix: "com.amazonaws.sqs#QueueDoesNotExist", "ThrottlingException:http://internal.amazon.com/". */
+static void read_error(lii_aws_request *r, const char *error_type)
+{
+    char type[200];
+    const char *code;
+
+    if (lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0) {
+        copy_member(lii_json_root(r->answer.data, r->answer.len), "__type", "code", type, sizeof type);
+        copy_member(lii_json_root(r->answer.data, r->answer.len), "message", "Message", r->message, sizeof r->message);
+    } else {
+        lii_aws_element(&r->answer, "<Code>", type, sizeof type);
+        lii_aws_element(&r->answer, "<Message>", r->message, sizeof r->message);
+    }
+    if (!type[0] && error_type)
+        copy_line(lii_slice(error_type, LI_Z), type, sizeof type);
+    type[strcspn(type, ":")] = '\0';
+    code = strrchr(type, '#');
+    copy_line(lii_slice(code ? code + 1 : type, LI_Z), r->code, sizeof r->code);
+}
+
+void lii_aws_judge(lii_aws_request *r, int curl, long http, const char *error_type)
+{
+    r->status = LI_OK;
+    r->http = 0;
+    if (curl != CURLE_OK) {
+        judge_connection(r, curl);
+    } else if (http < 200 || http >= 300) {
+        read_error(r, error_type);
+        r->http = (int32_t)http;
+        r->status = of_code(r->code, of_http(http));
+    }
+}
+
+li_status lii_aws_judge_entry(lii_aws_request *r, lii_json_value entry)
+{
+    copy_member(entry, "Code", "ErrorCode", r->code, sizeof r->code);
+    copy_member(entry, "Message", "ErrorMessage", r->message, sizeof r->message);
+    return of_code(r->code, LI_E_IO);
+}
+
+/* ---- reporting */
+
+void lii_aws_describe(const lii_aws_request *r, li_status status, char out[LII_AWS_TEXT])
+{
+    const char *dot = r->action ? strrchr(r->action, '.') : NULL, *message = r->message;
+    char http[24] = "";
+
+    if (r->http)
+        snprintf(http, sizeof http, " (HTTP %d)", (int)r->http);
+    if (!r->code[0] && !message[0])
+        message = status == LI_E_JSON ? "the response does not have the format of this operation" : li_strerror(status);
+    snprintf(out, LII_AWS_TEXT, "%.40s failed%s: %s%s%s", dot ? dot + 1 : r->operation ? r->operation : "The request", http, r->code,
+             r->code[0] && message[0] ? ": " : "", message);
+}
+
+uint32_t lii_aws_failure_key(const lii_aws_request *r, li_status status)
+{
+    size_t words = r->code[0] ? strcspn(r->message, "0123456789:") : 0;
+    char text[LII_AWS_CODE + 160];
+
+    snprintf(text, sizeof text, "%.60s %d %d %s %.*s", r->action ? r->action : "", (int)status, (int)r->http, r->code,
+             (int)(words < 60 ? words : 60), r->message);
+    return lii_crc32(text, strlen(text)) | 1u;
+}
+
+static const char *reason_of(const lii_aws_request *r, li_status status)
+{
+    switch (status) {
+    case LI_E_DENIED:
+        return strstr(r->code, "AccessDenied") || strstr(r->code, "AuthorizationError") || strstr(r->code, "NotAuthorized")
+                   ? "EVENT_SOURCE_AUTHZ_ERROR" : "EVENT_SOURCE_AUTHN_ERROR";
+    case LI_E_IO:
+    case LI_E_TIMEOUT:
+        return "the service is unavailable";
+    default:
+        return li_status_name(status);
+    }
+}
+
+void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *r, li_status status)
+{
+    uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status), before = *last;
+    int is_connection = status == LI_E_IO || status == LI_E_TIMEOUT || status == LI_E_NOT_FOUND;
+    char failure[LII_AWS_TEXT], text[LII_AWS_TEXT + 40];
+
+    if (!host || !host->state || status == LI_E_CANCELLED)
+        return;
+    *last = key;
+    health->n_failing += (key != 0) - (before != 0);
+    if (key == 0 && before != 0) {
+        if (before == health->shown)   /* another failure, if there is one, takes its place when it recurs */
+            health->shown = 0;
+        if (health->n_failing == 0)
+            host->state(host->host, LI_OK, NULL, NULL);
+    } else if (key != 0 && key != health->shown && (key != before || health->shown == 0)) {
+        health->shown = key;
+        lii_aws_describe(r, status, failure);
+        snprintf(text, sizeof text, "PROBLEM: %s%s", is_connection ? "Connection error. " : "", failure);
+        host->state(host->host, status, reason_of(r, status), text);
+    }
+}

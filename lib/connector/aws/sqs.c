@@ -1,0 +1,583 @@
+/* sqs.c - messages of an SQS queue, received by long polls as far as batches can start (ESM-72..78, 90..94, 265). */
+#include "connector/aws/sqs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/random.h"
+#include "json/scan.h"
+#include "json/write.h"
+
+enum { WAIT_S = 20, VISIBILITY_MS = 30000, LONGER_MS = 30000, OPEN_MS = 3000 };
+
+static void release_reception(const lii_sqs_source *s, lii_sqs_reception *all)
+{
+    if (--all->refs > 0)
+        return;
+    lii_buf_fini(&all->text);
+    lii_free(s->allocator, all);
+}
+
+void lii_sqs_release_locked(lii_sqs_source *s)
+{
+    int is_last = --s->refs == 0;
+    size_t i;
+
+    pthread_mutex_unlock(&s->lock);
+    if (!is_last)
+        return;
+    lii_sqs_changes_end(s);
+    lii_aws_request_end(&s->setup);
+    for (i = 0; i < LII_SQS_RECEIVES; i++)
+        lii_aws_request_end(&s->receives[i].request);
+    lii_buf_fini(&s->url);
+    pthread_cond_destroy(&s->known);
+    pthread_mutex_destroy(&s->lock);
+    lii_free(s->allocator, s);
+}
+
+static void tell_locked(const lii_sqs_source *s)
+{
+    if (s->host)
+        s->host->post_event(s->host->host, LI_SOURCE_READY, NULL, 0);
+}
+
+/* ---- the queue: its URL, then for how long it hides messages */
+
+static void ask_locked(lii_sqs_source *s)
+{
+    lii_json_writer w;
+
+    lii_buf_clear(&s->setup.body);
+    lii_json_begin(&w, &s->setup.body);
+    lii_json_open(&w, '{');
+    if (s->url.len == 0) {
+        s->setup.action = "AmazonSQS.GetQueueUrl";
+        lii_json_member_string(&w, "QueueName", s->name, LI_Z);
+        lii_json_member_string(&w, "QueueOwnerAWSAccountId", s->account, LI_Z);
+    } else {
+        s->setup.action = "AmazonSQS.GetQueueAttributes";
+        lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
+        lii_json_key(&w, "AttributeNames");
+        lii_json_raw(&w, "[\"VisibilityTimeout\"]", 21);
+    }
+    lii_json_close(&w, '}');
+    lii_aws_send(&s->setup, 0);
+}
+
+static void take_setup_locked(lii_sqs_source *s)
+{
+    const lii_buf *answer = &s->setup.answer;
+    lii_json_value all, text;
+    char seconds[24] = "";
+
+    if (lii_json_check(answer->data, answer->len, LII_JSON_DEPTH, NULL) != 0) {
+        s->trouble = LI_E_JSON;
+        return;
+    }
+    all = lii_json_root(answer->data, answer->len);
+    if (s->url.len > 0) {
+        lii_json_text(lii_json_get(lii_json_get(all, "Attributes", LI_Z), "VisibilityTimeout", LI_Z), seconds, sizeof seconds - 1);
+        s->visibility_ms = seconds[0] ? strtoull(seconds, NULL, 10) * 1000 : VISIBILITY_MS;
+        s->is_known = 1;
+        if (s->host)
+            s->host->hides(s->host->host, s->visibility_ms);
+        return;
+    }
+    text = lii_json_get(all, "QueueUrl", LI_Z);
+    if (text.type != LII_JSON_STRING || text.len < 3)
+        s->trouble = LI_E_JSON;
+    else if (lii_buf_reserve(&s->url, text.len) != LI_OK)
+        s->trouble = LI_E_NOMEM;
+    else
+        s->url.len = lii_json_text(text, s->url.data, text.len);
+}
+
+static void setup_done(lii_aws_request *r)
+{
+    lii_sqs_source *s = r->user;
+
+    pthread_mutex_lock(&s->lock);
+    if (r->status == LI_OK)
+        take_setup_locked(s);
+    else
+        s->trouble = r->status;
+    if (s->host && s->trouble == LI_OK && !s->is_known) {
+        ask_locked(s);
+        pthread_mutex_unlock(&s->lock);
+        return;
+    }
+    s->is_asking = 0;
+    lii_aws_tell(s->host, &s->health, &s->failure, r, s->trouble);
+    pthread_cond_broadcast(&s->known);
+    tell_locked(s);
+    lii_sqs_release_locked(s);
+}
+
+/* ---- receiving */
+
+static void name_attempt(lii_sqs_receive *x)
+{
+    lii_random random;
+    li_id id;
+
+    lii_random_seed(&random, lii_random_system_seed());
+    lii_random_id(&random, &id);
+    li_id_format(&id, x->attempt);
+}
+
+static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
+{
+    lii_json_writer w;
+
+    if (s->is_fifo && !x->attempt[0])
+        name_attempt(x);
+    lii_buf_clear(&x->request.body);
+    lii_json_begin(&w, &x->request.body);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
+    lii_json_member_u64(&w, "MaxNumberOfMessages", max);
+    lii_json_member_u64(&w, "WaitTimeSeconds", WAIT_S);
+    if (s->longer_ms)
+        lii_json_member_u64(&w, "VisibilityTimeout", s->longer_ms / 1000);
+    lii_json_key(&w, "AttributeNames");                    /* old servers know only this one */
+    lii_json_raw(&w, "[\"All\"]", 7);
+    lii_json_key(&w, "MessageSystemAttributeNames");
+    lii_json_raw(&w, "[\"All\"]", 7);
+    lii_json_key(&w, "MessageAttributeNames");
+    lii_json_raw(&w, "[\"All\"]", 7);
+    if (s->is_fifo)
+        lii_json_member_string(&w, "ReceiveRequestAttemptId", x->attempt, LI_Z);
+    lii_json_close(&w, '}');
+    x->hidden_ms = s->longer_ms ? s->longer_ms : s->visibility_ms;
+    x->asked = max;
+    s->n_asked += max;
+    s->n_receives++;
+    s->refs++;
+    lii_aws_send(&x->request, 0);
+}
+
+/* One whose answer was lost comes first. */
+static lii_sqs_receive *idle_receive(lii_sqs_source *s)
+{
+    lii_sqs_receive *idle = NULL;
+    size_t i;
+
+    for (i = 0; i < LII_SQS_RECEIVES; i++)
+        if (s->receives[i].asked == 0 && (!idle || (s->receives[i].attempt[0] && !idle->attempt[0])))
+            idle = &s->receives[i];
+    return idle;
+}
+
+/* Messages of a FIFO queue that come together are one batch, max at most. */
+static void poll_locked(lii_sqs_source *s, size_t max, size_t wanted)
+{
+    size_t most = s->is_fifo && max < LII_SQS_AT_ONCE ? max : LII_SQS_AT_ONCE, lack;
+
+    while (s->n_receives < s->most_receives && s->n_asked + s->n_waiting < wanted) {
+        lack = wanted - s->n_asked - s->n_waiting;
+        receive_locked(s, idle_receive(s), lack < most ? lack : most);
+    }
+}
+
+static uint64_t no_time(void *host)
+{
+    (void)host;
+    return 0;
+}
+
+/* Whom a source that is closed has. */
+static const li_source_host nobody = { .size = sizeof nobody, .source_arn = "", .region = "", .now_ms = no_time };
+
+/* How many messages there are. */
+static size_t take_answer_locked(lii_sqs_source *s, const lii_buf *answer, uint64_t hidden_ms)
+{
+    const li_source_host *host = s->host ? s->host : &nobody;
+    lii_sqs_reception *all = lii_calloc(s->allocator, 1, sizeof *all);
+    uint64_t now_ms = host->now_ms(host->host), margin_ms = hidden_ms / 20 < 1000 ? hidden_ms / 20 : 1000;
+    size_t i;
+
+    if (!all) {
+        s->trouble = LI_E_NOMEM;
+        return 0;
+    }
+    all->refs = 1;
+    lii_buf_init(&all->text, s->allocator);
+    s->trouble = lii_sqs_read(answer, host, all);
+    for (i = 0; i < all->n; i++) {
+        if (all->messages[i].sent_ms == 0)
+            all->messages[i].sent_ms = now_ms;
+        all->messages[i].until_ms = now_ms + hidden_ms - margin_ms;
+        all->messages[i].valid_ms = lii_aws_now_ms() + hidden_ms;
+    }
+    if (s->trouble != LI_OK || all->n == 0) {
+        release_reception(s, all);
+        return 0;
+    }
+    *s->last = all;
+    s->last = &all->next;
+    s->n_waiting += all->n;
+    return all->n;
+}
+
+/* What nobody has fetched is the queue's again. */
+static void give_back_locked(lii_sqs_source *s)
+{
+    lii_sqs_reception *all;
+
+    while ((all = s->first) != NULL) {
+        s->first = all->next;
+        for (; all->n_given < all->n; all->n_given++)
+            lii_sqs_change_locked(s, &all->messages[all->n_given], 0, 0);
+        release_reception(s, all);
+    }
+    s->last = &s->first;
+    s->n_waiting = 0;
+}
+
+static int is_same(const lii_sqs_source *one, const lii_sqs_source *other)
+{
+    return one->place == other->place && strcmp(one->name, other->name) == 0 && strcmp(one->account, other->account) == 0 &&
+           strcmp(one->setup.region, other->setup.region) == 0;
+}
+
+/* What comes for nobody is for who reads the queue now, such as the mapping in the place of the one that was changed: to give it back would
+ * count as another receive, and send it to the dead letters unseen. Messages of a group are one batch, or there is no order: whoever takes
+ * fewer at once does not get them. 0: nobody has them. */
+static int pass_on(const lii_sqs_source *s, const lii_sqs_receive *x)
+{
+    lii_aws_readers *readers = lii_aws_readers_of(s->place->client);
+    lii_sqs_source *other;
+    int is_passed = 0;
+
+    pthread_mutex_lock(&readers->lock);
+    for (other = readers->first; other && !is_passed; other = other->next_open) {
+        if (other == s || !is_same(other, s))
+            continue;
+        pthread_mutex_lock(&other->lock);
+        is_passed = other->host && !other->is_stopped && (!s->is_fifo || x->asked <= other->most);
+        if (is_passed && take_answer_locked(other, &x->request.answer, x->hidden_ms) > 0)
+            tell_locked(other);
+        pthread_mutex_unlock(&other->lock);
+    }
+    pthread_mutex_unlock(&readers->lock);
+    return is_passed;
+}
+
+static int is_left(lii_sqs_source *s)
+{
+    int is;
+
+    pthread_mutex_lock(&s->lock);
+    is = !s->host || s->is_stopped;
+    pthread_mutex_unlock(&s->lock);
+    return is;
+}
+
+static void received(lii_aws_request *r)
+{
+    lii_sqs_receive *x = r->user;
+    lii_sqs_source *s = x->source;
+    int is_passed = r->status == LI_OK && is_left(s) && pass_on(s, x);
+    size_t n = 0;
+
+    pthread_mutex_lock(&s->lock);
+    s->trouble = r->status == LI_E_TIMEOUT ? LI_OK : r->status;
+    if (r->status == LI_OK)
+        x->attempt[0] = '\0';
+    if (r->status == LI_OK && !is_passed)
+        n = take_answer_locked(s, &r->answer, x->hidden_ms);
+    if (!s->host || s->is_stopped)
+        give_back_locked(s);
+    lii_aws_tell(s->host, &s->health, &s->failure, r, r->status == LI_E_TIMEOUT ? r->status : s->trouble);
+    if (n == 0)
+        s->most_receives = 1;
+    else if (n >= x->asked)
+        s->most_receives = s->most_receives < LII_SQS_RECEIVES / 2 ? 2 * s->most_receives : LII_SQS_RECEIVES;
+    s->n_asked -= x->asked;
+    s->n_receives--;
+    x->asked = 0;
+    tell_locked(s);
+    lii_sqs_release_locked(s);
+}
+
+/* ---- the source */
+
+static li_status wait_for_queue(lii_sqs_source *s, li_error *err)
+{
+    struct timespec end;
+    int is_late = 0;
+
+    clock_gettime(CLOCK_REALTIME, &end);
+    end.tv_sec += OPEN_MS / 1000;
+    while (s->is_asking && !is_late)
+        is_late = pthread_cond_timedwait(&s->known, &s->lock, &end) != 0;
+    if (s->trouble != LI_E_NOT_FOUND)
+        return LI_OK;
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->name, LI_Z,
+                    "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
+                    "The specified queue does not exist.");
+}
+
+static void sqs_close(void *self);
+
+static void leave(const lii_sqs_source *s, lii_aws_readers *readers)
+{
+    lii_sqs_source **link = &readers->first;
+
+    while (*link && *link != s)
+        link = &(*link)->next_open;
+    if (*link)
+        *link = s->next_open;
+}
+
+/* Somebody who makes a mapping is told when there is no such queue. One of the store has no err, and nobody who waits. */
+static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
+{
+    lii_sqs_source *s = self;
+    lii_aws_readers *readers = lii_aws_readers_of(s->place->client);
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&readers->lock);
+    leave(s, readers);
+    s->next_open = readers->first;
+    readers->first = s;
+    pthread_mutex_unlock(&readers->lock);
+    pthread_mutex_lock(&s->lock);
+    s->host = host;
+    s->trouble = LI_OK;
+    if (!s->is_known && !s->is_asking) {
+        s->is_asking = 1;
+        s->refs++;
+        ask_locked(s);
+    }
+    if (err)
+        status = wait_for_queue(s, err);
+    pthread_mutex_unlock(&s->lock);
+    if (status != LI_OK)
+        sqs_close(s);
+    return status;
+}
+
+/* Receives that are under way end by themselves: a server that does not notice that nobody listens would hide what comes meanwhile. */
+static void sqs_close(void *self)
+{
+    lii_sqs_source *s = self;
+    lii_aws_readers *readers = lii_aws_readers_of(s->place->client);
+
+    pthread_mutex_lock(&readers->lock);
+    leave(s, readers);
+    pthread_mutex_unlock(&readers->lock);
+    pthread_mutex_lock(&s->lock);
+    s->host = NULL;
+    if (s->is_asking)
+        lii_aws_cancel(&s->setup);
+    give_back_locked(s);
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* Until the next fetch nobody wants what receives bring (ESM-24). */
+static void sqs_stop(void *self, const li_source_lane *lane)
+{
+    lii_sqs_source *s = self;
+
+    (void)lane;
+    pthread_mutex_lock(&s->lock);
+    s->is_stopped = 1;
+    give_back_locked(s);
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void sqs_free(void *self)
+{
+    lii_sqs_source *s = self;
+
+    pthread_mutex_lock(&s->lock);
+    lii_sqs_release_locked(s);
+}
+
+static li_status sqs_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+{
+    *n = 1;
+    if (max > 0) {
+        memset(lanes, 0, sizeof *lanes);
+        lanes->size = sizeof *lanes;
+        lanes->id = lii_slice(((const lii_sqs_source *)self)->name, LI_Z);
+    }
+    return LI_OK;
+}
+
+static li_status sqs_start(void *self, const li_source_lane *lane, const li_source_position *from)
+{
+    (void)self, (void)lane, (void)from;
+    return LI_OK;
+}
+
+static void give_item(li_item *item, lii_sqs_received *m)
+{
+    memset(item, 0, sizeof *item);
+    item->identifier = m->id;
+    item->group = m->group;
+    item->trace = m->trace;
+    item->arrival_ms = m->sent_ms;
+    item->lease_until_ms = m->until_ms;
+    item->data = m->body.ptr;
+    item->data_len = m->body.len;
+    item->internal = m;
+}
+
+/* Messages that have waited here for too long are the queue's again. */
+static lii_sqs_reception *first_locked(lii_sqs_source *s)
+{
+    uint64_t now_ms = s->host->now_ms(s->host->host);
+    lii_sqs_reception *all;
+
+    while ((all = s->first) != NULL && all->messages[0].until_ms <= now_ms) {
+        s->first = all->next;
+        s->n_waiting -= all->n - all->n_given;
+        release_reception(s, all);
+    }
+    if (!all)
+        s->last = &s->first;
+    return all;
+}
+
+static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
+{
+    lii_sqs_source *s = self;
+    lii_sqs_reception *all;
+    li_status status;
+
+    (void)lane, (void)wait_ms;
+    pthread_mutex_lock(&s->lock);
+    s->is_stopped = 0;
+    s->most = fetch->max;
+    all = first_locked(s);
+    status = all ? LI_OK : s->trouble;
+    s->trouble = LI_OK;
+    for (; all && fetch->n < fetch->max && all->n_given < all->n; all->n_given++)
+        give_item(&fetch->items[fetch->n++], &all->messages[all->n_given]);
+    if (all && fetch->n > 0) {
+        fetch->internal = all;
+        all->refs++;
+        s->n_waiting -= fetch->n;
+        if (all->n_given == all->n) {
+            s->first = all->next;
+            if (!s->first)
+                s->last = &s->first;
+            release_reception(s, all);
+        }
+    } else if (status == LI_OK && fetch->max > 0) {
+        if (!s->is_known && !s->is_asking) {
+            s->is_asking = 1;
+            s->refs++;
+            ask_locked(s);
+        } else if (s->is_known) {
+            s->longer_ms = fetch->hold_ms > s->visibility_ms ? fetch->hold_ms + LONGER_MS : 0;
+            poll_locked(s, fetch->max, fetch->wanted);
+        }
+    }
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+static void sqs_release(void *self, li_fetch *fetch)
+{
+    lii_sqs_source *s = self;
+
+    pthread_mutex_lock(&s->lock);
+    if (fetch->internal)
+        release_reception(s, fetch->internal);
+    fetch->internal = NULL;
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* It comes again when it was deleted or given back without success: to delete a message has no other end. */
+static li_status sqs_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+{
+    lii_sqs_source *s = self;
+    li_status status = LI_OK;
+    size_t i;
+
+    (void)lane;
+    pthread_mutex_lock(&s->lock);
+    for (i = 0; status == LI_OK && i < n; i++)
+        status = lii_sqs_change_locked(s, items[i]->internal, how != LI_SETTLE_RETRY, delay_ms);
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+/* Now, unless there is an answer to wait for. */
+static uint64_t sqs_next_ready_ms(void *self, const li_source_lane *lane)
+{
+    lii_sqs_source *s = self;
+    uint64_t ready;
+
+    (void)lane;
+    pthread_mutex_lock(&s->lock);
+    ready = !s->first && (s->n_receives > 0 || s->is_asking) ? UINT64_MAX : 0;
+    pthread_mutex_unlock(&s->lock);
+    return ready;
+}
+
+static const li_source_traits fifo_traits = { .size = sizeof fifo_traits, .fetch_max = LII_SQS_AT_ONCE, .window_from = LI_WINDOW_FROM_RECORD };
+
+#define METHODS                                                                                                                      \
+    .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = sqs_open, .lanes = sqs_lanes, .start = sqs_start,             \
+    .fetch = sqs_fetch, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = sqs_settle,                         \
+    .release = sqs_release, .next_ready_ms = sqs_next_ready_ms, .stop = sqs_stop, .close = sqs_close, .free = sqs_free,               \
+    .data = &lii_sqs_data, .view = lii_sqs_view
+
+static const li_source_ops standard = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_STOPS };
+static const li_source_ops fifo = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS, .traits = &fifo_traits };
+
+static void begin(lii_sqs_source *s, const char *region)
+{
+    size_t i;
+
+    lii_aws_request_begin(&s->setup, s->place, region);
+    s->setup.done = setup_done;
+    s->setup.user = s;
+    s->most_receives = 1;
+    for (i = 0; i < LII_SQS_RECEIVES; i++) {
+        lii_sqs_receive *x = &s->receives[i];
+
+        lii_aws_request_begin(&x->request, s->place, region);
+        x->request.timeout_ms = (WAIT_S + 10) * 1000;
+        x->request.action = "AmazonSQS.ReceiveMessage";
+        x->request.is_poll = 1;
+        x->request.done = received;
+        x->request.user = x;
+        x->source = s;
+    }
+    lii_sqs_changes_begin(s, region);
+}
+
+li_status lii_sqs_source_make(const lii_aws_place *place, const lii_aws_arn *arn, li_source *source)
+{
+    const li_allocator *allocator = lii_aws_allocator(place->client);
+    lii_sqs_source *s;
+    char region[LII_AWS_REGION];
+
+    if (arn->resource.len >= sizeof s->name || arn->account.len >= sizeof s->account)
+        return LI_E_NOT_FOUND;
+    s = lii_calloc(allocator, 1, sizeof *s);
+    if (!s)
+        return LI_E_NOMEM;
+    s->allocator = allocator;
+    s->place = place;
+    s->refs = 1;
+    s->last = &s->first;
+    pthread_mutex_init(&s->lock, NULL);
+    pthread_cond_init(&s->known, NULL);
+    lii_buf_init(&s->url, allocator);
+    snprintf(s->name, sizeof s->name, "%.*s", (int)arn->resource.len, arn->resource.ptr);
+    snprintf(s->account, sizeof s->account, "%.*s", (int)arn->account.len, arn->account.ptr);
+    snprintf(region, sizeof region, "%.*s", (int)arn->region.len, arn->region.ptr);
+    s->is_fifo = arn->resource.len > 5 && memcmp(arn->resource.ptr + arn->resource.len - 5, ".fifo", 5) == 0;
+    begin(s, region);
+    source->ops = s->is_fifo ? &fifo : &standard;
+    source->self = s;
+    return LI_OK;
+}

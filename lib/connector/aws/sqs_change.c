@@ -1,0 +1,232 @@
+/* sqs_change.c - messages are deleted, or made visible again, up to ten at a time; each entry's answer counts (ESM-77, 261). */
+#include "connector/aws/sqs.h"
+
+#include <stdio.h>
+
+#include "json/scan.h"
+#include "json/write.h"
+
+enum { BACKOFF_MS = 200 };
+
+static void end_changes(const lii_sqs_source *s, lii_sqs_changes *all)
+{
+    lii_sqs_change *c, *next;
+    size_t i;
+
+    for (c = all->first; c; c = next) {
+        next = c->next;
+        lii_free(s->allocator, c);
+    }
+    for (i = 0; i < LII_SQS_SENDINGS; i++)
+        lii_aws_request_end(&all->sendings[i].request);
+}
+
+/* Up to ten that are still of use. */
+static void take_due(lii_sqs_sending *x)
+{
+    lii_sqs_changes *all = x->all;
+    uint64_t now_ms = lii_aws_now_ms();
+    lii_sqs_change **end = &x->sent, *c;
+    int n = 0;
+
+    all->n_called--;
+    while (n < LII_SQS_AT_ONCE && (c = all->first) != NULL) {
+        all->first = c->next;
+        all->n--;
+        c->next = NULL;
+        if (c->until_ms <= now_ms) {
+            lii_free(x->source->allocator, c);
+            continue;
+        }
+        *end = c;
+        end = &c->next;
+        n++;
+    }
+    if (!all->first)
+        all->last = &all->first;
+}
+
+static int prepare(lii_aws_request *r)
+{
+    lii_sqs_sending *x = r->user;
+    lii_sqs_source *s = x->source;
+    const lii_sqs_change *c;
+    lii_json_writer w;
+    char id[12];
+    int n = 0;
+
+    pthread_mutex_lock(&s->lock);
+    x->state = LII_SQS_SENT;
+    take_due(x);
+    lii_buf_clear(&r->body);
+    lii_json_begin(&w, &r->body);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
+    pthread_mutex_unlock(&s->lock);
+    lii_json_key(&w, "Entries");
+    lii_json_open(&w, '[');
+    for (c = x->sent; c; c = c->next) {
+        snprintf(id, sizeof id, "%d", n++);
+        lii_json_open(&w, '{');
+        lii_json_member_string(&w, "Id", id, LI_Z);
+        lii_json_member_string(&w, "ReceiptHandle", c->receipt, c->len);
+        if (!x->all->is_done)
+            lii_json_member_u64(&w, "VisibilityTimeout", c->delay_s);
+        lii_json_close(&w, '}');
+    }
+    lii_json_close(&w, ']');
+    lii_json_close(&w, '}');
+    return n > 0;
+}
+
+static int is_in(lii_json_value list, const char *id, lii_json_value *entry)
+{
+    size_t at = 0;
+
+    while (list.type == LII_JSON_ARRAY && lii_json_next(list, &at, NULL, entry))
+        if (lii_json_text_is(lii_json_get(*entry, "Id", LI_Z), id, LI_Z))
+            return 1;
+    return 0;
+}
+
+/* An entry is done with when the answer says so, or that it can never be. */
+static int is_settled(lii_json_value answer, int n)
+{
+    lii_json_value entry;
+    char id[12];
+
+    snprintf(id, sizeof id, "%d", n);
+    return is_in(lii_json_get(answer, "Successful", LI_Z), id, &entry) ||
+           (is_in(lii_json_get(answer, "Failed", LI_Z), id, &entry) && lii_json_get(entry, "SenderFault", LI_Z).type == LII_JSON_TRUE);
+}
+
+static void call_locked(lii_sqs_sending *x, uint64_t delay_ms)
+{
+    x->state = LII_SQS_CALLED;
+    x->all->n_called++;
+    x->source->refs++;
+    lii_aws_send(&x->request, delay_ms);
+}
+
+/* Requests side by side, as many as there are tens to be sent. */
+static void call_more_locked(lii_sqs_changes *all)
+{
+    size_t i;
+
+    for (i = 0; i < LII_SQS_SENDINGS && all->n > all->n_called * LII_SQS_AT_ONCE; i++)
+        if (all->sendings[i].state == LII_SQS_IDLE)
+            call_locked(&all->sendings[i], 0);
+}
+
+/* Reports the failure of the request or of its first failed entry.
+ * Messages are rarely made visible again, so a successful deletion also ends a failure of that call once nothing is left to retry. */
+static void tell_locked(lii_sqs_sending *x, lii_json_value answer)
+{
+    lii_sqs_source *s = x->source;
+    li_status status = x->request.status;
+    lii_json_value entry;
+    size_t at = 0;
+
+    if (status == LI_OK && answer.type != LII_JSON_OBJECT)
+        status = LI_E_JSON;
+    else if (status == LI_OK && lii_json_next(lii_json_get(answer, "Failed", LI_Z), &at, NULL, &entry))
+        status = lii_aws_judge_entry(&x->request, entry) == LI_E_DENIED ? LI_E_DENIED : LI_E_INVALID;
+    lii_aws_tell(s->host, &s->health, &x->all->failure, &x->request, status);
+    if (status == LI_OK && s->returns.n == 0)
+        lii_aws_tell(s->host, &s->health, &s->returns.failure, &x->request, LI_OK);
+}
+
+/* What failed is tried again for as long as its receipt is good; then the message comes back by itself, and is a duplicate. */
+static void done(lii_aws_request *r)
+{
+    lii_sqs_sending *x = r->user;
+    lii_sqs_source *s = x->source;
+    lii_sqs_changes *all = x->all;
+    lii_json_value answer = { NULL, 0, LII_JSON_NONE };
+    lii_sqs_change *c, *next, *again = NULL, **end = &again;
+    int is_given_up = r->status == LI_E_NOT_FOUND || r->status == LI_E_INVALID, is_over = r->status == LI_E_CANCELLED && x->sent, n = 0;
+
+    if (r->status == LI_OK && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0)
+        answer = lii_json_root(r->answer.data, r->answer.len);
+    pthread_mutex_lock(&s->lock);
+    tell_locked(x, answer);
+    for (c = x->sent; c; c = next) {
+        next = c->next;
+        c->next = NULL;
+        if (is_given_up || is_settled(answer, n++)) {
+            lii_free(s->allocator, c);
+        } else {
+            *end = c;
+            end = &c->next;
+            all->n++;
+        }
+    }
+    x->sent = NULL;
+    all->n_called -= x->state == LII_SQS_CALLED;           /* it was cancelled before it began */
+    x->state = LII_SQS_IDLE;
+    x->failures = again ? x->failures + 1 : 0;
+    if (again) {
+        *end = all->first;
+        if (!all->first)
+            all->last = end;
+        all->first = again;
+        if (!is_over)
+            call_locked(x, (uint64_t)BACKOFF_MS << (x->failures < 6 ? x->failures - 1 : 5));
+    }
+    if (!is_over)
+        call_more_locked(all);
+    lii_sqs_release_locked(s);
+}
+
+li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, int is_done, uint64_t delay_ms)
+{
+    lii_sqs_changes *all = is_done ? &s->deletes : &s->returns;
+    lii_sqs_change *c;
+
+    if (m->receipt.len == 0)           /* without a receipt handle, the message returns after its visibility timeout */
+        return LI_OK;
+    c = lii_alloc(s->allocator, sizeof *c + m->receipt.len);
+    if (!c)
+        return LI_E_NOMEM;
+    c->next = NULL;
+    c->until_ms = m->valid_ms;
+    c->delay_s = (uint32_t)(delay_ms / 1000);
+    c->len = m->receipt.len;
+    memcpy(c->receipt, m->receipt.ptr, c->len);
+    *all->last = c;
+    all->last = &c->next;
+    all->n++;
+    call_more_locked(all);
+    return LI_OK;
+}
+
+static void begin(lii_sqs_source *s, lii_sqs_changes *all, const char *action, const char *region, int is_done)
+{
+    size_t i;
+
+    all->last = &all->first;
+    all->is_done = is_done;
+    for (i = 0; i < LII_SQS_SENDINGS; i++) {
+        lii_sqs_sending *x = &all->sendings[i];
+
+        lii_aws_request_begin(&x->request, s->place, region);
+        x->request.action = action;
+        x->request.prepare = prepare;
+        x->request.done = done;
+        x->request.user = x;
+        x->source = s;
+        x->all = all;
+    }
+}
+
+void lii_sqs_changes_begin(lii_sqs_source *s, const char *region)
+{
+    begin(s, &s->deletes, "AmazonSQS.DeleteMessageBatch", region, 1);
+    begin(s, &s->returns, "AmazonSQS.ChangeMessageVisibilityBatch", region, 0);
+}
+
+void lii_sqs_changes_end(lii_sqs_source *s)
+{
+    end_changes(s, &s->deletes);
+    end_changes(s, &s->returns);
+}

@@ -1,0 +1,147 @@
+/* sqs_event.c - pure: messages as SQS sends them become records of an event; texts go over as they were escaped (ESM-70..72). */
+#include "connector/aws/sqs.h"
+
+#include <stdlib.h>
+
+#include "json/scan.h"
+#include "json/write.h"
+
+static void member(lii_json_writer *w, const char *name, lii_json_value value)
+{
+    if (value.type != LII_JSON_STRING)
+        return;
+    lii_json_key(w, name);
+    lii_json_raw(w, value.ptr, value.len);
+}
+
+/* The service model makes every member of a message optional, but handlers expect these in every record. */
+static void member_or_empty(lii_json_writer *w, const char *name, lii_json_value value)
+{
+    if (value.type == LII_JSON_STRING)
+        member(w, name, value);
+    else
+        lii_json_member_string(w, name, "", 0);
+}
+
+/* Those that all messages have come first; what is of the queue and not of the message stays behind. */
+static void write_attributes(lii_json_writer *w, lii_json_value attributes)
+{
+    static const char *const order[] = { "ApproximateReceiveCount", "SentTimestamp", "SenderId", "ApproximateFirstReceiveTimestamp",
+                                         "SequenceNumber", "MessageGroupId", "MessageDeduplicationId", "AWSTraceHeader",
+                                         "DeadLetterQueueSourceArn" };
+    size_t i;
+
+    lii_json_key(w, "attributes");
+    lii_json_open(w, '{');
+    for (i = 0; i < sizeof order / sizeof order[0]; i++)
+        member(w, order[i], lii_json_get(attributes, order[i], LI_Z));
+    lii_json_close(w, '}');
+}
+
+static void write_message_attributes(lii_json_writer *w, lii_json_value all)
+{
+    lii_json_value name, a;
+    size_t at = 0;
+
+    lii_json_key(w, "messageAttributes");
+    lii_json_open(w, '{');
+    while (all.type == LII_JSON_OBJECT && lii_json_next(all, &at, &name, &a)) {
+        if (w->needs_comma)
+            lii_buf_add_byte(w->out, ',');
+        lii_buf_add(w->out, name.ptr, name.len);
+        lii_buf_add_byte(w->out, ':');
+        w->needs_comma = 0;
+        lii_json_open(w, '{');
+        member(w, "stringValue", lii_json_get(a, "StringValue", LI_Z));
+        member(w, "binaryValue", lii_json_get(a, "BinaryValue", LI_Z));
+        lii_json_key(w, "stringListValues");
+        lii_json_raw(w, "[]", 2);
+        lii_json_key(w, "binaryListValues");
+        lii_json_raw(w, "[]", 2);
+        member(w, "dataType", lii_json_get(a, "DataType", LI_Z));
+        lii_json_close(w, '}');
+    }
+    lii_json_close(w, '}');
+}
+
+static void write_record(lii_buf *out, lii_json_value m, const li_source_host *host, lii_sqs_record *r)
+{
+    size_t at = out->len;
+    lii_json_writer w;
+
+    lii_json_begin(&w, out);
+    lii_json_open(&w, '{');
+    member_or_empty(&w, "messageId", lii_json_get(m, "MessageId", LI_Z));
+    member_or_empty(&w, "receiptHandle", lii_json_get(m, "ReceiptHandle", LI_Z));
+    r->body_at = out->len - at;
+    member_or_empty(&w, "body", lii_json_get(m, "Body", LI_Z));
+    r->body_end = out->len - at;
+    write_attributes(&w, lii_json_get(m, "Attributes", LI_Z));
+    write_message_attributes(&w, lii_json_get(m, "MessageAttributes", LI_Z));
+    member(&w, "md5OfBody", lii_json_get(m, "MD5OfBody", LI_Z));
+    member(&w, "md5OfMessageAttributes", lii_json_get(m, "MD5OfMessageAttributes", LI_Z));
+    lii_json_member_string(&w, "eventSource", "aws:sqs", LI_Z);
+    lii_json_member_string(&w, "eventSourceARN", host->source_arn, LI_Z);
+    lii_json_member_string(&w, "awsRegion", host->region, LI_Z);
+    lii_json_close(&w, '}');
+    r->len = out->len - at;
+}
+
+/* Unescaped behind the records; its place until the buffer does not grow any more. */
+static li_slice add_text(lii_buf *out, lii_json_value text)
+{
+    li_slice s = { (const char *)(uintptr_t)out->len, 0 };
+
+    if (text.type != LII_JSON_STRING || lii_buf_reserve(out, text.len + 1) != LI_OK)
+        return s;
+    s.len = lii_json_unescape(text.ptr + 1, text.len - 2, out->data + out->len);
+    out->len += s.len;
+    lii_buf_add_byte(out, '\0');
+    return s;
+}
+
+static void settle_text(const lii_buf *text, li_slice *s)
+{
+    s->ptr = text->data + (uintptr_t)s->ptr;
+}
+
+li_status lii_sqs_read(const lii_buf *answer, const li_source_host *host, lii_sqs_reception *all)
+{
+    lii_json_value messages, m, attributes;
+    size_t at = 0, i;
+
+    if (lii_json_check(answer->data, answer->len, LII_JSON_DEPTH, NULL) != 0)
+        return LI_E_JSON;
+    if (lii_json_root(answer->data, answer->len).type != LII_JSON_OBJECT)
+        return LI_E_JSON;
+    messages = lii_json_get(lii_json_root(answer->data, answer->len), "Messages", LI_Z);
+    while (messages.type == LII_JSON_ARRAY && all->n < LII_SQS_AT_ONCE && lii_json_next(messages, &at, NULL, &m)) {
+        lii_sqs_received *r = &all->messages[all->n];
+        char sent[24] = "";
+
+        attributes = lii_json_get(m, "Attributes", LI_Z);
+        if (m.type != LII_JSON_OBJECT)
+            return LI_E_JSON;
+        r->sqs.json = (const char *)(uintptr_t)all->text.len;
+        write_record(&all->text, m, host, &r->sqs);
+        r->id = add_text(&all->text, lii_json_get(m, "MessageId", LI_Z));
+        r->receipt = add_text(&all->text, lii_json_get(m, "ReceiptHandle", LI_Z));
+        r->body = add_text(&all->text, lii_json_get(m, "Body", LI_Z));
+        r->group = add_text(&all->text, lii_json_get(attributes, "MessageGroupId", LI_Z));
+        r->trace = add_text(&all->text, lii_json_get(attributes, "AWSTraceHeader", LI_Z));
+        lii_json_text(lii_json_get(attributes, "SentTimestamp", LI_Z), sent, sizeof sent - 1);
+        r->sent_ms = strtoull(sent, NULL, 10);
+        all->n++;
+    }
+    for (i = 0; all->text.status == LI_OK && i < all->n; i++) {
+        lii_sqs_received *r = &all->messages[i];
+
+        r->sqs.json = all->text.data + (uintptr_t)r->sqs.json;
+        settle_text(&all->text, &r->id);
+        settle_text(&all->text, &r->receipt);
+        settle_text(&all->text, &r->body);
+        settle_text(&all->text, &r->group);
+        settle_text(&all->text, &r->trace);
+    }
+    return all->text.status;
+}

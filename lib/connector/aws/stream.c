@@ -1,0 +1,371 @@
+/* stream.c - a stream as event source: its shards are lanes (ESM-100..109). */
+#include "connector/aws/stream.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/time.h"
+
+enum { WAIT_S = 3, FETCH_BYTES = 10485760 };
+
+uint64_t lii_shards_real_ms(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+uint64_t lii_shards_time_ms(lii_json_value seconds)
+{
+    char text[40];
+
+    if (seconds.type != LII_JSON_NUMBER || seconds.len >= sizeof text)
+        return 0;
+    memcpy(text, seconds.ptr, seconds.len);
+    text[seconds.len] = '\0';
+    return (uint64_t)(strtod(text, NULL) * 1000 + 0.5);
+}
+
+uint64_t lii_shards_arrival_ms(lii_json_value seconds)
+{
+    return seconds.type == LII_JSON_NUMBER ? lii_shards_time_ms(seconds) : lii_shards_real_ms();
+}
+
+void lii_shards_text(lii_json_value text, char *out, size_t size)
+{
+    size_t len = lii_json_text(text, out, size - 1);
+
+    out[text.type == LII_JSON_STRING && len < size ? len : 0] = '\0';
+}
+
+void lii_shards_keep(lii_buf *to, lii_json_value text)
+{
+    lii_buf_clear(to);
+    if (text.type == LII_JSON_STRING && lii_buf_reserve(to, text.len) == LI_OK)
+        to->len = lii_json_text(text, to->data, text.len);
+}
+
+/* ---- the source */
+
+/* Who makes a mapping is told when there is no such stream, and gets one that has begun. One of the store has nobody who waits. */
+li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
+{
+    lii_shard_source *s = self;
+    struct timespec end;
+    int is_late = 0, is_missing;
+
+    clock_gettime(CLOCK_REALTIME, &end);
+    end.tv_sec += WAIT_S;
+    pthread_mutex_lock(&s->lock);
+    s->host = host;
+    s->opened_ms = lii_shards_real_ms();
+    lii_shards_list_locked(s);
+    while (err && s->n_lists == 0 && !is_late)
+        is_late = pthread_cond_timedwait(&s->news, &s->lock, &end) != 0;
+    is_missing = err && s->trouble == LI_E_NOT_FOUND;
+    if (is_missing)
+        s->host = NULL;
+    pthread_mutex_unlock(&s->lock);
+    return is_missing ? lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn) : LI_OK;
+}
+
+/* Until the first list is there it is an error: a mapping takes shards that come later for new ones. It asks again after a while. */
+li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+{
+    lii_shard_source *s = self;
+    const lii_aws_shard *shard;
+    li_status status;
+    size_t k;
+
+    *n = 0;
+    pthread_mutex_lock(&s->lock);
+    status = s->is_listed ? LI_OK : s->is_listing || s->trouble == LI_OK ? LI_E_BUSY : s->trouble;
+    s->was_awaited |= !s->is_listed;
+    lii_shards_forget_locked(s);
+    if (max > 0 || !s->is_listed || !s->first)         /* a disabled mapping only asks how many there are */
+        lii_shards_resume_locked(s);
+    for (shard = s->is_listed ? s->first : NULL; shard; shard = shard->next, ++*n) {
+        if (*n >= max)
+            continue;
+        memset(&lanes[*n], 0, sizeof lanes[0]);
+        lanes[*n].size = sizeof lanes[0];
+        lanes[*n].id = lii_slice(shard->id, LI_Z);
+        for (k = 0; k < 2; k++)
+            lanes[*n].parents[k] = lii_slice(shard->parents[k], LI_Z);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+/* ---- lanes */
+
+/* A position without a creation time is taken to belong to the present stream. */
+static void restore(lii_aws_shard *shard, li_slice stored)
+{
+    char text[LII_POSITION_TEXT + 1] = "";
+    uint64_t created_ms;
+
+    if (stored.len > 0)
+        memcpy(text, stored.ptr, stored.len < LII_POSITION_TEXT ? stored.len : LII_POSITION_TEXT - 1);
+    snprintf(shard->place, sizeof shard->place, "%.*s", LII_PLACE_TEXT - 1, text);
+    created_ms = strtoull(text + strlen(text) + 1, NULL, 10);
+    if (created_ms > 0)
+        shard->created_ms = created_ms;
+}
+
+/* If the mapping had to wait for the first list, LATEST means the time when it opened the source. Otherwise the records that arrived during
+ * the wait would be lost. */
+li_status lii_shards_start(void *self, const li_source_lane *lane, const li_source_position *from)
+{
+    lii_shard_source *s = self;
+    lii_aws_shard *shard;
+
+    pthread_mutex_lock(&s->lock);
+    shard = lii_shards_find_locked(s, lane->id);
+    if (!shard)
+        lii_shards_list_locked(s);
+    if (!shard || shard->is_busy) {                    /* it is still being stopped */
+        pthread_mutex_unlock(&s->lock);
+        return shard ? LI_E_BUSY : LI_E_NOT_FOUND;
+    }
+    lii_shard_drop_locked(shard);
+    lii_buf_clear(&shard->iterator);
+    shard->place[0] = '\0';
+    shard->is_telling = from->kind == LI_POSITION_LATEST;
+    shard->is_latest = shard->is_telling && !s->was_awaited;
+    shard->is_ended = shard->is_finished = shard->is_stopped = shard->is_missing = 0;
+    shard->trouble = LI_OK;
+    shard->created_ms = s->created_ms;
+    shard->skip_ms = 0;
+    if (from->kind == LI_POSITION_STORED)
+        restore(shard, from->stored);
+    else if (from->kind != LI_POSITION_TRIM_HORIZON)
+        snprintf(shard->place, sizeof shard->place, "@%llu",
+                 (unsigned long long)(shard->is_latest ? lii_shards_real_ms() : shard->is_telling ? s->opened_ms : from->time_ms));
+    if (shard->is_telling) {
+        shard->told_len = lii_shard_position(shard, shard->told);
+        lii_shard_read_locked(shard);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return LI_OK;
+}
+
+void lii_shards_stop(void *self, const li_source_lane *lane)
+{
+    lii_shard_source *s = self;
+    lii_aws_shard *shard;
+
+    pthread_mutex_lock(&s->lock);
+    shard = lane ? lii_shards_find_locked(s, lane->id) : NULL;
+    if (shard) {
+        shard->is_stopped = 1;
+        s->is_paused |= !shard->is_finished;
+        lii_aws_tell(s->host, &s->health, &shard->failure, &shard->request, LI_OK);
+        lii_shard_drop_locked(shard);
+        if (shard->is_busy)
+            lii_aws_cancel(&shard->request);
+    }
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void give_item(li_item *item, const lii_shards_record *r)
+{
+    memset(item, 0, sizeof *item);
+    item->sequence = r->position;
+    item->identifier = r->sequence;
+    item->group = r->key;
+    item->arrival_ms = r->arrival_ms;
+    item->lease_until_ms = UINT64_MAX;
+    item->data = r->data.ptr;
+    item->data_len = r->data.len;
+    item->internal = (void *)(uintptr_t)r;
+}
+
+/* The latest record is where it was when the mapping began: that is waited for, but not for long (ESM-105). */
+static void wait_for_place_locked(lii_aws_shard *shard)
+{
+    struct timespec end;
+
+    clock_gettime(CLOCK_REALTIME, &end);
+    end.tv_sec += WAIT_S;
+    while (shard->is_latest && shard->is_busy && shard->trouble == LI_OK &&
+           pthread_cond_timedwait(&shard->source->news, &shard->source->lock, &end) == 0)
+        ;
+}
+
+li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
+{
+    lii_shard_source *s = self;
+    lii_shards_answer *a;
+    lii_aws_shard *shard;
+    li_status status;
+
+    (void)wait_ms;
+    pthread_mutex_lock(&s->lock);
+    shard = lii_shards_find_locked(s, lane->id);
+    if (!shard) {
+        pthread_mutex_unlock(&s->lock);
+        return LI_E_NOT_FOUND;
+    }
+    if (shard->is_telling && fetch->max == 0)
+        wait_for_place_locked(shard);
+    a = shard->first;
+    status = a ? LI_OK : shard->trouble;
+    shard->trouble = a ? shard->trouble : LI_OK;
+    for (; a && fetch->n < fetch->max && a->n_given < a->n; a->n_given++)
+        give_item(&fetch->items[fetch->n++], &a->records[a->n_given]);
+    if (a && fetch->n > 0) {
+        fetch->internal = a;
+        a->refs++;
+        if (a->n_given == a->n) {
+            shard->first = a->next;
+            if (!shard->first)
+                shard->last = &shard->first;
+            lii_shards_answer_release(s, a);
+        }
+    } else if (shard->is_telling && status == LI_OK) {
+        fetch->position = lii_slice(shard->told, shard->told_len);
+    }
+    shard->is_telling &= status != LI_OK;
+    fetch->behind_ms = shard->behind_ms;
+    fetch->seen_ms = shard->first ? 0 : shard->seen_ms;
+    fetch->is_end = fetch->max > 0 && status == LI_OK && shard->is_ended && !shard->first;
+    if (fetch->is_end) {
+        shard->is_finished = 1;
+        shard->told_len = lii_shard_position(shard, shard->told);
+        fetch->position = lii_slice(shard->told, shard->told_len);
+        lii_shards_list_locked(s);                     /* to find its children */
+    } else if (!shard->first && status == LI_OK && fetch->n < fetch->max)
+        lii_shard_read_locked(shard);
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+void lii_shards_release(void *self, li_fetch *fetch)
+{
+    lii_shard_source *s = self;
+
+    pthread_mutex_lock(&s->lock);
+    if (fetch->internal)
+        lii_shards_answer_release(s, fetch->internal);
+    fetch->internal = NULL;
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* Nothing of a stream is settled. */
+li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+{
+    (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
+    return LI_OK;
+}
+
+void lii_shards_close(void *self)
+{
+    lii_shard_source *s = self;
+    lii_aws_shard *shard;
+
+    pthread_mutex_lock(&s->lock);
+    s->host = NULL;
+    if (s->is_scheduled)
+        lii_aws_cancel(&s->listing);
+    for (shard = s->first; shard; shard = shard->next)
+        if (shard->is_busy)
+            lii_aws_cancel(&shard->request);
+    pthread_mutex_unlock(&s->lock);
+}
+
+void lii_shards_free(void *self)
+{
+    lii_shard_source *s = self;
+
+    pthread_mutex_lock(&s->lock);
+    lii_shard_source_release_locked(s);
+}
+
+/* ---- the event */
+
+static const lii_shards_record *record_of(const li_item *item)
+{
+    return item->internal;
+}
+
+size_t lii_shards_encoded_size(void *self, const li_item *item)
+{
+    (void)self;
+    return record_of(item)->len + 1;
+}
+
+li_status lii_shards_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
+{
+    li_status status = out->write(out->self, "{\"Records\":[", 12);
+    size_t i;
+
+    (void)self;
+    for (i = 0; status == LI_OK && i < n; i++) {
+        if (i > 0)
+            status = out->write(out->self, ",", 1);
+        if (status == LI_OK)
+            status = out->write(out->self, record_of(items[i])->json, record_of(items[i])->len);
+    }
+    return status == LI_OK ? out->write(out->self, "]}", 2) : status;
+}
+
+li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *lane, const li_item *const *items, size_t n, int with_fraction,
+                              const li_writer *out)
+{
+    char first[LII_TIME_SIZE], last[LII_TIME_SIZE], text[1200];
+    int len;
+
+    if (n == 0) {                                      /* of the last call of a tumbling window */
+        len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s\"", (int)lane->id.len, lane->id.ptr, s->arn);
+        return out->write(out->self, text, (size_t)len);
+    }
+    lii_time_ms(items[0]->arrival_ms, first);
+    lii_time_ms(items[n - 1]->arrival_ms, last);
+    if (!with_fraction) {                              /* 2019-11-14T00:38:06Z (ESM-111) */
+        strcpy(first + strcspn(first, "."), "Z");
+        strcpy(last + strcspn(last, "."), "Z");
+    }
+    len = snprintf(text, sizeof text,
+                   "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%.*s\",\"endSequenceNumber\":\"%.*s\","
+                   "\"approximateArrivalOfFirstRecord\":\"%s\",\"approximateArrivalOfLastRecord\":\"%s\",\"batchSize\":%zu,\"streamArn\":\"%s\"",
+                   (int)lane->id.len, lane->id.ptr, LII_TEXT(items[0]->identifier), LII_TEXT(items[n - 1]->identifier),
+                   first, last, n, s->arn);
+    return out->write(out->self, text, (size_t)len);
+}
+
+/* ---- made */
+
+li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, const lii_aws_arn *arn, li_source *source)
+{
+    const li_allocator *allocator = lii_aws_allocator(place->client);
+    int is_table = lii_slice_is(arn->service, "dynamodb");
+    const char *name = memchr(arn->resource.ptr, '/', arn->resource.len);
+    lii_shard_source *s;
+
+    if (!name || strlen(whole) >= sizeof s->arn || arn->resource.len >= sizeof s->name + 100 || arn->account.len >= sizeof s->account ||
+        (is_table && !strstr(name, "/stream/")))
+        return LI_E_NOT_FOUND;
+    s = lii_calloc(allocator, 1, sizeof *s);
+    if (!s)
+        return LI_E_NOMEM;
+    s->allocator = allocator;
+    s->place = place;
+    s->service = is_table ? &lii_dynamodb : &lii_kinesis;
+    s->refs = 1;
+    s->last = &s->first;
+    pthread_mutex_init(&s->lock, NULL);
+    pthread_cond_init(&s->news, NULL);
+    lii_buf_init(&s->page, allocator);
+    snprintf(s->arn, sizeof s->arn, "%s", whole);
+    snprintf(s->name, sizeof s->name, "%.*s", (int)strcspn(name + 1, "/"), name + 1);
+    snprintf(s->region, sizeof s->region, "%.*s", (int)arn->region.len, arn->region.ptr);
+    snprintf(s->account, sizeof s->account, "%.*s", (int)arn->account.len, arn->account.ptr);
+    snprintf(s->partition, sizeof s->partition, "%.*s", (int)arn->partition.len, arn->partition.ptr);
+    lii_shards_list_begin(s);
+    source->ops = s->service->ops;
+    source->self = s;
+    return LI_OK;
+}

@@ -1,0 +1,110 @@
+/* access.c - how a client proves who it is: secrets of SourceAccessConfigurations as settings of librdkafka (ESM-147, 151). */
+#include "base/error.h"
+#include "connector/kafka/kafka.h"
+#include "json/scan.h"
+
+li_status lii_kafka_set(rd_kafka_conf_t *conf, const char *name, const char *value, li_error *err)
+{
+    char why[256] = "";
+
+    if (rd_kafka_conf_set(conf, name, value, why, sizeof why) == RD_KAFKA_CONF_OK)
+        return LI_OK;
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_OPTIONS_UNKNOWN, name, LI_Z, "%s", why);
+}
+
+/* A member of a secret, with room for one that is longer than a certificate chain should be. */
+enum { SECRET_MOST = 65536 };
+
+static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, const char *member, const char *name,
+                            int is_required, li_error *err)
+{
+    lii_json_value text = lii_json_get(lii_json_root(a->secret.ptr, a->secret.len), member, LI_Z);
+    li_status status;
+    size_t len;
+    char *value;
+
+    if (text.type != LII_JSON_STRING && !is_required)
+        return LI_OK;
+    if (text.type != LII_JSON_STRING || text.len > SECRET_MOST)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, member, LI_Z, "the secret of %.*s has to have a text \"%s\"", LII_TEXT(a->type),
+                        member);
+    value = lii_alloc(o->allocator, text.len);
+    if (!value)
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a source");
+    len = lii_json_text(text, value, text.len);
+    value[len < text.len ? len : text.len - 1] = '\0';
+    status = lii_kafka_set(conf, name, value, err);
+    memset(value, 0, text.len);
+    lii_free(o->allocator, value);
+    return status;
+}
+
+static li_status set_user(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, const char *mechanism, li_error *err)
+{
+    li_status status = lii_kafka_set(conf, "security.protocol", "sasl_ssl", err);
+
+    if (status == LI_OK)
+        status = lii_kafka_set(conf, "sasl.mechanisms", mechanism, err);
+    if (status == LI_OK)
+        status = set_member(conf, o, a, "username", "sasl.username", 1, err);
+    return status == LI_OK ? set_member(conf, o, a, "password", "sasl.password", 1, err) : status;
+}
+
+/* A certificate alone means TLS; with a user it is sasl_ssl, whichever comes first. */
+static li_status set_tls(rd_kafka_conf_t *conf, li_error *err)
+{
+    char now[32] = "";
+    size_t size = sizeof now;
+
+    rd_kafka_conf_get(conf, "security.protocol", now, &size);
+    return strcmp(now, "sasl_ssl") == 0 ? LI_OK : lii_kafka_set(conf, "security.protocol", "ssl", err);
+}
+
+static li_status set_certificate(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, li_error *err)
+{
+    li_status status = set_tls(conf, err);
+
+    if (status == LI_OK)
+        status = set_member(conf, o, a, "privateKeyPassword", "ssl.key.password", 0, err);
+    if (status == LI_OK)
+        status = set_member(conf, o, a, "certificate", "ssl.certificate.pem", 1, err);
+    return status == LI_OK ? set_member(conf, o, a, "privateKey", "ssl.key.pem", 1, err) : status;
+}
+
+static li_status set_access(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, li_error *err)
+{
+    li_status status;
+
+    if (a->type.len > 4 && memcmp(a->type.ptr, "VPC_", 4) == 0)
+        return LI_OK;
+    if (lii_json_check(a->secret.ptr, a->secret.len, LII_JSON_DEPTH, NULL) != 0)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, a->type.ptr, a->type.len, "the secret of %.*s is no JSON", LII_TEXT(a->type));
+    if (lii_slice_is(a->type, "BASIC_AUTH"))
+        return set_user(conf, o, a, "PLAIN", err);
+    if (lii_slice_is(a->type, "SASL_SCRAM_256_AUTH"))
+        return set_user(conf, o, a, "SCRAM-SHA-256", err);
+    if (lii_slice_is(a->type, "SASL_SCRAM_512_AUTH"))
+        return set_user(conf, o, a, "SCRAM-SHA-512", err);
+    if (lii_slice_is(a->type, "CLIENT_CERTIFICATE_TLS_AUTH"))
+        return set_certificate(conf, o, a, err);
+    if (!lii_slice_is(a->type, "SERVER_ROOT_CA_CERTIFICATE"))
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, a->type.ptr, a->type.len,
+                        "access is BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, CLIENT_CERTIFICATE_TLS_AUTH or "
+                        "SERVER_ROOT_CA_CERTIFICATE, not %.*s", LII_TEXT(a->type));
+    status = set_tls(conf, err);
+    return status == LI_OK ? set_member(conf, o, a, "certificate", "ssl.ca.pem", 1, err) : status;
+}
+
+li_status lii_kafka_access(rd_kafka_conf_t *conf, const li_kafka_options *o, li_error *err)
+{
+    li_status status = LI_OK;
+    li_kafka_access a;
+    size_t i;
+
+    for (i = 0; status == LI_OK && i < o->n_access; i++) {
+        a.type = lii_measured(o->access[i].type);
+        a.secret = lii_measured(o->access[i].secret);
+        status = set_access(conf, o, &a, err);
+    }
+    return status;
+}

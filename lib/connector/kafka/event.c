@@ -1,0 +1,215 @@
+/* event.c - records of Kafka as Lambda's functions see them (ESM-140..142, 150, 204). */
+#include <stdio.h>
+
+#include "connector/kafka/kafka.h"
+#include "json/write.h"
+
+enum { RECORD_FIXED = 190, PARTITION_FIXED = 24, ESCAPED = 6, NUMBERED = 5 }; /* no less than is written; a byte: \u0001, and -128, */
+
+static int32_t partition_of(const li_item *item)
+{
+    return ((const lii_kafka_record *)item->internal)->partition;
+}
+
+static size_t digits_of(size_t len)
+{
+    return (len + 2) / 3 * 4;
+}
+
+size_t lii_kafka_headers_size(const rd_kafka_headers_t *headers)
+{
+    size_t size = 0, i, len;
+    const char *name;
+    const void *value;
+
+    for (i = 0; headers && rd_kafka_header_get_all(headers, i, &name, &value, &len) == RD_KAFKA_RESP_ERR_NO_ERROR; i++)
+        size += strlen(name) * ESCAPED + len * NUMBERED + 12;
+    return size;
+}
+
+size_t lii_kafka_size(void *self, const li_item *item)
+{
+    return RECORD_FIXED + strlen(((const lii_kafka *)self)->topic) + digits_of(item->group.len) + digits_of(item->data_len) +
+           ((const lii_kafka_record *)item->internal)->size;
+}
+
+static char *put(char *at, const void *data, size_t len)
+{
+    return (char *)memcpy(at, data, len) + len;
+}
+
+#define PUT(at, text) put(at, text, sizeof(text) - 1)
+
+/* An empty text is "", and what is not there null (ESM-140). */
+static char *put_bytes(char *at, const void *data, size_t len)
+{
+    if (!data)
+        return PUT(at, "null");
+    *at++ = '"';
+    at = lii_kafka_digits(at, data, len);
+    *at++ = '"';
+    return at;
+}
+
+static char *put_number(char *at, int64_t number)
+{
+    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    char digits[20], *digit = digits + sizeof digits;
+
+    do
+        *--digit = (char)('0' + rest % 10);
+    while ((rest /= 10) > 0);
+    if (number < 0)
+        *at++ = '-';
+    return put(at, digit, (size_t)(digits + sizeof digits - digit));
+}
+
+/* Bytes of headers are Java's, -128 to 127 (ESM-141). */
+static void write_headers(lii_buf *out, const rd_kafka_headers_t *headers)
+{
+    lii_json_writer w;
+    const char *name;
+    const void *value;
+    size_t i, k, len;
+
+    lii_json_begin(&w, out);
+    lii_json_open(&w, '[');
+    for (i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &len) == RD_KAFKA_RESP_ERR_NO_ERROR; i++) {
+        lii_json_open(&w, '{');
+        lii_json_key_text(&w, name, strlen(name));
+        lii_json_open(&w, '[');
+        for (k = 0; value && k < len; k++)
+            lii_json_int(&w, ((const signed char *)value)[k]);
+        lii_json_close(&w, ']');
+        lii_json_close(&w, '}');
+    }
+    lii_json_close(&w, ']');
+}
+
+/* What all records of a partition have in front of their offset is written once. */
+static li_status prepare_head(lii_kafka *k, int32_t partition)
+{
+    lii_json_writer w;
+
+    if (k->head_partition == partition)
+        return LI_OK;
+    lii_buf_clear(&k->head);
+    lii_json_begin(&w, &k->head);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "topic", k->topic, LI_Z);
+    lii_json_member_u64(&w, "partition", (uint64_t)partition);
+    lii_json_key(&w, "offset");
+    k->head_partition = k->head.status == LI_OK ? partition : -1;
+    return k->head.status;
+}
+
+/* with_data: 0 for filters, which get key and value as they were sent. */
+static void write_record(lii_kafka *k, lii_buf *out, const li_item *item, int with_data)
+{
+    const lii_kafka_record *record = item->internal;
+    char *at;
+
+    if (prepare_head(k, record->partition) != LI_OK)
+        out->status = LI_E_NOMEM;
+    if (lii_buf_reserve(out, k->head.len + lii_kafka_size(k, item)) != LI_OK)
+        return;
+    at = put(out->data + out->len, k->head.data, k->head.len);
+    at = put(at, item->sequence.ptr, item->sequence.len);
+    at = PUT(at, ",\"timestamp\":");
+    at = put_number(at, record->timestamp);
+    if (record->is_append_time)
+        at = PUT(at, ",\"timestampType\":\"LOG_APPEND_TIME\"");
+    else
+        at = PUT(at, ",\"timestampType\":\"CREATE_TIME\"");
+    if (with_data) {
+        at = PUT(at, ",\"key\":");
+        at = put_bytes(at, item->group.ptr, item->group.len);
+        at = PUT(at, ",\"value\":");
+        at = put_bytes(at, item->data, item->data_len);
+    }
+    at = PUT(at, ",\"headers\":");
+    if (!record->headers)
+        at = PUT(at, "[]}");
+    out->len = (size_t)(at - out->data);
+    if (record->headers) {
+        write_headers(out, record->headers);
+        lii_buf_add_byte(out, '}');
+    }
+}
+
+static void write_cluster(const lii_kafka *k, lii_json_writer *w)
+{
+    if (k->cluster_arn)
+        lii_json_member_string(w, "eventSourceArn", k->cluster_arn, LI_Z);
+    lii_json_member_string(w, "bootstrapServers", k->servers, LI_Z);
+}
+
+static li_status flush(lii_buf *text, const li_writer *out)
+{
+    li_status status = text->status == LI_OK ? out->write(out->self, text->data, text->len) : text->status;
+
+    lii_buf_clear(text);
+    return status;
+}
+
+/* Records of a partition stand together. The event without records has the longest name there can be: sizes are never too small. */
+li_status lii_kafka_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
+{
+    lii_kafka *k = self;
+    lii_buf *text = &k->text;
+    lii_json_writer w;
+    li_status status = LI_OK;
+    int32_t partition = -1;
+    size_t i;
+
+    lii_buf_clear(text);
+    lii_json_begin(&w, text);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "eventSource", k->cluster_arn ? "aws:kafka" : "SelfManagedKafka", LI_Z);
+    write_cluster(k, &w);
+    lii_buf_add_z(text, ",\"records\":{");
+    if (n == 0)
+        lii_buf_addf(text, "\"%s-%d\":[]", k->topic, INT32_MAX);
+    for (i = 0; status == LI_OK && i < n; i++) {
+        if (partition_of(items[i]) != partition) {
+            partition = partition_of(items[i]);
+            lii_buf_addf(text, "%s\"%s-%d\":[", i ? "]," : "", k->topic, partition);
+        } else {
+            lii_buf_add_byte(text, ',');
+        }
+        write_record(k, text, items[i], 1);
+        status = flush(text, out);
+    }
+    lii_buf_add_z(text, n ? "]}}" : "}}");
+    return status == LI_OK ? flush(text, out) : status;
+}
+
+li_status lii_kafka_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
+{
+    lii_kafka *k = self;
+
+    lii_buf_clear(&k->text);
+    write_record(k, &k->text, item, 0);
+    data[0] = item->group;
+    data[1] = lii_slice(item->data, item->data_len);
+    return flush(&k->text, out);
+}
+
+li_status lii_kafka_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+{
+    lii_kafka *k = self;
+    lii_json_writer w;
+    uint64_t size = strlen(k->servers) + strlen(k->topic) + PARTITION_FIXED;
+    size_t i;
+
+    (void)lane;
+    for (i = 0; i < n; i++)
+        size += lii_kafka_size(k, items[i]);
+    lii_buf_clear(&k->text);
+    lii_json_begin(&w, &k->text);
+    lii_json_member_u64(&w, "batchSize", n);
+    write_cluster(k, &w);
+    lii_json_member_u64(&w, "payloadSize", size);
+    lii_log_describe(&w, k->topic, partition_of, items, n);
+    return flush(&k->text, out);
+}

@@ -1,0 +1,145 @@
+/* place.c - where a partition begins that the group has no commit of, when that is not its first record: at its end, or at a time.
+ *
+ * librdkafka answers these questions only to who waits. So a thread asks them, assigns the partitions and ends. What it found is committed
+ * at once: whoever begins again before the first record has been read begins at the same place (ESM-105, 143, 352). */
+#include <time.h>
+
+#include "base/spawn.h"
+#include "connector/kafka/kafka.h"
+
+enum { ASK_MS = 3000, AGAIN_NS = 200000000 };
+
+/* Those without a commit, which is what their offset says. */
+static rd_kafka_topic_partition_list_t *list_new(const rd_kafka_topic_partition_list_t *all, int64_t ask)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(all->cnt);
+    int i;
+
+    for (i = 0; i < all->cnt; i++)
+        if (all->elems[i].offset < 0)
+            rd_kafka_topic_partition_list_add(list, all->elems[i].topic, all->elems[i].partition)->offset = ask;
+    return list;
+}
+
+/* What is asked of a log is a time, or RD_KAFKA_OFFSET_END. */
+static rd_kafka_resp_err_t ask(rd_kafka_t *client, rd_kafka_topic_partition_list_t *all, int64_t time)
+{
+    rd_kafka_topic_partition_list_t *list = list_new(all, time);
+    rd_kafka_resp_err_t err = list->cnt ? rd_kafka_offsets_for_times(client, list, ASK_MS) : RD_KAFKA_RESP_ERR_NO_ERROR;
+    int i;
+
+    for (i = 0; err == RD_KAFKA_RESP_ERR_NO_ERROR && i < list->cnt; i++) {
+        err = list->elems[i].err;
+        rd_kafka_topic_partition_list_set_offset(all, list->elems[i].topic, list->elems[i].partition, list->elems[i].offset);
+    }
+    rd_kafka_topic_partition_list_destroy(list);
+    return err;
+}
+
+/* How many partitions the topic has. */
+static rd_kafka_resp_err_t count(const lii_kafka *k, int32_t *n)
+{
+    rd_kafka_topic_t *topic = rd_kafka_topic_new(k->client, k->topic, NULL);
+    const struct rd_kafka_metadata *about = NULL;
+    rd_kafka_resp_err_t err;
+
+    if (!topic)
+        return RD_KAFKA_RESP_ERR__FAIL;
+    err = rd_kafka_metadata(k->client, 0, topic, &about, ASK_MS);
+    rd_kafka_topic_destroy(topic);
+    if (err != RD_KAFKA_RESP_ERR_NO_ERROR || !about)
+        return err != RD_KAFKA_RESP_ERR_NO_ERROR ? err : RD_KAFKA_RESP_ERR__FAIL;
+    *n = about->topic_cnt == 1 ? about->topics[0].partition_cnt : 0;
+    rd_kafka_metadata_destroy(about);
+    return *n > 0 ? RD_KAFKA_RESP_ERR_NO_ERROR : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+}
+
+/* Behind the last partition of which the group has a commit; 0: it has none. A mapping commits where each partition begins: in a later life those
+ * without a commit are new. */
+static int32_t count_known(const rd_kafka_topic_partition_list_t *all)
+{
+    int32_t n = 0;
+    int i;
+
+    for (i = 0; i < all->cnt; i++)
+        if (all->elems[i].offset >= 0 && all->elems[i].partition >= n)
+            n = all->elems[i].partition + 1;
+    return n;
+}
+
+/* A partition that the topic got later is read from its first record on: those that came before the group heard of it are as new. */
+static void place_new(const lii_kafka *k, rd_kafka_topic_partition_list_t *all)
+{
+    int i;
+
+    for (i = 0; i < all->cnt; i++)
+        if (all->elems[i].offset < 0 && all->elems[i].partition >= k->place.n_old)
+            all->elems[i].offset = 0;
+}
+
+static rd_kafka_resp_err_t find(lii_kafka *k)
+{
+    rd_kafka_topic_partition_list_t *all = k->place.partitions, *fresh;
+    const li_source_position *from = k->host->from;
+    rd_kafka_resp_err_t err = rd_kafka_committed(k->client, all, ASK_MS);
+
+    if (err != RD_KAFKA_RESP_ERR_NO_ERROR)
+        return err;
+    if (k->place.n_old == 0)
+        k->place.n_old = count_known(all);
+    if (k->place.n_old == 0)
+        err = count(k, &k->place.n_old);
+    if (err != RD_KAFKA_RESP_ERR_NO_ERROR)
+        return err;
+    fresh = list_new(all, RD_KAFKA_OFFSET_INVALID);
+    place_new(k, all);
+    if (from->kind == LI_POSITION_TIME)
+        err = ask(k->client, all, (int64_t)from->time_ms);
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR)             /* where no record is that late, too */
+        err = ask(k->client, all, RD_KAFKA_OFFSET_END);
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR && fresh->cnt > 0) {
+        int i;
+
+        for (i = 0; i < fresh->cnt; i++)
+            fresh->elems[i].offset = rd_kafka_topic_partition_list_find(all, fresh->elems[i].topic, fresh->elems[i].partition)->offset;
+        err = rd_kafka_commit(k->client, fresh, 0);
+    }
+    rd_kafka_topic_partition_list_destroy(fresh);
+    return err;
+}
+
+static void *place_thread(void *user)
+{
+    static const struct timespec pause = { 0, AGAIN_NS };
+    lii_kafka *k = user;
+
+    while ((k->place.err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR && !atomic_load_explicit(&k->place.is_ended, memory_order_relaxed))
+        nanosleep(&pause, NULL);
+    atomic_store_explicit(&k->place.is_done, 1, memory_order_release);     /* pairs with lii_kafka_serve's acquire */
+    k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
+    return NULL;
+}
+
+int lii_kafka_place_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
+{
+    lii_kafka_place *p = &k->place;
+
+    p->partitions = rd_kafka_topic_partition_list_copy(partitions);
+    atomic_store_explicit(&p->is_done, 0, memory_order_relaxed);
+    atomic_store_explicit(&p->is_ended, 0, memory_order_relaxed);
+    p->is_running = lii_spawn(&p->thread, place_thread, k) == 0;
+    return p->is_running;
+}
+
+void lii_kafka_place_end(lii_kafka *k)
+{
+    lii_kafka_place *p = &k->place;
+
+    atomic_store_explicit(&p->is_ended, 1, memory_order_relaxed);
+    if (p->is_running)
+        pthread_join(p->thread, NULL);
+    p->is_running = 0;
+    if (p->partitions)
+        rd_kafka_topic_partition_list_destroy(p->partitions);
+    p->partitions = NULL;
+}

@@ -1,0 +1,131 @@
+/* change.c - changes as functions see them, and places in a stream (ESM-160, 162). */
+#include <stdio.h>
+
+#include "base/buf.h"
+#include "connector/mongo/mongo.h"
+
+enum { EVENT_MOST = 6291456, ENVELOPE = 2300,      /* of all events together, and what stands around them */
+       PLACE_MOST = 4096 };                        /* what the engine keeps */
+
+/* libbson writes a blank around everything. */
+static size_t squeeze(char *text)
+{
+    char *to = text;
+    const char *p;
+    int in_text = 0;
+
+    for (p = text; *p; p++) {
+        if (*p == ' ' && !in_text)
+            continue;
+        if (*p == '"')
+            in_text = !in_text;
+        *to++ = *p;
+        if (*p == '\\')
+            *to++ = *++p;
+    }
+    *to = '\0';
+    return (size_t)(to - text);
+}
+
+/* A document as text, in memory of libbson's. */
+static char *text_of(const bson_t *document, size_t *len)
+{
+    char *text = bson_as_relaxed_extended_json(document, NULL);
+
+    *len = text ? squeeze(text) : 0;
+    return text;
+}
+
+static lii_mongo_change *change_new(const li_allocator *allocator, const char *event, size_t len, const char *place)
+{
+    size_t place_len = strlen(place);
+    lii_mongo_change *c = lii_alloc(allocator, sizeof *c + len + place_len);
+
+    if (!c)
+        return NULL;
+    memset(c, 0, sizeof *c);
+    c->len = len;
+    c->place_len = place_len;
+    if (len > 0)
+        memcpy(c->text, event, len);
+    memcpy(c->text + len, place, place_len);
+    return c;
+}
+
+lii_mongo_change *lii_mongo_place_new(const li_allocator *allocator, const char *place)
+{
+    return change_new(allocator, NULL, 0, place);
+}
+
+char *lii_mongo_place_of(const li_allocator *allocator, const char *option, const bson_t *token)
+{
+    char *text, *place = NULL;
+    lii_buf out;
+    size_t len;
+
+    lii_buf_init(&out, allocator);
+    text = text_of(token, &len);
+    if (text) {
+        lii_buf_addf(&out, "{\"%s\":", option);
+        lii_buf_add(&out, text, len);
+        lii_buf_add(&out, "}", 2);
+        place = lii_buf_take(&out, &len);
+    }
+    bson_free(text);
+    lii_buf_fini(&out);
+    return place;
+}
+
+char *lii_mongo_place_at(const li_allocator *allocator, uint32_t seconds, uint32_t increment)
+{
+    char text[100];
+    int len = snprintf(text, sizeof text, "{\"startAtOperationTime\":{\"$timestamp\":{\"t\":%u,\"i\":%u}}}", seconds, increment);
+
+    return lii_copy_text(allocator, text, (size_t)len);
+}
+
+/* Behind an event that ends the stream, as when its collection is dropped, a new one goes on by another option (ESM-321). */
+static const char *option_behind(const bson_t *change)
+{
+    bson_iter_t type;
+
+    return bson_iter_init_find(&type, change, "operationType") && BSON_ITER_HOLDS_UTF8(&type) && strcmp(bson_iter_utf8(&type, NULL), "invalidate") == 0
+               ? "startAfter" : "resumeAfter";
+}
+
+lii_mongo_change *lii_mongo_change_new(const lii_mongo *s, const bson_t *change)
+{
+    const li_allocator *allocator = s->server->allocator;
+    uint32_t seconds = 0, increment = 0, size;
+    lii_mongo_change *made = NULL;
+    const uint8_t *data;
+    char *place = NULL, *text;
+    bson_iter_t member;
+    bson_t token;
+    size_t len;
+
+    if (bson_iter_init_find(&member, change, "_id") && BSON_ITER_HOLDS_DOCUMENT(&member)) {
+        bson_iter_document(&member, &size, &data);
+        if (bson_init_static(&token, data, size))
+            place = lii_mongo_place_of(allocator, option_behind(change), &token);
+    }
+    if (bson_iter_init_find(&member, change, "clusterTime") && BSON_ITER_HOLDS_TIMESTAMP(&member))
+        bson_iter_timestamp(&member, &seconds, &increment);
+    if (place && strlen(place) > PLACE_MOST) {     /* a token has the document's key in it, which may be long: this change comes again */
+        lii_free(allocator, place);
+        place = lii_mongo_place_at(allocator, seconds, increment);
+    }
+    text = place ? text_of(change, &len) : NULL;
+    if (text) {
+        int is_dropped = len > EVENT_MOST - ENVELOPE;
+
+        made = change_new(allocator, text, is_dropped ? 0 : len, place);
+        if (made) {
+            made->is_dropped = is_dropped;
+            made->arrival_ms = (uint64_t)seconds * 1000;
+        }
+    }
+    bson_free(text);
+    lii_free(allocator, place);
+    return made;
+}

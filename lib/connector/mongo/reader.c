@@ -1,0 +1,421 @@
+/* reader.c - the thread of a server: it reads the change streams of all mappings in turn, each as far as changes were asked for. */
+#include <stdio.h>
+#include <time.h>
+
+#include "base/spawn.h"
+#include "connector/mongo/mongo.h"
+
+enum { LOOK_FIRST_MS = 5, LOOK_MOST_MS = 250, LOOK_EACH_MS = 5, AGAIN_MS = 100, AGAIN_MOST = 8, BYTES_MOST = 16777216,
+       PLACE_EACH_MS = 60000, IDLE_MS = 60000 };
+
+uint64_t lii_mongo_now_ms(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+/* ---- what has arrived */
+
+void lii_mongo_drop_locked(lii_mongo *s)
+{
+    lii_mongo_change *c;
+
+    while ((c = s->changes) != NULL) {
+        s->changes = c->next;
+        lii_free(s->server->allocator, c);
+    }
+    s->last = &s->changes;
+    s->n = 0;
+}
+
+void lii_mongo_add_locked(lii_mongo *s, lii_mongo_change *c)
+{
+    c->next = NULL;
+    *s->last = c;
+    s->last = &c->next;
+    s->n += c->len > 0;
+    s->is_placing = 0;
+}
+
+void lii_mongo_release(lii_mongo *s)
+{
+    const li_allocator *allocator = s->server->allocator;
+
+    lii_mongo_drop_locked(s);
+    lii_free(allocator, s->arn);
+    lii_free(allocator, s->database);
+    lii_free(allocator, s->collection);
+    lii_free(allocator, s->from);
+    lii_free(allocator, s->place);
+    lii_free(allocator, s);
+}
+
+/* ---- troubles: what a mapping is told (ESM-20, 163) */
+
+enum { AUTHENTICATION_FAILED = 18, UNAUTHORIZED = 13 };
+
+/* The server's codes for a place that it does not have any more, or never had. */
+static int is_lost(const bson_error_t *e)
+{
+    return e->domain == MONGOC_ERROR_SERVER && (e->code == 286 || e->code == 280 || e->code == 260 || e->code == 136);
+}
+
+/* libmongoc has no code for a certificate that does not fit, only these words. */
+static int is_strange(const bson_error_t *e)
+{
+    return e->domain == MONGOC_ERROR_SERVER_SELECTION && strstr(e->message, "TLS handshake failed") != NULL;
+}
+
+static li_status status_of(const bson_error_t *e, const char **reason)
+{
+    *reason = "EVENT_SOURCE_AUTHN_ERROR";
+    if (is_strange(e) || e->domain == MONGOC_ERROR_SCRAM || e->domain == MONGOC_ERROR_SASL ||
+        (e->domain == MONGOC_ERROR_CLIENT && e->code == MONGOC_ERROR_CLIENT_AUTHENTICATE) ||
+        (e->domain == MONGOC_ERROR_SERVER && e->code == AUTHENTICATION_FAILED))
+        return LI_E_DENIED;
+    *reason = "EVENT_SOURCE_AUTHZ_ERROR";
+    if (e->domain == MONGOC_ERROR_SERVER && e->code == UNAUTHORIZED)
+        return LI_E_DENIED;
+    *reason = is_lost(e) ? "the change stream no longer has what comes next: make a new mapping" : "the server does not answer as it should";
+    return is_lost(e) ? LI_E_PRECONDITION : LI_E_IO;
+}
+
+/* Told once for each change. One that has lost its place ends. */
+static void tell_locked(lii_mongo *s, const bson_error_t *e)
+{
+    const char *reason = NULL;
+    li_status status = e ? status_of(e, &reason) : LI_OK;
+    char text[sizeof e->message];
+
+    snprintf(text, sizeof text, "%s", e ? e->message : "");
+    li_uri_redact(text, sizeof text, mongoc_uri_get_string(s->server->uri), LI_Z);
+    s->is_lost = e && is_lost(e);
+    if (status != s->told)
+        s->host->state(s->host->host, status, reason, e && is_strange(e) ? "Lambda failed to authenticate server" : e ? text : NULL);
+    s->told = status;
+    if (s->is_lost)
+        s->host->post_event(s->host->host, LI_SOURCE_FATAL, NULL, 0);
+}
+
+/* ---- a stream, by the thread and without the lock */
+
+static void end_stream(lii_mongo *s)
+{
+    if (s->stream)
+        mongoc_change_stream_destroy(s->stream);
+    s->stream = NULL;
+}
+
+static void put_place(lii_mongo *s, char *place)
+{
+    lii_free(s->server->allocator, s->place);
+    s->place = place;
+}
+
+/* Changes are asked for without waiting at the server, where others of this thread have their turn. */
+static int open_stream(lii_mongo *s, bson_error_t *error)
+{
+    bson_t *options = BCON_NEW("batchSize", BCON_INT32(LII_MONGO_FETCH_MOST), "maxAwaitTimeMS", BCON_INT64(1)), all = BSON_INITIALIZER;
+    bson_t *place = bson_new_from_json((const uint8_t *)s->place, -1, error);
+    mongoc_client_t *client = s->server->client;
+
+    if (s->has_lookup)
+        BSON_APPEND_UTF8(options, "fullDocument", "updateLookup");
+    if (place && bson_concat(options, place)) {
+        if (s->collection) {
+            mongoc_collection_t *collection = mongoc_client_get_collection(client, s->database, s->collection);
+
+            s->stream = mongoc_collection_watch(collection, &all, options);
+            mongoc_collection_destroy(collection);
+        } else {
+            mongoc_database_t *database = mongoc_client_get_database(client, s->database);
+
+            s->stream = mongoc_database_watch(database, &all, options);
+            mongoc_database_destroy(database);
+        }
+    }
+    if (place)
+        bson_destroy(place);
+    bson_destroy(options);
+    return s->stream != NULL;
+}
+
+typedef struct round {
+    lii_mongo_change *first, **last;
+    size_t n, bytes;
+    bson_error_t error;
+    int is_failed;
+} round_of;
+
+static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
+{
+    char *place = c ? lii_copy_text(s->server->allocator, c->text + c->len, c->place_len) : NULL;
+
+    if (!place) {                      /* without memory it is read again from where it stood */
+        lii_free(s->server->allocator, c);
+        end_stream(s);
+        return 0;
+    }
+    put_place(s, place);
+    s->placed_ms = lii_mongo_now_ms();
+    *r->last = c;
+    r->last = &c->next;
+    r->n += c->len > 0;
+    r->bytes += c->len;
+    return 1;
+}
+
+/* The server moves on although nothing happens in this stream: who begins again after a long time shall not have lost its place. */
+static void add_place(lii_mongo *s, round_of *r)
+{
+    const bson_t *token = mongoc_change_stream_get_resume_token(s->stream);
+    char *place;
+
+    if (!token || lii_mongo_now_ms() - s->placed_ms < PLACE_EACH_MS)
+        return;
+    place = lii_mongo_place_of(s->server->allocator, "resumeAfter", token);
+    if (place && strcmp(place, s->place) != 0)
+        add(s, r, lii_mongo_place_new(s->server->allocator, place));
+    s->placed_ms = lii_mongo_now_ms();
+    lii_free(s->server->allocator, place);
+}
+
+static int is_at_end(const lii_mongo *s)
+{
+    return strncmp(s->place, "{\"startAfter\"", 13) == 0;
+}
+
+static void read_stream(lii_mongo *s, size_t most, round_of *r)
+{
+    const bson_t *change, *answer;
+
+    while (r->n < most && r->bytes < BYTES_MOST && mongoc_change_stream_next(s->stream, &change))
+        if (!add(s, r, lii_mongo_change_new(s, change)) || is_at_end(s)) {
+            end_stream(s);
+            return;
+        }
+    r->is_failed = mongoc_change_stream_error_document(s->stream, &r->error, &answer);
+    if (r->is_failed)
+        end_stream(s);
+    else if (!r->first)
+        add_place(s, r);
+}
+
+static void begin_place(lii_mongo *s, int32_t position, round_of *r)
+{
+    char *place = position == LI_POSITION_LATEST ? lii_mongo_end(s, &r->error) : lii_mongo_begin(s, &r->error);
+
+    r->is_failed = !place;
+    if (place)
+        add(s, r, lii_mongo_place_new(s->server->allocator, place));
+    lii_free(s->server->allocator, place);
+}
+
+/* What was the oldest change when it was asked for may be gone before the first is read: then another one is the oldest. */
+static void look_for_horizon(lii_mongo *s, round_of *r)
+{
+    if (s->is_at_horizon && r->is_failed && is_lost(&r->error)) {
+        put_place(s, NULL);
+        r->is_failed = 0;
+    } else if (!r->is_failed) {
+        s->is_at_horizon = 0;
+    }
+}
+
+/* ---- its turn */
+
+static void take_round_locked(lii_mongo *s, round_of *r)
+{
+    lii_mongo_change *c, *next;
+    uint64_t most_ms = LOOK_MOST_MS + s->server->n * LOOK_EACH_MS, wait_ms = 0;
+
+    for (c = r->first; c; c = next) {
+        next = c->next;
+        lii_mongo_add_locked(s, c);
+    }
+    s->wanted -= r->n < s->wanted ? r->n : s->wanted;
+    s->n_failed = r->is_failed ? s->n_failed + 1 : 0;
+    s->n_empty = r->first ? 0 : s->n_empty + 1;
+    if (r->is_failed)
+        wait_ms = (uint64_t)AGAIN_MS << (s->n_failed < AGAIN_MOST ? s->n_failed : AGAIN_MOST);
+    else if (!r->first)
+        wait_ms = s->n_empty > 10 || (uint64_t)LOOK_FIRST_MS << s->n_empty > most_ms ? most_ms : (uint64_t)LOOK_FIRST_MS << s->n_empty;
+    s->due_ms = lii_mongo_now_ms() + wait_ms;
+    s->server->is_broken |= r->is_failed && r->error.domain != MONGOC_ERROR_SERVER;
+    tell_locked(s, r->is_failed ? &r->error : NULL);
+    if (r->first)
+        s->host->post_event(s->host->host, LI_SOURCE_READY, NULL, 0);
+}
+
+/* It looks up names where the URI asks for that, and nothing else: what follows connects. */
+static int connect_to(lii_mongo_server *server, bson_error_t *error)
+{
+    server->client = mongoc_client_new_from_uri_with_error(server->uri, error);
+    if (server->client)
+        mongoc_client_set_error_api(server->client, MONGOC_ERROR_API_VERSION_2);
+    return server->client != NULL;
+}
+
+static void read_locked(lii_mongo *s)
+{
+    lii_mongo_server *server = s->server;
+    const li_allocator *allocator = server->allocator;
+    int is_new = s->is_new;
+    size_t most = s->wanted;
+    int32_t position = s->position;
+    round_of r;
+
+    memset(&r, 0, sizeof r);
+    r.last = &r.first;
+    if (is_new) {
+        put_place(s, s->from);
+        s->from = NULL;
+        s->is_new = s->is_at_horizon = 0;
+    }
+    pthread_mutex_unlock(&server->lock);
+    if (is_new)
+        end_stream(s);
+    r.is_failed = (!server->client && !connect_to(server, &r.error)) || (s->place && !s->stream && !open_stream(s, &r.error));
+    if (!r.is_failed && !s->place) {
+        begin_place(s, position, &r);
+    } else {
+        if (!r.is_failed)
+            read_stream(s, most, &r);
+        look_for_horizon(s, &r);
+    }
+    pthread_mutex_lock(&server->lock);
+    if (s->host && s->is_started && !s->is_new) {
+        take_round_locked(s, &r);
+    } else {
+        while (r.first) {
+            lii_mongo_change *c = r.first;
+
+            r.first = c->next;
+            lii_free(allocator, c);
+        }
+    }
+    pthread_cond_broadcast(&server->news);
+}
+
+/* ---- the thread */
+
+static void free_locked(lii_mongo_server *server, lii_mongo **link)
+{
+    lii_mongo *s = *link;
+
+    *link = s->next;
+    if (server->last == &s->next)
+        server->last = link;
+    server->n--;
+    pthread_mutex_unlock(&server->lock);
+    end_stream(s);
+    lii_mongo_release(s);
+    pthread_mutex_lock(&server->lock);
+}
+
+static int is_due(const lii_mongo *s, uint64_t now_ms, uint64_t *due_ms)
+{
+    if (!s->host || !s->is_started || s->is_lost || (s->wanted == 0 && !s->is_new))
+        return 0;
+    if (s->due_ms > now_ms && s->due_ms < *due_ms)
+        *due_ms = s->due_ms;
+    return s->due_ms <= now_ms;
+}
+
+/* After a connection broke libmongoc would not try another for 5 s. A new client does; streams go on there behind what they gave last. */
+static void renew_locked(lii_mongo_server *server)
+{
+    lii_mongo *s;
+
+    for (s = server->first; s; s = s->next) {
+        pthread_mutex_unlock(&server->lock);
+        end_stream(s);
+        pthread_mutex_lock(&server->lock);
+    }
+    server->is_broken = 0;
+    pthread_mutex_unlock(&server->lock);
+    if (server->client)
+        mongoc_client_destroy(server->client);
+    server->client = NULL;
+    pthread_mutex_lock(&server->lock);
+}
+
+/* Each in its turn; others are put behind the last meanwhile, and only this thread takes one out. It returns when to look again; 0: now,
+ * since something may have been asked for while the lock was open. */
+static uint64_t read_all_locked(lii_mongo_server *server)
+{
+    uint64_t due_ms = lii_mongo_now_ms() + IDLE_MS;
+    lii_mongo **link = &server->first;
+
+    if (server->is_broken)
+        renew_locked(server);
+    while (*link && !server->is_ending) {
+        lii_mongo *s = *link;
+
+        if (s->is_freed) {
+            free_locked(server, link);
+            due_ms = 0;
+            continue;
+        }
+        if (!s->is_started && s->stream) {
+            pthread_mutex_unlock(&server->lock);
+            end_stream(s);
+            pthread_mutex_lock(&server->lock);
+            due_ms = 0;
+        }
+        if (is_due(s, lii_mongo_now_ms(), &due_ms)) {
+            read_locked(s);
+            due_ms = 0;
+        }
+        link = &s->next;
+    }
+    return due_ms;
+}
+
+static void *reader_thread(void *user)
+{
+    lii_mongo_server *server = user;
+    struct timespec until;
+    uint64_t due_ms;
+
+    pthread_mutex_lock(&server->lock);
+    while (!server->is_ending) {
+        due_ms = read_all_locked(server);
+        until.tv_sec = (time_t)(due_ms / 1000);
+        until.tv_nsec = (long)(due_ms % 1000 * 1000000);
+        if (due_ms > 0 && !server->is_ending)
+            pthread_cond_timedwait(&server->news, &server->lock, &until);
+    }
+    while (server->first)
+        free_locked(server, &server->first);
+    pthread_mutex_unlock(&server->lock);
+    if (server->client)
+        mongoc_client_destroy(server->client);
+    return NULL;
+}
+
+int lii_mongo_run_locked(lii_mongo_server *server)
+{
+    int failed = server->has_thread ? 0 : lii_spawn(&server->thread, reader_thread, server);
+
+    server->has_thread |= !failed;
+    return failed;
+}
+
+void lii_mongo_stop(lii_mongo_server *server)
+{
+    pthread_mutex_lock(&server->lock);
+    server->is_ending = 1;
+    pthread_cond_broadcast(&server->news);
+    pthread_mutex_unlock(&server->lock);
+    if (server->has_thread)
+        pthread_join(server->thread, NULL);
+    while (server->first) {            /* made, and never opened */
+        lii_mongo *s = server->first;
+
+        server->first = s->next;
+        lii_mongo_release(s);
+    }
+}

@@ -1,0 +1,282 @@
+/* source.c - the table of functions by which a mapping reads a change stream: what has arrived is taken here (ESM-160..164). */
+#include "base/error.h"
+#include "connector/mongo/mongo.h"
+#include "json/write.h"
+
+enum { PLACE_MS = 3000 };
+
+static const char lane_name[] = "changes";
+
+static li_status mongo_open(void *self, const li_source_host *host, li_error *err)
+{
+    lii_mongo *s = self;
+    lii_mongo_server *server = s->server;
+    int failed;
+
+    if (host->size < offsetof(li_source_host, measure) + sizeof(void *) || !host->state)
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a change stream needs a li_source_host of release 0.2 or later");
+    pthread_mutex_lock(&server->lock);
+    s->host = host;
+    s->told = LI_OK;
+    failed = lii_mongo_run_locked(server);
+    pthread_mutex_unlock(&server->lock);
+    return failed ? lii_no_memory(err, "a thread") : LI_OK;
+}
+
+static void mongo_close(void *self)
+{
+    lii_mongo *s = self;
+
+    pthread_mutex_lock(&s->server->lock);
+    s->host = NULL;
+    s->is_started = 0;
+    pthread_mutex_unlock(&s->server->lock);
+}
+
+/* The thread has the stream, and frees both. */
+static void mongo_free(void *self)
+{
+    lii_mongo *s = self;
+    lii_mongo_server *server = s->server;
+
+    pthread_mutex_lock(&server->lock);
+    s->is_freed = 1;
+    pthread_cond_broadcast(&server->news);
+    pthread_mutex_unlock(&server->lock);
+}
+
+/* ---- the stream is the one lane */
+
+static li_status mongo_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+{
+    (void)self;
+    *n = 1;
+    if (max > 0) {
+        memset(&lanes[0], 0, sizeof lanes[0]);
+        lanes[0].size = sizeof lanes[0];
+        lanes[0].id = LII_S(lane_name);
+    }
+    return LI_OK;
+}
+
+/* A time needs no server; where the first and the latest change are only that knows. */
+static li_status place_of(const lii_mongo *s, const li_source_position *from, char **place)
+{
+    const li_allocator *allocator = s->server->allocator;
+
+    *place = NULL;
+    if (from->kind == LI_POSITION_STORED)
+        *place = lii_copy_text(allocator, from->stored.ptr ? from->stored.ptr : "", from->stored.len);
+    else if (from->kind == LI_POSITION_TIME)
+        *place = lii_mongo_place_at(allocator, (uint32_t)((from->time_ms + 999) / 1000), 1);
+    return *place || from->kind == LI_POSITION_LATEST || from->kind == LI_POSITION_TRIM_HORIZON ? LI_OK : LI_E_NOMEM;
+}
+
+static li_status mongo_start(void *self, const li_source_lane *lane, const li_source_position *from)
+{
+    lii_mongo *s = self;
+    char *place;
+    li_status status = place_of(s, from, &place);
+
+    (void)lane;
+    if (status != LI_OK)
+        return status;
+    pthread_mutex_lock(&s->server->lock);
+    lii_mongo_drop_locked(s);
+    lii_free(s->server->allocator, s->from);
+    s->from = place;
+    s->position = from->kind;
+    s->is_placing = from->kind == LI_POSITION_LATEST;
+    s->is_new = s->is_started = 1;
+    s->is_lost = 0;
+    s->wanted = 0;
+    s->due_ms = 0;
+    pthread_cond_broadcast(&s->server->news);
+    pthread_mutex_unlock(&s->server->lock);
+    return LI_OK;
+}
+
+static void mongo_stop(void *self, const li_source_lane *lane)
+{
+    lii_mongo *s = self;
+
+    (void)lane;
+    pthread_mutex_lock(&s->server->lock);
+    s->is_started = 0;
+    lii_mongo_drop_locked(s);
+    pthread_cond_broadcast(&s->server->news);
+    pthread_mutex_unlock(&s->server->lock);
+}
+
+/* ---- changes */
+
+static void give_item(li_item *item, lii_mongo_change *c)
+{
+    memset(item, 0, sizeof *item);
+    item->sequence = item->identifier = lii_slice(c->text + c->len, c->place_len);
+    item->arrival_ms = c->arrival_ms;
+    item->lease_until_ms = UINT64_MAX;
+    item->data = c->text;
+    item->data_len = c->len;
+    item->internal = c;
+}
+
+/* A mapping that begins at the latest change begins when it is made: that is waited for, but not for long (ESM-105, 352). */
+static li_status wait_for_place_locked(const lii_mongo *s)
+{
+    uint64_t until_ms = lii_mongo_now_ms() + PLACE_MS;
+    struct timespec end = { (time_t)(until_ms / 1000), (long)(until_ms % 1000 * 1000000) };
+
+    while (s->is_placing && s->told == LI_OK)
+        if (pthread_cond_timedwait(&s->server->news, &s->server->lock, &end) != 0)
+            return LI_E_TIMEOUT;
+    return s->is_placing ? s->told : LI_OK;
+}
+
+/* Places between changes say nothing; one behind the last of them is where to go on. */
+static void take_locked(lii_mongo *s, li_fetch *fetch, size_t *n_dropped)
+{
+    const li_allocator *allocator = s->server->allocator;
+    lii_mongo_change *c, *place = NULL;
+
+    while ((c = s->changes) != NULL && (c->len == 0 || fetch->n < fetch->max)) {
+        s->changes = c->next;
+        s->n -= c->len > 0;
+        *n_dropped += c->is_dropped != 0;
+        lii_free(allocator, place);
+        place = c->len == 0 ? c : NULL;
+        if (c->len > 0)
+            give_item(&fetch->items[fetch->n++], c);
+    }
+    if (!s->changes)
+        s->last = &s->changes;
+    fetch->internal = place;
+    if (place)
+        fetch->position = lii_slice(place->text, place->place_len);
+}
+
+static li_status mongo_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
+{
+    lii_mongo *s = self;
+    li_status status = LI_OK;
+    size_t n_dropped = 0;
+
+    (void)lane, (void)wait_ms;
+    fetch->n = 0;
+    pthread_mutex_lock(&s->server->lock);
+    if (fetch->max == 0)
+        status = wait_for_place_locked(s);
+    if (status == LI_OK) {
+        take_locked(s, fetch, &n_dropped);
+        s->wanted = fetch->max - fetch->n;
+        if (s->wanted > 0)
+            pthread_cond_broadcast(&s->server->news);
+    }
+    pthread_mutex_unlock(&s->server->lock);
+    if (n_dropped > 0)
+        s->host->measure(s->host->host, "OversizedRecordCount", n_dropped);
+    return status;
+}
+
+static void mongo_release(void *self, li_fetch *fetch)
+{
+    const li_allocator *allocator = ((lii_mongo *)self)->server->allocator;
+    size_t i;
+
+    for (i = 0; i < fetch->n; i++)
+        lii_free(allocator, fetch->items[i].internal);
+    lii_free(allocator, fetch->internal);
+    fetch->internal = NULL;
+    fetch->n = 0;
+}
+
+static li_status mongo_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+{
+    (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
+    return LI_OK;                      /* places say it */
+}
+
+/* ---- the event */
+
+static size_t mongo_encoded_size(void *self, const li_item *item)
+{
+    (void)self;
+    return item->data_len + sizeof "{\"event\":},";
+}
+
+static li_status mongo_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
+{
+    const lii_mongo *s = self;
+    li_status status;
+    lii_json_writer w;
+    lii_buf head;
+    size_t i;
+
+    lii_buf_init(&head, s->server->allocator);
+    lii_json_begin(&w, &head);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "eventSourceArn", s->arn, LI_Z);
+    lii_buf_add_z(&head, ",\"events\":[");
+    status = head.status == LI_OK ? out->write(out->self, head.data, head.len) : head.status;
+    lii_buf_fini(&head);
+    for (i = 0; status == LI_OK && i < n; i++) {
+        status = out->write(out->self, &",{\"event\":"[i == 0], 10 - (i == 0));
+        if (status == LI_OK)
+            status = out->write(out->self, items[i]->data, items[i]->data_len);
+        if (status == LI_OK)
+            status = out->write(out->self, "}", 1);
+    }
+    return status == LI_OK ? out->write(out->self, "],\"eventSource\":\"aws:docdb\"}", 28) : status;
+}
+
+/* ---- how it is made */
+
+static const li_source_traits traits = { .size = sizeof traits,
+                                         .features = LI_TRAIT_KEEPS,
+                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON | 1u << LI_POSITION_TIME,
+                                         .fetch_max = LII_MONGO_FETCH_MOST,
+                                         .window_from = LI_WINDOW_FROM_RECORD };
+
+static const li_source_ops ops = { .size = sizeof ops,
+                                   .version = 1,
+                                   .name = "docdb",
+                                   .open = mongo_open,
+                                   .lanes = mongo_lanes,
+                                   .start = mongo_start,
+                                   .fetch = mongo_fetch,
+                                   .encoded_size = mongo_encoded_size,
+                                   .encode = mongo_encode,
+                                   .settle = mongo_settle,
+                                   .release = mongo_release,
+                                   .stop = mongo_stop,
+                                   .close = mongo_close,
+                                   .free = mongo_free,
+                                   .traits = &traits };
+
+li_status lii_mongo_source_make(lii_mongo_server *server, li_slice arn, li_slice database, li_slice collection, int has_lookup, li_source *source)
+{
+    const li_allocator *allocator = server->allocator;
+    lii_mongo *s = lii_calloc(allocator, 1, sizeof *s);
+
+    if (!s)
+        return LI_E_NOMEM;
+    s->server = server;
+    s->last = &s->changes;
+    s->has_lookup = has_lookup;
+    s->arn = lii_copy_text(allocator, arn.ptr, arn.len);
+    s->database = lii_copy_text(allocator, database.ptr, database.len);
+    if (collection.len > 0)
+        s->collection = lii_copy_text(allocator, collection.ptr, collection.len);
+    if (!s->arn || !s->database || (collection.len > 0 && !s->collection)) {
+        lii_mongo_release(s);
+        return LI_E_NOMEM;
+    }
+    pthread_mutex_lock(&server->lock);
+    *server->last = s;
+    server->last = &s->next;
+    server->n++;
+    pthread_mutex_unlock(&server->lock);
+    source->ops = &ops;
+    source->self = s;
+    return LI_OK;
+}

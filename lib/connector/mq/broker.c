@@ -1,0 +1,183 @@
+/* broker.c - the life of a queue's source: how it is made, and what its mapping hears of its connections. */
+#include "connector/mq/broker.h"
+
+#include <stdio.h>
+
+#include "base/error.h"
+
+enum { CONNECT_MS = 10000, FETCH_MOST = 10000, NAME_MOST = 255, AGAIN_FIRST_MS = 250, AGAIN_MOST_MS = 4000, DENIED_MOST_MS = 60000 };
+
+const li_source_data lii_broker_data = { sizeof lii_broker_data, { "data", NULL }, LI_FILTER_LENIENT, 0u };
+
+const li_source_traits lii_broker_traits = { .size = sizeof lii_broker_traits,
+                                             .features = LI_TRAIT_ORDERED | LI_TRAIT_DROPS,
+                                             .fetch_max = FETCH_MOST,
+                                             .window_from = LI_WINDOW_FROM_RECORD };
+
+/* ---- made and ended */
+
+void lii_broker_free(lii_broker *b)
+{
+    char *texts[] = { b->address, b->queue, b->virtual_host, b->user, b->password, b->arn, b->ca_file, b->hosts };
+    li_allocator allocator = b->allocator;
+    size_t i;
+
+    for (i = 0; i < sizeof texts / sizeof texts[0]; i++)
+        lii_free(&allocator, texts[i]);
+    lii_buf_fini(&b->scratch);
+    lii_free(&allocator, b);
+}
+
+static li_status check(const lii_broker_options *o, li_error *err)
+{
+    li_slice queue = lii_measured(o->queue);
+
+    if (lii_measured(o->host).len + o->hosts.len == 0 || o->port == 0 || o->port > 65535)
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "host", LI_Z, "a broker has a host, and a port from 1 to 65535");
+    if (queue.len == 0 || queue.len > NAME_MOST || memchr(queue.ptr, '\0', queue.len))
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "queue", LI_Z, "the name of a queue has 1 to %d bytes", NAME_MOST);
+    return LI_OK;
+}
+
+static char *copy(const lii_broker *b, li_slice text)
+{
+    text = lii_measured(text);
+    return lii_copy_text(&b->allocator, text.ptr ? text.ptr : "", text.len);
+}
+
+/* The next try is at the next host: one of them may only stand by. */
+static void turn(lii_broker *b)
+{
+    li_slice rest = lii_slice(b->next_host && b->next_host[0] ? b->next_host : b->hosts, LI_Z);
+    uint32_t port = b->usual_port;
+
+    if (rest.len == 0)
+        return;
+    lii_broker_take_host(&rest, b->address, &port);
+    b->next_host = rest.ptr;
+    b->port = (int32_t)port;
+}
+
+void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broker_options *o, li_status *status, li_error *err)
+{
+    li_allocator memory;
+    lii_broker *b;
+
+    *status = lii_allocator_read(allocator, &memory, err);
+    if (*status == LI_OK)
+        *status = check(o, err);
+    if (*status != LI_OK)
+        return NULL;
+    *status = LI_E_NOMEM;
+    b = lii_calloc(&memory, 1, size);
+    if (!b) {
+        lii_no_memory(err, "a source");
+        return NULL;
+    }
+    b->allocator = memory;
+    b->connect_ms = CONNECT_MS;
+    b->usual_port = o->port;
+    b->port = (int32_t)o->port;
+    b->is_tls = o->is_tls != 0;
+    lii_buf_init(&b->scratch, &b->allocator);
+    b->hosts = copy(b, o->hosts);
+    b->address = o->hosts.len > 0 ? lii_calloc(&b->allocator, 1, LII_BROKER_HOST) : copy(b, o->host);
+    b->queue = copy(b, o->queue);
+    b->virtual_host = copy(b, o->virtual_host);
+    b->user = copy(b, o->user);
+    b->password = copy(b, o->password);
+    b->arn = copy(b, o->arn);
+    b->ca_file = copy(b, o->ca_file);
+    if (!b->address || !b->queue || !b->virtual_host || !b->user || !b->password || !b->arn || !b->ca_file || !b->hosts) {
+        lii_broker_free(b);
+        lii_no_memory(err, "a source");
+        return NULL;
+    }
+    turn(b);
+    *status = LI_OK;
+    return b;
+}
+
+li_status lii_broker_open(void *self, const li_source_host *host, li_error *err)
+{
+    if (host->size < offsetof(li_source_host, uuid) + sizeof host->uuid || !host->state)
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a broker source needs a li_source_host of release 0.2 or later");
+    ((lii_broker *)self)->host = host;
+    return LI_OK;
+}
+
+uint64_t lii_broker_now_ms(const lii_broker *b)
+{
+    return b->host->now_ms(b->host->host);
+}
+
+/* ---- the queue is the one lane; none, while what a lost connection gave is still about */
+
+static void write_lane(const lii_broker *b, li_source_lane *lane)
+{
+    memset(lane, 0, sizeof *lane);
+    lane->size = sizeof *lane;
+    lane->id = lii_slice(b->queue, LI_Z);
+}
+
+li_status lii_broker_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+{
+    const lii_broker *b = self;
+
+    *n = b->state != LII_BROKER_LOST;
+    if (*n && max > 0)
+        write_lane(b, &lanes[0]);
+    return LI_OK;
+}
+
+li_status lii_broker_start(void *self, const li_source_lane *lane, const li_source_position *from)
+{
+    (void)self, (void)lane, (void)from;
+    return LI_OK;
+}
+
+void lii_broker_stopped(const lii_broker *b, int was_lost)
+{
+    if (was_lost)
+        b->host->post_event(b->host->host, LI_SOURCE_LANES, NULL, 0);
+}
+
+/* ---- its connections */
+
+int lii_broker_may_connect(const lii_broker *b)
+{
+    return b->state == LII_BROKER_IDLE && b->again_ms <= lii_broker_now_ms(b);
+}
+
+void lii_broker_opened(lii_broker *b)
+{
+    b->state = LII_BROKER_OPEN;
+    b->troubles = 0;
+    b->host->state(b->host->host, LI_OK, NULL, NULL);
+}
+
+/* Who restarts a broker wants to see its messages within seconds. One that refuses us is not pestered. */
+void lii_broker_failed(lii_broker *b, li_status status, const char *reason, const char *why)
+{
+    uint64_t wait_ms = (uint64_t)AGAIN_FIRST_MS << (b->troubles < 10 ? b->troubles : 10);
+    uint64_t most_ms = status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS;
+    char text[600], uri[4000];
+
+    /* An unescaped @ or / in a password puts the rest of it into the host or the virtual host, which the client library then quotes. */
+    snprintf(uri, sizeof uri, "%s:%s@%s/%s", b->user, b->password, b->hosts, b->virtual_host);
+    snprintf(text, sizeof text, "%s", why ? why : "");
+    li_uri_redact(text, sizeof text, uri, LI_Z);
+    turn(b);
+    b->troubles++;
+    b->again_ms = lii_broker_now_ms(b) + (wait_ms < most_ms ? wait_ms : most_ms);
+    b->host->state(b->host->host, status, reason ? reason : "the broker does not answer", why ? text : NULL);
+}
+
+void lii_broker_lost(lii_broker *b)
+{
+    li_source_lane lane;
+
+    b->state = LII_BROKER_LOST;
+    write_lane(b, &lane);
+    b->host->post_event(b->host->host, LI_SOURCE_REVOKE, &lane, 0);
+}

@@ -1,0 +1,101 @@
+/* message.c - messages of a broker in the event of a batch. */
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/base64.h"
+#include "connector/mq/broker.h"
+
+void lii_message_init(lii_message *m, const li_allocator *allocator)
+{
+    lii_buf_init(&m->text, allocator);
+    lii_buf_init(&m->body, allocator);
+}
+
+void lii_message_fini(lii_message *m)
+{
+    lii_buf_fini(&m->text);
+    lii_buf_fini(&m->body);
+}
+
+void lii_message_give(lii_message *m, lii_broker *b, li_item *item)
+{
+    memset(item, 0, sizeof *item);
+    item->tag = ++b->n_given;
+    snprintf(m->number, sizeof m->number, "%llu", (unsigned long long)item->tag);
+    item->identifier = lii_slice(m->number, LI_Z);
+    item->arrival_ms = m->arrival_ms;
+    item->lease_until_ms = UINT64_MAX;
+    item->data = m->body.data;
+    item->data_len = m->body.len;
+    item->internal = m;
+}
+
+size_t lii_broker_encoded_size(void *self, const li_item *item)
+{
+    const lii_message *m = item->internal;
+
+    (void)self;
+    return m->text.len + (m->body.len + 2) / 3 * 4 + sizeof ",\"data\":\"\"},";
+}
+
+size_t lii_broker_number(double value, int is_float, char out[LII_BROKER_NUMBER])
+{
+    int digits = 0, most = is_float ? 9 : 17, power;
+    char *point;
+
+    if (!isfinite(value))
+        return (size_t)snprintf(out, LII_BROKER_NUMBER, "%s", isnan(value) ? "NaN" : value < 0 ? "-Infinity" : "Infinity");
+    do
+        snprintf(out, LII_BROKER_NUMBER, "%.*e", digits, value);
+    while (++digits < most && (is_float ? (double)strtof(out, NULL) : strtod(out, NULL)) != value);
+    power = (int)strtol(strchr(out, 'e') + 1, NULL, 10);
+    if (power >= -3 && power < 7) {
+        snprintf(out, LII_BROKER_NUMBER, "%.*f", digits - 1 > power ? digits - 1 - power : 1, value);
+    } else {
+        snprintf(out, LII_BROKER_NUMBER, "%.*e", digits > 1 ? digits - 1 : 1, value);
+        snprintf(strchr(out, 'e'), sizeof "E-324", "E%d", power);
+    }
+    point = out + strspn(out, "-0123456789");
+    memmove(point + 1, point + strcspn(point, "0123456789"), strlen(point + strcspn(point, "0123456789")) + 1);
+    *point = '.';
+    return strlen(out);
+}
+
+static li_status flush(lii_buf *text, const li_writer *out)
+{
+    li_status status = text->status == LI_OK ? out->write(out->self, text->data, text->len) : text->status;
+
+    lii_buf_clear(text);
+    return status;
+}
+
+li_status lii_messages_write(lii_buf *scratch, const li_item *const *items, size_t n, const char *tail, const li_writer *out)
+{
+    li_status status = LI_OK;
+    size_t i;
+
+    for (i = 0; status == LI_OK && i < n; i++) {
+        const lii_message *m = items[i]->internal;
+
+        if (i > 0)
+            lii_buf_add_byte(scratch, ',');
+        lii_buf_add(scratch, m->text.data, m->text.len);
+        lii_buf_add_z(scratch, ",\"data\":\"");
+        lii_base64(scratch, m->body.data, m->body.len);
+        lii_buf_add_z(scratch, "\"}");
+        status = flush(scratch, out);
+    }
+    lii_buf_add_z(scratch, tail);
+    return status == LI_OK ? flush(scratch, out) : status;
+}
+
+li_status lii_broker_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
+{
+    const lii_message *m = item->internal;
+    li_status status = out->write(out->self, m->text.data, m->text.len);
+
+    (void)self;
+    data[0] = lii_slice(m->body.len ? m->body.data : "", m->body.len);
+    return status == LI_OK ? out->write(out->self, "}", 1) : status;
+}

@@ -1,0 +1,265 @@
+/* place.c - brokers by their places: SCHEME://[USER[:PASSWORD]@]HOST[:PORT][,HOST…][/VIRTUAL_HOST][?cacertfile=FILE]. */
+#include <stdlib.h>
+
+#include "base/error.h"
+#include "base/percent.h"
+#include "connector/mq/broker.h"
+#include "json/scan.h"
+
+enum { TEXT = LII_BROKER_HOST, HOSTS = 1000, PORT_MOST = 65535 };
+
+typedef struct place {
+    char *target;
+    char hosts[HOSTS], user[TEXT], password[TEXT], virtual_host[TEXT], ca_file[TEXT];
+    uint32_t port;
+    int32_t is_tls;
+} place;
+
+typedef struct places {
+    lii_broker_make *make;
+    size_t n;
+    place all[];
+} places;
+
+static void places_free(void *user)
+{
+    places *p = user;
+
+    while (p && p->n > 0) {
+        p->n--;
+        free(p->all[p->n].target);
+        memset(p->all[p->n].password, 0, TEXT);
+    }
+    free(p);
+}
+
+/* ---- a URI */
+
+/* What stands before the first of a mark, which is taken off with it; all of the rest if there is none. */
+static li_slice cut(li_slice *rest, char mark)
+{
+    const char *at = rest->len > 0 ? memchr(rest->ptr, mark, rest->len) : NULL;
+    li_slice part = lii_piece(rest->ptr, at ? (size_t)(at - rest->ptr) : rest->len);
+
+    *rest = at ? lii_piece(at + 1, rest->len - part.len - 1) : lii_piece(rest->ptr + rest->len, 0);
+    return part;
+}
+
+static int keep(li_slice text, char out[TEXT])
+{
+    return lii_percent_decode(text, 0, out, TEXT) >= 0;
+}
+
+static int read_port(li_slice text, uint32_t *port)
+{
+    uint32_t number = 0;
+    size_t i;
+
+    for (i = 0; i < text.len && text.ptr[i] >= '0' && text.ptr[i] <= '9' && number <= PORT_MOST; i++)
+        number = number * 10 + (uint32_t)(text.ptr[i] - '0');
+    *port = number;
+    return i == text.len && number > 0 && number <= PORT_MOST;
+}
+
+/* HOST, HOST:PORT, [::1]:PORT */
+int lii_broker_take_host(li_slice *hosts, char name[LII_BROKER_HOST], uint32_t *port)
+{
+    li_slice text = cut(hosts, ','), host;
+
+    if (text.len > 0 && text.ptr[0] == '[') {
+        text = lii_piece(text.ptr + 1, text.len - 1);
+        host = cut(&text, ']');
+        if (text.len > 0 && text.ptr[0] == ':')
+            text = lii_piece(text.ptr + 1, text.len - 1);
+    } else {
+        host = cut(&text, ':');
+    }
+    return host.len > 0 && keep(host, name) && (text.len == 0 || read_port(text, port));
+}
+
+static int read_hosts(li_slice hosts, place *p)
+{
+    char host[TEXT];
+    uint32_t port;
+
+    if (hosts.len >= HOSTS)
+        return 0;
+    memcpy(p->hosts, hosts.ptr, hosts.len);
+    do
+        if (!lii_broker_take_host(&hosts, host, &port))
+            return 0;
+    while (hosts.len > 0);
+    return 1;
+}
+
+static int read_place(li_slice rest, place *p)
+{
+    li_slice query = rest, path, who, host;
+
+    rest = cut(&query, '?');
+    path = rest;
+    host = cut(&path, '/');
+    if (memchr(host.ptr, '@', host.len)) {
+        who = cut(&host, '@');
+        if (!keep(cut(&who, ':'), p->user) || !keep(who, p->password))
+            return 0;
+    }
+    if (query.len > 0 && !lii_slice_is(cut(&query, '='), "cacertfile"))
+        return 0;
+    return read_hosts(host, p) && keep(path, p->virtual_host) && keep(query, p->ca_file);
+}
+
+/* 1: the URI has that scheme, and *rest is what stands behind it. */
+static int has_scheme(li_slice uri, const char *name, li_slice *rest)
+{
+    size_t len = strlen(name);
+
+    if (uri.len < len + 3 || memcmp(uri.ptr, name, len) != 0 || memcmp(uri.ptr + len, "://", 3) != 0)
+        return 0;
+    *rest = lii_piece(uri.ptr + len + 3, uri.len - len - 3);
+    return 1;
+}
+
+static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *scheme, li_slice rest, place *p, li_error *err)
+{
+    p->port = scheme->port;
+    p->is_tls = scheme->is_tls;
+    p->target = strndup(e->target.ptr, e->target.len);
+    if (!p->target)
+        return lii_no_memory(err, "an endpoint");
+    if (!read_place(rest, p))
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len,
+                        "a broker is at %s://[USER:PASSWORD@]HOST[:PORT][,HOST...][/VIRTUAL_HOST][?cacertfile=FILE]; that of %.*s is written otherwise", scheme->name,
+                        LII_TEXT(e->target));
+    if (p->user[0] || e->key.len == 0)
+        return LI_OK;
+    if (e->key.len >= TEXT || e->secret.len >= TEXT)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len, "the user or password of %.*s is too long", LII_TEXT(e->target));
+    memcpy(p->user, e->key.ptr, e->key.len);
+    if (e->secret.len > 0)
+        memcpy(p->password, e->secret.ptr, e->secret.len);
+    return LI_OK;
+}
+
+/* Brokers of all parts have one service, mq: each part takes the places whose protocol it speaks. */
+static int is_known(li_slice uri)
+{
+    static const char *const all[] = { "amqp", "amqps", "activemq", "amqp+ssl" };
+    li_slice rest;
+    size_t i;
+
+    for (i = 0; i < sizeof all / sizeof all[0]; i++)
+        if (has_scheme(uri, all[i], &rest))
+            return 1;
+    return 0;
+}
+
+/* ---- the queue of a mapping */
+
+/* The longest that fits: an ARN goes before the service. */
+static const place *place_of(const places *all, const char *arn)
+{
+    const place *best = NULL;
+    size_t i, len, best_len = 0;
+
+    for (i = 0; i < all->n; i++) {
+        const place *p = &all->all[i];
+
+        len = strlen(p->target);
+        if (len > best_len && strncmp(p->target, arn, len) == 0 && (arn[len] == '\0' || p->target[len - 1] == ':')) {
+            best = p;
+            best_len = len;
+        }
+    }
+    return best;
+}
+
+static li_slice text_of(lii_json_value value, char out[TEXT])
+{
+    size_t len = value.type == LII_JSON_STRING ? lii_json_text(value, out, TEXT) : 0;
+
+    return lii_slice(out, len < TEXT ? len : 0);
+}
+
+static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
+{
+    const places *all = user;
+    const place *p = place_of(all, wanted->arn);
+    char name[TEXT], virtual_host[TEXT];
+    lii_json_value root, each, queue;
+    lii_broker_options o;
+    size_t at = 0;
+
+    (void)engine;
+    if (!p || wanted->properties.len == 0 || lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) != 0)
+        return LI_E_NOT_FOUND;
+    root = lii_json_root(wanted->properties.ptr, wanted->properties.len);
+    each = lii_json_get(root, "Queues", LI_Z);
+    if (each.type != LII_JSON_ARRAY || !lii_json_next(each, &at, NULL, &queue))
+        return LI_E_NOT_FOUND;
+    memset(&o, 0, sizeof o);
+    o.hosts = lii_slice(p->hosts, LI_Z);
+    o.port = p->port;
+    o.is_tls = p->is_tls;
+    o.user = lii_slice(p->user, LI_Z);
+    o.password = lii_slice(p->password, LI_Z);
+    o.ca_file = lii_slice(p->ca_file, LI_Z);
+    o.virtual_host = lii_slice(p->virtual_host, LI_Z);
+    o.arn = lii_slice(wanted->arn, LI_Z);
+    o.queue = text_of(queue, name);
+    root = lii_json_get(root, "SourceAccessConfigurations", LI_Z);
+    for (at = 0; root.type == LII_JSON_ARRAY && lii_json_next(root, &at, NULL, &each);)
+        if (lii_json_text_is(lii_json_get(each, "Type", LI_Z), "VIRTUAL_HOST", 12))
+            o.virtual_host = text_of(lii_json_get(each, "URI", LI_Z), virtual_host);
+    return all->make(NULL, &o, source, err);
+}
+
+static li_endpoint measured(const li_endpoint *given)
+{
+    li_endpoint e = { .size = sizeof e, .target = lii_measured(given->target), .uri = lii_measured(given->uri) };
+
+    e.key = lii_measured(given->key);
+    e.secret = lii_measured(given->secret);
+    return e;
+}
+
+static li_status read_places(const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, places *all, li_error *err)
+{
+    li_status status = LI_OK;
+    const lii_broker_scheme *scheme;
+    li_endpoint e;
+    li_slice rest;
+    size_t i;
+
+    for (i = 0; status == LI_OK && i < n; i++) {
+        e = measured(&endpoints[i]);
+        for (scheme = ours; scheme->name; scheme++)
+            if (has_scheme(e.uri, scheme->name, &rest)) {
+                status = read_endpoint(&e, scheme, rest, &all->all[all->n++], err);
+                break;
+            }
+        if (!scheme->name && !is_known(e.uri))
+            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e.target.ptr, e.target.len,
+                              "a broker is at amqp://HOST or amqps://HOST (RabbitMQ), or at activemq://HOST or amqp+ssl://HOST (ActiveMQ, by AMQP); that of "
+                              "%.*s is written otherwise", LII_TEXT(e.target));
+    }
+    return status;
+}
+
+li_status lii_broker_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, lii_broker_make *make,
+                             lii_broker_add *add, li_error *err)
+{
+    places *all = calloc(1, sizeof *all + n * sizeof all->all[0]);
+    li_source_finder finder = { .size = sizeof finder, .find = find, .user = all, .free = places_free };
+    li_status status;
+
+    if (!all)
+        return lii_no_memory(err, "endpoints");
+    all->make = make;
+    status = read_places(endpoints, n, ours, all, err);
+    if (status == LI_OK && all->n > 0)
+        status = add(engine, &finder, err);
+    if (status != LI_OK || all->n == 0)
+        places_free(all);
+    return status;
+}

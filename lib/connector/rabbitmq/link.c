@@ -1,0 +1,300 @@
+/* link.c - the connection to a broker: made by a thread, read without waiting. */
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <amqp_ssl_socket.h>
+#include <amqp_tcp_socket.h>
+
+#include "base/spawn.h"
+#include "connector/rabbitmq/rabbit.h"
+
+enum { CHANNEL = 1, FRAME_MOST = 131072, GOOD_BYE_S = 1, MESSAGE_MOST = 134217728 };
+
+/* ---- made, by a thread */
+
+static int fail(lii_rabbit *r, li_status status, const char *reason, const char *why, size_t len)
+{
+    r->status = status;
+    r->reason = reason;
+    snprintf(r->why, sizeof r->why, "%.*s", (int)(len < sizeof r->why ? len : sizeof r->why - 1), why);
+    return 0;
+}
+
+static int failed(lii_rabbit *r, li_status status, const char *reason, int error)
+{
+    return fail(r, status, reason, amqp_error_string2(error), strlen(amqp_error_string2(error)));
+}
+
+/* 1: the broker has done it. */
+static int is_done(lii_rabbit *r, amqp_rpc_reply_t reply)
+{
+    const amqp_connection_close_t *end = reply.reply.decoded;
+    const amqp_channel_close_t *no = reply.reply.decoded;
+
+    if (reply.reply_type == AMQP_RESPONSE_NORMAL)
+        return 1;
+    if (reply.reply_type != AMQP_RESPONSE_SERVER_EXCEPTION)
+        return failed(r, LI_E_IO, NULL, reply.library_error);
+    if (reply.reply.id == AMQP_CONNECTION_CLOSE_METHOD)
+        return end->reply_code == AMQP_ACCESS_REFUSED
+                   ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", end->reply_text.bytes, end->reply_text.len)
+                   : fail(r, end->reply_code == AMQP_NOT_ALLOWED ? LI_E_NOT_FOUND : LI_E_IO,
+                          end->reply_code == AMQP_NOT_ALLOWED ? "ESM_CONFIG_NOT_VALID" : NULL, end->reply_text.bytes, end->reply_text.len);
+    if (reply.reply.id != AMQP_CHANNEL_CLOSE_METHOD)
+        return fail(r, LI_E_IO, NULL, "the broker answers what was not asked", LI_Z);
+    return no->reply_code == AMQP_ACCESS_REFUSED ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", no->reply_text.bytes, no->reply_text.len)
+                                                 : fail(r, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", no->reply_text.bytes, no->reply_text.len);
+}
+
+/* librabbitmq does not know whom the system trusts: these are the places where systems have it. */
+static const char *trusted(const lii_rabbit *r)
+{
+    static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem" };
+    const char *own = getenv("SSL_CERT_FILE");
+    size_t i;
+
+    if (r->broker.ca_file[0] || (own && own[0]))
+        return r->broker.ca_file[0] ? r->broker.ca_file : own;
+    for (i = 0; i < sizeof usual / sizeof usual[0] - 1 && access(usual[i], R_OK) != 0;)
+        i++;
+    return usual[i];
+}
+
+static amqp_socket_t *new_socket(lii_rabbit *r)
+{
+    amqp_socket_t *socket = r->broker.is_tls ? amqp_ssl_socket_new(r->connection) : amqp_tcp_socket_new(r->connection);
+
+    if (!socket) {
+        fail(r, LI_E_NOMEM, NULL, "no memory", LI_Z);
+    } else if (r->broker.is_tls && amqp_ssl_socket_set_cacert(socket, trusted(r)) != AMQP_STATUS_OK) {
+        fail(r, LI_E_INVALID, "ESM_CONFIG_NOT_VALID", "the file of trusted certificates cannot be read", LI_Z);
+        socket = NULL;
+    }
+    return socket;
+}
+
+/* No heartbeats: they are sent only while somebody reads, and a function may run for a quarter of an hour. TCP looks after the line. */
+static void keep_alive(int fd)
+{
+    int on = 1, idle_s = 60, each_s = 10, times = 6;
+
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &each_s, sizeof each_s);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof times);
+}
+
+static int open_socket(lii_rabbit *r)
+{
+    struct timeval most = { r->broker.connect_ms / 1000, r->broker.connect_ms % 1000 * 1000 };
+    amqp_socket_t *socket = new_socket(r);
+    int error;
+
+    if (!socket)
+        return 0;
+    amqp_set_handshake_timeout(r->connection, &most);
+    amqp_set_rpc_timeout(r->connection, &most);
+    error = amqp_socket_open_noblock(socket, r->broker.address, r->broker.port, &most);
+    if (error != AMQP_STATUS_OK)
+        return failed(r, error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED ? LI_E_DENIED : LI_E_IO,
+                      error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED ? "EVENT_SOURCE_AUTHN_ERROR" : NULL,
+                      error);
+    keep_alive(amqp_get_sockfd(r->connection));
+    atomic_store(&r->fd, amqp_get_sockfd(r->connection));
+    return !atomic_load(&r->is_closing) || fail(r, LI_E_IO, NULL, "nobody wants it any more", LI_Z);
+}
+
+static int open_queue(lii_rabbit *r)
+{
+    const char *user = r->broker.user[0] ? r->broker.user : "guest", *password = r->broker.user[0] ? r->broker.password : "guest";
+    /* Without this a broker says nothing when it deletes the queue. */
+    amqp_table_entry_t tells = { amqp_cstring_bytes("consumer_cancel_notify"), { AMQP_FIELD_KIND_BOOLEAN, { 1 } } };
+    amqp_table_entry_t can = { amqp_cstring_bytes("capabilities"), { AMQP_FIELD_KIND_TABLE, { .table = { 1, &tells } } } };
+    amqp_table_t client = { 1, &can };
+
+    if (!is_done(r, amqp_login_with_properties(r->connection, r->broker.virtual_host[0] ? r->broker.virtual_host : "/", 0, FRAME_MOST, 0, &client,
+                                               AMQP_SASL_METHOD_PLAIN, user, password)))
+        return 0;
+    amqp_channel_open(r->connection, CHANNEL);
+    if (!is_done(r, amqp_get_rpc_reply(r->connection)))
+        return 0;
+    amqp_basic_qos(r->connection, CHANNEL, 0, (uint16_t)r->prefetch, 0);
+    if (!is_done(r, amqp_get_rpc_reply(r->connection)))
+        return 0;
+    amqp_basic_consume(r->connection, CHANNEL, amqp_cstring_bytes(r->broker.queue), amqp_cstring_bytes(r->broker.host->uuid), 0, 0, 0, amqp_empty_table);
+    return is_done(r, amqp_get_rpc_reply(r->connection));
+}
+
+static void *connect_thread(void *user)
+{
+    lii_rabbit *r = user;
+
+    r->status = LI_OK;
+    if (open_socket(r))
+        open_queue(r);
+    atomic_store_explicit(&r->is_done, 1, memory_order_release);           /* pairs with lii_rabbit_connected's acquire */
+    r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
+    return NULL;
+}
+
+void lii_rabbit_connect(lii_rabbit *r)
+{
+    r->connection = amqp_new_connection();
+    r->broker.generation++;
+    r->last_tag = r->settled_tag = r->failed_tag = r->broker.return_ms = 0;
+    r->n_out = r->n_back = 0;
+    r->last = &r->first;
+    atomic_store_explicit(&r->is_done, 0, memory_order_relaxed);
+    atomic_store(&r->is_closing, 0);
+    atomic_store(&r->fd, -1);
+    if (r->connection && lii_spawn(&r->thread, connect_thread, r) == 0)
+        r->broker.state = LII_BROKER_CONNECTING;
+}
+
+void lii_rabbit_connected(lii_rabbit *r)
+{
+    if (r->broker.state != LII_BROKER_CONNECTING || !atomic_load_explicit(&r->is_done, memory_order_acquire))
+        return;
+    pthread_join(r->thread, NULL);
+    if (r->status == LI_OK) {
+        lii_broker_opened(&r->broker);
+        return;
+    }
+    r->broker.state = LII_BROKER_LOST;
+    lii_broker_failed(&r->broker, r->status, r->reason, r->why);
+    lii_rabbit_close(r);
+}
+
+/* ---- ended */
+
+void lii_rabbit_drop(lii_rabbit *r, lii_rabbit_message *m)
+{
+    lii_message_fini(&m->event);
+    lii_free(&r->broker.allocator, m);
+}
+
+void lii_rabbit_drop_all(lii_rabbit *r)
+{
+    lii_rabbit_message *m;
+
+    while ((m = r->first) != NULL) {
+        r->first = m->next;
+        lii_rabbit_drop(r, m);
+    }
+    r->last = &r->first;
+}
+
+/* One that waits for a silent broker hears that the line is cut. */
+static void end_thread(lii_rabbit *r)
+{
+    atomic_store(&r->is_closing, 1);
+    if (atomic_load(&r->fd) >= 0)
+        shutdown(atomic_load(&r->fd), SHUT_RDWR);
+    pthread_join(r->thread, NULL);
+    r->broker.state = r->status == LI_OK ? LII_BROKER_OPEN : LII_BROKER_LOST;
+}
+
+/* A broker that has the good-bye has read all acknowledgements before it. */
+void lii_rabbit_close(lii_rabbit *r)
+{
+    struct timeval most = { GOOD_BYE_S, 0 };
+
+    if (r->broker.state == LII_BROKER_CONNECTING)
+        end_thread(r);
+    if (r->connection) {
+        amqp_set_rpc_timeout(r->connection, &most);
+        if (r->broker.state != LII_BROKER_LOST)
+            amqp_connection_close(r->connection, AMQP_REPLY_SUCCESS);
+        amqp_destroy_connection(r->connection);
+    }
+    r->connection = NULL;
+    lii_rabbit_drop_all(r);
+    if (r->half)
+        lii_rabbit_drop(r, r->half);
+    r->half = NULL;
+    r->broker.state = LII_BROKER_IDLE;
+}
+
+/* ---- read */
+
+static lii_rabbit_message *message_new(lii_rabbit *r)
+{
+    lii_rabbit_message *m = lii_calloc(&r->broker.allocator, 1, sizeof *m);
+
+    if (m) {
+        lii_message_init(&m->event, &r->broker.allocator);
+        m->event.generation = r->broker.generation;
+        m->event.arrival_ms = lii_broker_now_ms(&r->broker);
+    }
+    return m;
+}
+
+/* What was given back comes before what crossed it on the line. A new one behind it says that the rest does not come again. */
+static void whole(lii_rabbit *r)
+{
+    lii_rabbit_message *m = r->half, **at = r->n_back > 0 && m->is_again ? r->gap : r->last;
+
+    r->half = NULL;
+    r->n_out++;
+    r->last_tag = m->tag;
+    m->next = *at;
+    *at = m;
+    if (at == r->last)
+        r->last = &m->next;
+    if (r->n_back > 0 && m->is_again) {
+        r->gap = &m->next;
+        r->back_ms = m->event.arrival_ms + LII_RABBIT_BACK_MS;
+        r->n_back--;
+    } else if (r->n_back > 0 && r->gap != &r->first) {
+        r->n_back = 0;
+    }
+}
+
+/* 0: the connection cannot go on. */
+static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
+{
+    lii_rabbit_message *m = r->half;
+
+    if (f->frame_type == AMQP_FRAME_METHOD) {
+        const amqp_basic_deliver_t *delivery = f->payload.method.decoded;
+
+        if (f->payload.method.id != AMQP_BASIC_DELIVER_METHOD)
+            return f->payload.method.id != AMQP_CHANNEL_CLOSE_METHOD && f->payload.method.id != AMQP_CONNECTION_CLOSE_METHOD &&
+                   f->payload.method.id != AMQP_BASIC_CANCEL_METHOD;
+        if (m || !(m = r->half = message_new(r)))
+            return 0;
+        m->tag = delivery->delivery_tag;
+        m->body_size = SIZE_MAX;       /* until the header is there */
+        m->is_again = delivery->redelivered != 0;
+    } else if (f->frame_type == AMQP_FRAME_HEADER && m) {
+        m->body_size = f->payload.properties.body_size;
+        if (m->body_size > MESSAGE_MOST)
+            return 0;
+        lii_rabbit_write(m, f->payload.properties.decoded, m->is_again);
+    } else if (f->frame_type == AMQP_FRAME_BODY && m && m->event.text.len > 0) {
+        lii_buf_add(&m->event.body, f->payload.body_fragment.bytes, f->payload.body_fragment.len);
+    }
+    if (m && f->frame_type != AMQP_FRAME_METHOD && m->event.body.len >= m->body_size)
+        whole(r);
+    return !m || (m->event.text.status == LI_OK && m->event.body.status == LI_OK);
+}
+
+void lii_rabbit_read(lii_rabbit *r)
+{
+    struct timeval none = { 0, 0 };
+    amqp_frame_t frame;
+    int status;
+
+    while ((status = amqp_simple_wait_frame_noblock(r->connection, &frame, &none)) == AMQP_STATUS_OK)
+        if (!take_frame(r, &frame)) {
+            lii_broker_lost(&r->broker);
+            return;
+        }
+    amqp_maybe_release_buffers(r->connection);
+    if (status != AMQP_STATUS_TIMEOUT)
+        lii_broker_lost(&r->broker);
+}

@@ -1,0 +1,174 @@
+/* message.c - pure: a message of RabbitMQ as Lambda's functions see it, without its data (ESM-130). */
+#include <math.h>
+#include <stdio.h>
+
+#include "base/time.h"
+#include "connector/rabbitmq/rabbit.h"
+#include "json/write.h"
+
+enum { DEPTH = 16 };                   /* of lists and tables in headers */
+
+static void text(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag, amqp_bytes_t value)
+{
+    lii_json_key(w, name);
+    if (p->_flags & flag)
+        lii_json_string(w, value.bytes, value.len);
+    else
+        lii_json_null(w);
+}
+
+static void number(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag, uint64_t value)
+{
+    lii_json_key(w, name);
+    if (p->_flags & flag)
+        lii_json_u64(w, value);
+    else
+        lii_json_null(w);
+}
+
+/* Java's "MMM d, yyyy, h:mm:ss a", in UTC. */
+static void date(lii_json_writer *w, uint64_t seconds)
+{
+    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    char out[80];
+    lii_date d;
+
+    lii_date_read(seconds * 1000, &d);
+    snprintf(out, sizeof out, "%.3s %d, %d, %d:%02d:%02d %s", months + 3 * (d.month - 1), d.day, d.year, d.hour % 12 ? d.hour % 12 : 12,
+             d.minute, d.second, d.hour < 12 ? "AM" : "PM");
+    lii_json_string(w, out, LI_Z);
+}
+
+static void bytes(lii_json_writer *w, amqp_bytes_t value)
+{
+    size_t i;
+
+    lii_json_open(w, '{');
+    lii_json_key(w, "bytes");
+    lii_json_open(w, '[');
+    for (i = 0; i < value.len; i++)
+        lii_json_int(w, ((const signed char *)value.bytes)[i]);
+    lii_json_close(w, ']');
+    lii_json_close(w, '}');
+}
+
+static void real(lii_json_writer *w, double value, int is_float)
+{
+    char number[LII_BROKER_NUMBER];
+
+    if (isfinite(value))
+        lii_json_raw(w, number, lii_broker_number(value, is_float, number));
+    else
+        lii_json_null(w);
+}
+
+static void table(lii_json_writer *w, const amqp_table_t *all, int depth);
+
+static void header(lii_json_writer *w, const amqp_field_value_t *v, int depth)
+{
+    int i;
+
+    switch (depth < DEPTH ? v->kind : AMQP_FIELD_KIND_VOID) {
+    case AMQP_FIELD_KIND_BOOLEAN:
+        lii_json_bool(w, v->value.boolean);
+        break;
+    case AMQP_FIELD_KIND_I8:
+        lii_json_int(w, v->value.i8);
+        break;
+    case AMQP_FIELD_KIND_I16:
+        lii_json_int(w, v->value.i16);
+        break;
+    case AMQP_FIELD_KIND_I32:
+        lii_json_int(w, v->value.i32);
+        break;
+    case AMQP_FIELD_KIND_I64:
+        lii_json_int(w, v->value.i64);
+        break;
+    case AMQP_FIELD_KIND_U8:
+        lii_json_u64(w, v->value.u8);
+        break;
+    case AMQP_FIELD_KIND_U16:
+        lii_json_u64(w, v->value.u16);
+        break;
+    case AMQP_FIELD_KIND_U32:
+        lii_json_u64(w, v->value.u32);
+        break;
+    case AMQP_FIELD_KIND_U64:
+        lii_json_u64(w, v->value.u64);
+        break;
+    case AMQP_FIELD_KIND_F32:
+        real(w, (double)v->value.f32, 1);
+        break;
+    case AMQP_FIELD_KIND_F64:
+        real(w, v->value.f64, 0);
+        break;
+    case AMQP_FIELD_KIND_DECIMAL:
+        real(w, (int32_t)v->value.decimal.value / pow(10, v->value.decimal.decimals), 0);
+        break;
+    case AMQP_FIELD_KIND_TIMESTAMP:
+        date(w, v->value.u64);
+        break;
+    case AMQP_FIELD_KIND_TABLE:
+        table(w, &v->value.table, depth + 1);
+        break;
+    case AMQP_FIELD_KIND_ARRAY:
+        lii_json_open(w, '[');
+        for (i = 0; i < v->value.array.num_entries; i++)
+            header(w, &v->value.array.entries[i], depth + 1);
+        lii_json_close(w, ']');
+        break;
+    case AMQP_FIELD_KIND_UTF8:
+    case AMQP_FIELD_KIND_BYTES:
+        bytes(w, v->value.bytes);
+        break;
+    default:
+        lii_json_null(w);
+        break;
+    }
+}
+
+static void table(lii_json_writer *w, const amqp_table_t *all, int depth)
+{
+    int i;
+
+    lii_json_open(w, '{');
+    for (i = 0; i < all->num_entries; i++) {
+        lii_json_key_text(w, all->entries[i].key.bytes, all->entries[i].key.len);
+        header(w, &all->entries[i].value, depth);
+    }
+    lii_json_close(w, '}');
+}
+
+void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, int is_again)
+{
+    static const amqp_table_t none = { 0, NULL };
+    lii_json_writer w;
+
+    lii_json_begin(&w, &m->event.text);
+    lii_json_open(&w, '{');
+    lii_json_key(&w, "basicProperties");
+    lii_json_open(&w, '{');
+    text(&w, "contentType", p, AMQP_BASIC_CONTENT_TYPE_FLAG, p->content_type);
+    text(&w, "contentEncoding", p, AMQP_BASIC_CONTENT_ENCODING_FLAG, p->content_encoding);
+    lii_json_key(&w, "headers");
+    table(&w, p->_flags & AMQP_BASIC_HEADERS_FLAG ? &p->headers : &none, 0);
+    number(&w, "deliveryMode", p, AMQP_BASIC_DELIVERY_MODE_FLAG, p->delivery_mode);
+    number(&w, "priority", p, AMQP_BASIC_PRIORITY_FLAG, p->priority);
+    text(&w, "correlationId", p, AMQP_BASIC_CORRELATION_ID_FLAG, p->correlation_id);
+    text(&w, "replyTo", p, AMQP_BASIC_REPLY_TO_FLAG, p->reply_to);
+    text(&w, "expiration", p, AMQP_BASIC_EXPIRATION_FLAG, p->expiration);
+    text(&w, "messageId", p, AMQP_BASIC_MESSAGE_ID_FLAG, p->message_id);
+    lii_json_key(&w, "timestamp");
+    if (p->_flags & AMQP_BASIC_TIMESTAMP_FLAG)
+        date(&w, p->timestamp);
+    else
+        lii_json_null(&w);
+    text(&w, "type", p, AMQP_BASIC_TYPE_FLAG, p->type);
+    text(&w, "userId", p, AMQP_BASIC_USER_ID_FLAG, p->user_id);
+    text(&w, "appId", p, AMQP_BASIC_APP_ID_FLAG, p->app_id);
+    text(&w, "clusterId", p, AMQP_BASIC_CLUSTER_ID_FLAG, p->cluster_id);
+    lii_json_member_u64(&w, "bodySize", m->body_size);
+    lii_json_close(&w, '}');
+    lii_json_key(&w, "redelivered");
+    lii_json_bool(&w, is_again);
+}

@@ -1,0 +1,75 @@
+/* done.c - with several batches of a shard at once, one that is stopped may have finished records behind one that is not. They are remembered until
+ * the shard is read again: a mapping that is changed, or disabled and enabled, does not read them twice (GS-31). A restart does. */
+#include "mapping/poller.h"
+
+enum { DONE_MOST = 1048576 };          /* bytes that a lane may need; beyond it they come again */
+
+/* Of one lane: their sequence numbers, in order, each behind its length. */
+struct lii_done {
+    lii_done *next;
+    char lane[LII_LANE_MOST + 1];
+    size_t at;                         /* of the next one that is to come */
+    lii_buf sequences;
+};
+
+static void done_free(const lii_poller *p, lii_done *d)
+{
+    lii_buf_fini(&d->sequences);
+    lii_free(p->allocator, d);
+}
+
+void lii_done_free(lii_poller *p)
+{
+    lii_done *d;
+
+    while ((d = p->done) != NULL) {
+        p->done = d->next;
+        done_free(p, d);
+    }
+}
+
+void lii_done_keep(lii_polled_lane *lane, const lii_plan_record *records)
+{
+    lii_poller *p = lane->poller;
+    lii_done *d = p->options.n_ways > 1 && !p->options.is_queue && !lane->plan.is_finished ? lii_calloc(p->allocator, 1, sizeof *d) : NULL;
+
+    if (!d)
+        return;
+    lii_buf_init(&d->sequences, p->allocator);
+    memcpy(d->lane, lane->id, sizeof d->lane);
+    for (; records && d->sequences.len < DONE_MOST; records = records->next) {
+        const li_item *item = ((const lii_lane_record *)(const void *)records)->item;
+
+        if (!records->is_finished || !item || item->sequence.len > UINT8_MAX)
+            continue;
+        lii_buf_add_byte(&d->sequences, (char)item->sequence.len);
+        lii_buf_add(&d->sequences, item->sequence.ptr, item->sequence.len);
+    }
+    if (d->sequences.len == 0 || d->sequences.status != LI_OK) {
+        done_free(p, d);
+        return;
+    }
+    d->next = p->done;
+    p->done = d;
+}
+
+int lii_done_has(lii_poller *p, li_slice lane, li_slice sequence)
+{
+    lii_done **link = &p->done, *d;
+    size_t len;
+
+    while (*link && !lii_slice_is(lane, (*link)->lane))
+        link = &(*link)->next;
+    d = *link;
+    if (!d)
+        return 0;
+    len = (unsigned char)d->sequences.data[d->at];
+    if (len != sequence.len || memcmp(d->sequences.data + d->at + 1, sequence.ptr, len) != 0)
+        return 0;
+    d->at += len + 1;
+    if (d->at == d->sequences.len) {
+        *link = d->next;
+        done_free(p, d);
+    }
+    return 1;
+}

@@ -1,0 +1,201 @@
+/* find.c - the source of a mapping that names none: whoever was added for it is asked first, then the engine's own streams, logs and queues
+ * are looked through. With local_queues.auto what is not there appears (ESM-10). */
+#include <stdio.h>
+
+#include <lambdainvoke/local_queue.h>
+#include <lambdainvoke/pattern.h>
+
+#include "mapping/local/fifo.h"
+#include "mapping/local/local_queue.h"
+#include "mapping/local/stream.h"
+
+enum { VISIBLE_LEAST_MS = 30000, VISIBLE_MOST_MS = 43200000, VISIBILITY_BY_TIMEOUT = 6 };
+
+/* What is behind "arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE" of this engine; NULL: it is another ARN. */
+static const char *own(const li_mapping *m, const char *service, const char *resource)
+{
+    char start[300];
+    size_t len = (size_t)snprintf(start, sizeof start, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(m->engine), service,
+                                  li_engine_get_region(m->engine), li_engine_get_account(m->engine), resource);
+
+    return strncmp(m->info.source_arn, start, len) == 0 ? m->info.source_arn + len : NULL;
+}
+
+/* What is never here, by its name for --endpoint: brokers, clusters, tables, and queues and streams of others. NULL: it is ours. */
+static const char *service_of(const li_mapping *m, const char *arn)
+{
+    if (own(m, "sqs", "") || own(m, "kinesis", "stream/"))
+        return NULL;
+    return strstr(arn, ":mq:") ? "mq" : strstr(arn, ":rds:") ? "docdb" : strstr(arn, ":dynamodb:") ? "dynamodb" : strstr(arn, ":sqs:") ? "sqs"
+           : strstr(arn, ":kinesis:") ? "kinesis" : strstr(arn, ":kafka:") || strncmp(arn, "kafka://", 8) == 0 ? "kafka" : NULL;
+}
+
+static li_status not_found(const li_mapping *m, li_error *err)
+{
+    const char *arn = m->info.source_arn, *service = service_of(m, arn);
+
+    if (service)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
+                        "Unrecognized event source. Nobody has said where %.*s is: lambdainvoked is told by --endpoint %s=URI.",
+                        (int)strcspn(arn, "#"), arn, service);
+
+    if (own(m, "sqs", ""))
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
+                        "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
+                        "The specified queue does not exist.");
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
+                    own(m, "kinesis", "stream/") ? "Stream not found: %s" : "Unrecognized event source.", arn);
+}
+
+/* ---- what is not there */
+
+/* AWS advises to hide messages for six times as long as their function may run (ESM-81). */
+static uint64_t visibility_ms(const li_mapping *m)
+{
+    uint64_t timeout_ms = 0;
+
+    lii_function_timeout(m->engine, m->name, &timeout_ms);
+    timeout_ms *= VISIBILITY_BY_TIMEOUT;
+    return timeout_ms < VISIBLE_LEAST_MS ? VISIBLE_LEAST_MS : timeout_ms > VISIBLE_MOST_MS ? VISIBLE_MOST_MS : timeout_ms;
+}
+
+/* How much of an ARN or name is the stream's: /consumer/NAME:TIME behind it names a reader of its own (ESM-100). */
+static size_t without_consumer(const char *text)
+{
+    const char *end = strstr(text, "/consumer/");
+
+    return end ? (size_t)(end - text) : strlen(text);
+}
+
+static li_status make_stream(const li_mapping *m, const char *name, const lii_stream_kind *kind, li_local_stream **stream, li_error *err)
+{
+    li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
+    li_status status;
+
+    options.name = lii_slice(name, without_consumer(name));
+    options.n_shards = 0;
+    status = lii_stream_make(m->engine, &options, kind, stream, err);
+    return status == LI_E_CONFLICT && (*stream)->kind == kind ? LI_OK : status;
+}
+
+static li_status make_fifo(const li_mapping *m, const char *name, li_local_fifo **queue, li_error *err)
+{
+    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_status status;
+
+    options.name = lii_slice(name, LI_Z);
+    options.visibility_timeout_ms = visibility_ms(m);
+    status = li_local_fifo_new(m->engine, &options, queue, err);
+    return status == LI_E_CONFLICT ? LI_OK : status;
+}
+
+/* A standard queue is polled by the core. */
+static li_status make_queue(li_mapping *m, const char *name, li_error *err)
+{
+    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
+    li_local_queue *queue = NULL;
+    li_status status;
+
+    options.name = lii_slice(name, LI_Z);
+    options.visibility_timeout_ms = visibility_ms(m);
+    status = li_local_queue_new(m->engine, &options, &queue, err);
+    return queue ? lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source) : status;
+}
+
+/* The name of the log that a topic of an own cluster is; NULL: it is none. */
+static const char *topic_of(const li_mapping *m)
+{
+    const char *topic = own(m, lii_kind_log.service, lii_kind_log.arn), *cluster = own(m, lii_kind_log.service, "cluster/");
+
+    return topic ? topic : cluster && strchr(cluster, '#') ? strchr(cluster, '#') + 1 : NULL;
+}
+
+static int is_fifo(const char *name)
+{
+    size_t len = strlen(name);
+
+    return len > 5 && strcmp(name + len - 5, ".fifo") == 0;
+}
+
+/* Those of the store were there when they were made: a standard queue still is, and others appear again. */
+static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_local_fifo **queue, li_error *err)
+{
+    const char *name;
+    int64_t is_on = 0;
+
+    li_config_get(m->engine, "local_queues.auto", &is_on);
+    if (!is_on)
+        return not_found(m, err);
+    if ((name = own(m, lii_kind_stream.service, lii_kind_stream.arn)) != NULL)
+        return make_stream(m, name, &lii_kind_stream, stream, err);
+    if ((name = topic_of(m)) != NULL)
+        return make_stream(m, name, &lii_kind_log, stream, err);
+    if ((name = own(m, "sqs", "")) != NULL && is_fifo(name))
+        return make_fifo(m, name, queue, err);
+    return name && is_new ? make_queue(m, name, err) : not_found(m, err);
+}
+
+/* ---- filters of a mapping of the store */
+
+li_status lii_filter_again(li_mapping *m)
+{
+    int64_t most = 0;
+
+    if (m->filters.len == 0 || m->filter)
+        return LI_OK;
+    if (!m->ops.view || !m->ops.data)
+        return LI_E_NOTSUP;
+    m->filtering = *li_pattern_filter_ops();
+    li_config_get(m->engine, "limits.mapping_filters", &most);
+    return m->filtering.compile(m->registry->allocator, m->ops.data, m->filters.data, m->filters.len, (size_t)most, &m->filter, NULL);
+}
+
+/* ---- both */
+
+static li_status ask_finders(li_mapping *m, const li_mapping_spec *s, li_error *err)
+{
+    char arn[sizeof m->info.source_arn];
+    li_source_wanted wanted;
+
+    snprintf(arn, sizeof arn, "%.*s", (int)strcspn(m->info.source_arn, "#"), m->info.source_arn);
+    memset(&wanted, 0, sizeof wanted);
+    wanted.size = sizeof wanted;
+    wanted.arn = arn;
+    wanted.properties = s ? lii_measured(s->properties) : lii_poller_properties(m);
+    return lii_finders_ask(m->engine, &wanted, &m->source, err);
+}
+
+li_status lii_local_find(li_mapping *m, const li_mapping_spec *s, li_error *err)
+{
+    li_status status = ask_finders(m, s, err);
+    li_local_stream *stream = NULL;
+    li_local_fifo *queue = NULL;
+    const char *name;
+    char arn[sizeof m->info.source_arn];
+
+    if (status != LI_E_NOT_FOUND) {
+        m->is_local = 0;
+        m->host.state = lii_source_state;
+        return status;
+    }
+    if (!s && !m->is_local && !m->more)
+        return LI_E_NOTSUP;            /* its program had a source of its own */
+    snprintf(arn, sizeof arn, "%.*s", (int)without_consumer(m->info.source_arn), m->info.source_arn);
+    stream = lii_stream_by_arn(m->engine, arn);
+    name = own(m, "sqs", "");
+    if (!stream && name)
+        li_local_fifo_get(m->engine, name, LI_Z, &queue);
+    if (!stream && !queue) {
+        status = appear(m, s != NULL, &stream, &queue, err);
+        if (status != LI_OK || m->source.ops)
+            return status;
+    }
+    status = stream ? lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source) : lii_fifo_source_new(queue, &m->source);
+    if (status != LI_OK)
+        return lii_no_memory(err, "a source");
+    m->is_local = 0;                   /* it is polled here */
+    m->is_volatile = (stream && !stream->table[0]) || (queue && !queue->table[0]);
+    if (queue)
+        m->host.hides(m, queue->visibility_ms);
+    return LI_OK;
+}

@@ -1,0 +1,366 @@
+/* local_queue.c - a local queue as event source: one lane, items leased by their visibility, events as SQS sends them.
+ *
+ * A fetch copies its messages at once, each as the record that the event will hold: their sizes are exact, encoding only
+ * joins them, and nobody who deletes or purges messages meanwhile takes them away (ESM-51, ESM-70..72). */
+#include "mapping/local/local_queue.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "backend/queue/local_queue.h"
+#include "base/alloc.h"
+#include "base/error.h"
+#include "base/format/event_sqs.h"
+#include "base/random.h"
+#include "base/slice.h"
+
+enum { SHORTEST_HIDE_MS = 1000, LONGER_MS = 30000, RECORD_ABOUT = 640, SETTLED_AT_ONCE = 64 };
+
+typedef struct local_source {
+    const li_allocator *allocator;
+    li_local_queue *queue;
+    const li_source_host *host;
+    const char *sender_id;
+    uint64_t hide_ms;            /* 0: the queue's own */
+} local_source;
+
+typedef struct record {
+    lii_sqs_record sqs;
+    li_id receipt;
+    size_t at;                   /* of the JSON in the fetch's text; the body's own bytes are before it */
+    size_t body_at;
+    size_t body_len;
+    size_t trace_at;             /* before the body */
+    size_t trace_len;
+    char id[LI_ID_TEXT_SIZE];
+    char reserved[3];
+} record;
+
+typedef struct local_fetch {
+    lii_buf text;
+    record records[];
+} local_fetch;
+
+static void on_change(void *user)
+{
+    const li_source_host *host = user;
+
+    host->post_event(host->host, LI_SOURCE_READY, NULL, 0);
+}
+
+static li_status local_open(void *self, const li_source_host *host, li_error *err)
+{
+    local_source *s = self;
+
+    s->host = host;
+    if (li_local_queue_listen(s->queue, on_change, (void *)(uintptr_t)host) == LI_OK)
+        return LI_OK;
+    return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, li_local_queue_get_name(s->queue),
+                     "too many mappings listen to the local queue %s", li_local_queue_get_name(s->queue));
+}
+
+static li_status local_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+{
+    const local_source *s = self;
+
+    *n = 1;
+    if (max == 0)
+        return LI_OK;
+    memset(&lanes[0], 0, sizeof lanes[0]);
+    lanes[0].size = sizeof lanes[0];
+    lanes[0].id = lii_slice(li_local_queue_get_name(s->queue), LI_Z);
+    return LI_OK;
+}
+
+static li_status local_start(void *self, const li_source_lane *lane, const li_source_position *from)
+{
+    (void)self;
+    (void)lane;
+    (void)from;
+    return LI_OK;
+}
+
+/* ---- a message that was received */
+
+/* The X-Amzn-Trace-Id that came with the message; empty: none did. */
+static li_slice trace_of(const li_local_message *m)
+{
+    size_t i;
+
+    for (i = m->n_attributes; i < m->n_attributes + m->n_system; i++)
+        if (lii_slice_is(m->attributes[i].name, "AWSTraceHeader"))
+            return m->attributes[i].value;
+    return lii_piece(NULL, 0);
+}
+
+static void write_record(const local_source *s, lii_buf *out, record *r, const li_local_message *m)
+{
+    li_slice trace = trace_of(m);
+    char receipt[LI_ID_TEXT_SIZE];
+    lii_sqs_message message;
+
+    r->receipt = m->receipt;
+    li_id_format(&m->id, r->id);
+    li_id_format(&m->receipt, receipt);
+    r->trace_at = out->len;
+    r->trace_len = trace.len;
+    lii_buf_add(out, trace.ptr, trace.len);
+    r->at = out->len;
+    message.id = lii_slice(r->id, LI_Z);
+    message.receipt = lii_slice(receipt, LI_Z);
+    message.body = lii_piece(m->body, m->body_len);
+    message.sender_id = s->sender_id;
+    message.sent_ms = m->sent_ms;
+    message.first_received_ms = m->first_received_ms;
+    message.receive_count = m->receive_count;
+    message.attributes = m->attributes;
+    message.n_attributes = m->n_attributes;
+    message.n_system = m->n_system;
+    lii_sqs_write(out, &message, s->host, &r->sqs);
+    r->body_len = m->body_len;
+    r->body_at = r->at + r->sqs.body_end - 1 - m->body_len;
+    if (r->sqs.body_end - r->sqs.body_at == m->body_len + sizeof ",\"body\":\"\"" - 1)
+        return;                        /* nothing had to be escaped: it stands there as it was sent */
+    r->body_at = out->len;
+    lii_buf_add(out, m->body, m->body_len);
+}
+
+/* ---- fetching */
+
+static void give_items(local_fetch *f, li_item *items, size_t n, const li_local_message *messages, uint64_t until_ms)
+{
+    size_t i;
+
+    for (i = 0; i < n; i++) {
+        record *r = &f->records[i];
+        li_item *item = &items[i];
+
+        r->sqs.json = f->text.data + r->at;
+        memset(item, 0, sizeof *item);
+        item->tag = i;
+        item->identifier = lii_slice(r->id, LI_Z);
+        item->arrival_ms = messages[i].sent_ms;
+        item->lease_until_ms = until_ms;
+        item->data = f->text.data + r->body_at;
+        item->data_len = r->body_len;
+        item->internal = r;
+        item->trace = lii_piece(f->text.data + r->trace_at, r->trace_len);
+    }
+}
+
+/* Messages are hidden for at least a second: what is visible again at once would be taken again and again. */
+static uint64_t hide_ms(const local_source *s)
+{
+    uint64_t ms = s->hide_ms ? s->hide_ms : li_local_queue_get_visibility_timeout_ms(s->queue);
+
+    return ms > SHORTEST_HIDE_MS ? ms : SHORTEST_HIDE_MS;
+}
+
+static li_status local_fetch_items(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
+{
+    local_source *s = self;
+    uint64_t hide = hide_ms(s), now_ms = s->host->now_ms(s->host->host);
+    li_local_message *messages = lii_calloc(s->allocator, fetch->max, sizeof *messages);
+    local_fetch *f = lii_zalloc(s->allocator, sizeof *f + fetch->max * sizeof f->records[0]);
+    size_t i, n = 0, len = 0;
+    li_status status = LI_OK;
+
+    (void)lane;
+    (void)wait_ms;
+    fetch->n = 0;
+    fetch->internal = NULL;
+    if (!messages || !f)
+        status = LI_E_NOMEM;
+    else
+        n = li_local_queue_receive(s->queue, hide, fetch->max, messages);
+    if (n > 0) {
+        lii_buf_init(&f->text, s->allocator);
+        for (i = 0; i < n; i++)
+            len += messages[i].body_len + RECORD_ABOUT;
+        lii_buf_reserve(&f->text, len);
+        for (i = 0; i < n; i++)
+            write_record(s, &f->text, &f->records[i], &messages[i]);
+        status = f->text.status;
+        for (i = 0; status != LI_OK && i < n; i++)
+            li_local_queue_change_visibility(s->queue, &messages[i].receipt, 0);
+    }
+    if (status == LI_OK && n > 0) {
+        give_items(f, fetch->items, n, messages, now_ms + hide);
+        fetch->n = n;
+        fetch->internal = f;
+    } else if (f) {
+        if (n > 0)
+            lii_buf_fini(&f->text);
+        lii_free(s->allocator, f);
+    }
+    lii_free(s->allocator, messages);
+    return status;
+}
+
+static void local_release(void *self, li_fetch *fetch)
+{
+    const local_source *s = self;
+    local_fetch *f = fetch->internal;
+
+    if (!f)
+        return;
+    lii_buf_fini(&f->text);
+    lii_free(s->allocator, f);
+    fetch->internal = NULL;
+}
+
+/* Traces stand in it: those of a batch are asked for later. */
+void lii_source_local_written(li_fetch *fetch)
+{
+    local_fetch *f = fetch->internal;
+    size_t i = 0;
+
+    while (i < fetch->n && fetch->items[i].trace.len == 0)
+        i++;
+    if (i == fetch->n)
+        lii_buf_fini(&f->text);
+}
+
+size_t lii_source_local_waiting(const li_source *source)
+{
+    return (size_t)li_local_queue_visible(((const local_source *)source->self)->queue);
+}
+
+/* ---- settling */
+
+static li_status settle(const local_source *s, const li_item *const *items, size_t n, int is_deletion, uint64_t delay_ms, size_t *n_done)
+{
+    li_status status = LI_OK, now;
+    li_id receipts[SETTLED_AT_ONCE];
+    size_t i, k = 0, there;
+
+    for (i = 0; i < n; i++) {
+        receipts[k++] = ((const record *)items[i]->internal)->receipt;
+        if (k < SETTLED_AT_ONCE && i + 1 < n)
+            continue;
+        now = lii_local_queue_settle(s->queue, receipts, k, is_deletion, delay_ms, &there);
+        *n_done += now == LI_OK || now == LI_E_NOT_FOUND ? there : 0;
+        status = now == LI_OK ? status : now;
+        k = 0;
+    }
+    return status;
+}
+
+/* Messages that are done or dropped are deleted; those that are given back are visible after the delay. LI_E_NOT_FOUND: one was
+ * not, since it is gone, or came back meanwhile and has another receipt: what it was is a duplicate (ESM-77). */
+static li_status local_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                              uint64_t delay_ms)
+{
+    size_t n_done = 0;
+
+    (void)lane;
+    return settle(self, items, n, how != LI_SETTLE_RETRY, delay_ms, &n_done);
+}
+
+size_t lii_source_local_delete(const li_source *source, const li_item *const *items, size_t n)
+{
+    size_t n_done = 0;
+
+    settle(source->self, items, n, 1, 0, &n_done);
+    return n_done;
+}
+
+typedef struct listed {
+    li_local_queue *queue;       /* lives as long as the engine */
+    li_id receipt;
+} listed;
+
+void lii_source_local_list(const li_source *source, const li_item *const *items, size_t n, lii_buf *list)
+{
+    size_t i;
+
+    for (i = 0; i < n; i++) {
+        listed one = { ((const local_source *)source->self)->queue, ((const record *)items[i]->internal)->receipt };
+
+        lii_buf_add(list, &one, sizeof one);
+    }
+}
+
+void lii_source_local_uncount(lii_buf *list)
+{
+    const listed *all = (const void *)list->data;
+    size_t n = list->len / sizeof *all, i, k = 0;
+    li_id receipts[SETTLED_AT_ONCE];
+
+    for (i = 0; i < n; i++) {
+        receipts[k++] = all[i].receipt;
+        if (k < SETTLED_AT_ONCE && i + 1 < n && all[i + 1].queue == all[i].queue)
+            continue;
+        lii_local_queue_uncount(all[i].queue, receipts, k);
+        k = 0;
+    }
+    lii_buf_fini(list);
+}
+
+static uint64_t local_next_ready_ms(void *self, const li_source_lane *lane)
+{
+    const local_source *s = self;
+
+    (void)lane;
+    return li_local_queue_visible(s->queue) > 0 ? s->host->now_ms(s->host->host)
+                                                : li_local_queue_next_visible_ms(s->queue);
+}
+
+static void local_close(void *self)
+{
+    local_source *s = self;
+
+    li_local_queue_listen(s->queue, NULL, (void *)(uintptr_t)s->host);
+}
+
+static void local_free(void *self)
+{
+    local_source *s = self;
+
+    lii_free(s->allocator, s);
+}
+
+static const li_source_ops local_ops = { .size = sizeof local_ops,
+                                         .version = 1,
+                                         .caps = LI_SOURCE_LEASED,
+                                         .name = "sqs",
+                                         .open = local_open,
+                                         .lanes = local_lanes,
+                                         .start = local_start,
+                                         .fetch = local_fetch_items,
+                                         .encoded_size = lii_sqs_encoded_size,
+                                         .encode = lii_sqs_encode,
+                                         .settle = local_settle,
+                                         .release = local_release,
+                                         .next_ready_ms = local_next_ready_ms,
+                                         .close = local_close,
+                                         .free = local_free,
+                                         .data = &lii_sqs_data,
+                                         .view = lii_sqs_view };
+
+li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *queue, const char *sender_id,
+                               li_source *source)
+{
+    local_source *s = lii_zalloc(allocator, sizeof *s);
+
+    if (!s)
+        return LI_E_NOMEM;
+    s->allocator = allocator;
+    s->queue = queue;
+    s->sender_id = sender_id;
+    source->ops = &local_ops;
+    source->self = s;
+    return LI_OK;
+}
+
+void lii_source_local_hold(li_source *source, uint64_t hold_ms)
+{
+    local_source *s = source->self;
+
+    s->hide_ms = hold_ms > li_local_queue_get_visibility_timeout_ms(s->queue) ? hold_ms + LONGER_MS : 0;
+}
+
+uint64_t lii_source_local_hidden_ms(const li_source *source)
+{
+    return li_local_queue_get_visibility_timeout_ms(((const local_source *)source->self)->queue);
+}

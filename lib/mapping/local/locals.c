@@ -1,0 +1,410 @@
+/* locals.c - what an engine has for its mappings: local streams, logs and FIFO queues, by name and by ARN, and who finds other sources. */
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include <lambdainvoke/schema.h>
+
+#include "base/log.h"
+#include "base/options.h"
+#include "json/scan.h"
+#include "mapping/local/fifo.h"
+#include "mapping/local/stream.h"
+
+enum { FINDERS_MOST = 16 };
+
+typedef struct locals {
+    const li_allocator *allocator;
+    li_engine *engine;
+    pthread_mutex_t lock;
+    li_local_stream *streams;
+    li_local_fifo *queues;
+    int64_t n_streams, n_queues;
+    li_source_finder finders[FINDERS_MOST];
+    size_t n_finders;
+    li_schema_decoder decoder;         /* once has_decoder, it stays */
+    atomic_int has_decoder;
+} locals;
+
+static void *locals_make(li_engine *engine)
+{
+    const li_allocator *allocator = lii_engine_allocator(engine);
+    locals *all = lii_calloc(allocator, 1, sizeof *all);
+
+    if (all) {
+        all->allocator = allocator;
+        all->engine = engine;
+        pthread_mutex_init(&all->lock, NULL);
+    }
+    return all;
+}
+
+/* Mappings may hold them for a little longer. */
+static void locals_free(void *registry)
+{
+    li_local_stream *s, *next;
+    li_local_fifo *q, *next_queue;
+    locals *all = registry;
+
+    for (s = all->streams; s; s = next) {
+        next = s->next;
+        lii_stream_release(s);
+    }
+    for (q = all->queues; q; q = next_queue) {
+        next_queue = q->next;
+        lii_fifo_release(q);
+    }
+    while (all->n_finders-- > 0)
+        if (all->finders[all->n_finders].free)
+            all->finders[all->n_finders].free(all->finders[all->n_finders].user);
+    if (all->decoder.free)
+        all->decoder.free(all->decoder.user);
+    pthread_mutex_destroy(&all->lock);
+    lii_free(all->allocator, all);
+}
+
+/* NULL: engine is NULL, or out of memory. */
+static locals *locals_of(li_engine *engine)
+{
+    return engine ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, locals_make, locals_free) : NULL;
+}
+
+/* Mappings of the store may have waited for what is there now. */
+static void wake_mappings(const locals *all)
+{
+    lii_mappings *mappings = lii_engine_registry(all->engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
+    li_mapping *m;
+
+    if (!mappings)
+        return;
+    pthread_mutex_lock(&mappings->lock);
+    for (m = mappings->first; m; m = m->next)
+        if (!m->locked.is_open)
+            lii_mapping_wake_locked(m);
+    pthread_mutex_unlock(&mappings->lock);
+}
+
+static li_status check_count(li_engine *engine, const char *limit, int64_t count, li_error *err)
+{
+    int64_t most = 0;
+
+    li_config_get(engine, limit, &most);
+    if (count < most)
+        return LI_OK;
+    return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, limit, LI_Z, "the limit of %lld is reached; raise %s to create more", (long long)most, limit);
+}
+
+/* A shared database stores events and the messages of standard queues, so its users will expect the same of these. */
+static void warn_if_volatile(li_engine *engine, const char *table, const char *kind, const char *name)
+{
+    if (!table[0] && lii_engine_is_shared(engine))
+        lii_log(lii_engine_logger(engine), LI_LOG_WARN,
+                "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
+                kind, name);
+}
+
+/* ---- who finds sources */
+
+li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder, li_error *err)
+{
+    locals *all = locals_of(engine);
+    li_source_finder f;
+    li_status status = LI_OK;
+
+    memset(&f, 0, sizeof f);
+    if (!all)
+        return engine ? lii_no_memory(err, "a source finder") : lii_is_null(err, "engine");
+    status = lii_ops_read(&f, sizeof f, finder, "li_source_finder", err);
+    if (status == LI_OK && !f.find)
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "find", LI_Z, "a finder needs find");
+    if (status != LI_OK)
+        return status;
+    pthread_mutex_lock(&all->lock);
+    if (all->n_finders < FINDERS_MOST)
+        all->finders[all->n_finders++] = f;
+    else
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "an engine has up to %d finders of sources", FINDERS_MOST);
+    pthread_mutex_unlock(&all->lock);
+    if (status == LI_OK)
+        wake_mappings(all);
+    return status;
+}
+
+li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
+{
+    locals *all = locals_of(engine);
+    li_status status = LI_E_NOT_FOUND;
+    size_t i, n = 0;
+
+    if (all) {
+        pthread_mutex_lock(&all->lock);
+        n = all->n_finders;            /* none is ever taken away */
+        pthread_mutex_unlock(&all->lock);
+    }
+    for (i = 0; status == LI_E_NOT_FOUND && i < n; i++)
+        status = all->finders[i].find(all->finders[i].user, engine, wanted, source, err);
+    return status;
+}
+
+/* ---- who decodes records (schema.c) */
+
+li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *decoder, li_error *err)
+{
+    locals *all = locals_of(engine);
+    li_schema_decoder d;
+    li_status status;
+
+    memset(&d, 0, sizeof d);
+    if (!all)
+        return engine ? lii_no_memory(err, "a schema decoder") : lii_is_null(err, "engine");
+    status = lii_ops_read(&d, sizeof d, decoder, "li_schema_decoder", err);
+    if (status == LI_OK && !d.decode)
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "decode", LI_Z, "a decoder needs decode");
+    if (status != LI_OK)
+        return status;
+    pthread_mutex_lock(&all->lock);
+    if (atomic_load(&all->has_decoder)) {
+        status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, NULL, 0, "the engine has a decoder already");
+    } else {
+        all->decoder = d;
+        atomic_store(&all->has_decoder, 1);
+    }
+    pthread_mutex_unlock(&all->lock);
+    return status;
+}
+
+const li_schema_decoder *li_schema_decoder_get(li_engine *engine)
+{
+    const locals *all = locals_of(engine);
+
+    return all && atomic_load(&all->has_decoder) ? &all->decoder : NULL;
+}
+
+/* ---- streams and logs */
+
+static li_local_stream *find_stream_locked(const locals *all, li_slice name)
+{
+    li_local_stream *s = all->streams;
+
+    while (s && !lii_slice_is(name, s->name))
+        s = s->next;
+    return s;
+}
+
+li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_len, li_local_stream **stream)
+{
+    locals *all = locals_of(engine);
+    li_local_stream *found = NULL;
+
+    if (all) {
+        pthread_mutex_lock(&all->lock);
+        found = find_stream_locked(all, lii_slice(name, name_len));
+        pthread_mutex_unlock(&all->lock);
+    }
+    if (found && stream)
+        *stream = found;
+    return found ? LI_OK : LI_E_NOT_FOUND;
+}
+
+li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
+{
+    locals *all = locals_of(engine);
+    li_local_stream *s = NULL;
+
+    if (!all)
+        return NULL;
+    pthread_mutex_lock(&all->lock);
+    for (s = all->streams; s && strcmp(s->arn, arn) != 0;)
+        s = s->next;
+    pthread_mutex_unlock(&all->lock);
+    return s;
+}
+
+/* ---- lives of streams: records end with the engine, and places in checkpoints do not. The store counts how often a stream was made, and sequence
+ * numbers begin with that: those of a new life are above all of the lives before. */
+
+enum { LIFE_SHIFT = 40 };
+
+typedef struct life {
+    int64_t number, n_shards;
+} life;
+
+static void read_life(void *user, const char *data, size_t len)
+{
+    life *l = user;
+
+    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) != 0)
+        return;
+    lii_json_i64(lii_json_get(lii_json_root(data, len), "life", LI_Z), &l->number);
+    lii_json_i64(lii_json_get(lii_json_root(data, len), "shards", LI_Z), &l->n_shards);
+}
+
+uint32_t lii_stream_last_shards(li_engine *engine, li_slice name)
+{
+    life l = { 0, 0 };
+
+    lii_store_get(engine, LII_S("stream"), name, read_life, &l);
+    return l.n_shards > 0 && l.n_shards <= LII_SHARDS_MOST ? (uint32_t)l.n_shards : 1;
+}
+
+static li_status begin_life(li_local_stream *s, li_error *err)
+{
+    li_store_change change;
+    char value[64];
+    life l = { 0, 0 };
+    li_status status = lii_store_get(s->engine, LII_S("stream"), lii_slice(s->name, LI_Z), read_life, &l);
+
+    if (status != LI_OK && status != LI_E_NOT_FOUND)
+        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "the store does not give its streams: %s", li_strerror(status));
+    memset(&change, 0, sizeof change);
+    change.table = LII_S("stream");
+    change.key = lii_slice(s->name, LI_Z);
+    change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"life\":%lld,\"shards\":%zu}", (long long)++l.number,
+                                                             s->n_shards));
+    s->sequence = (uint64_t)l.number << LIFE_SHIFT;
+    return lii_store_write(s->engine, &change, 1, err);
+}
+
+li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li_error *err)
+{
+    locals *all = locals_of(s->engine);
+    li_local_stream *there = NULL;
+    li_status status = LI_E_NOMEM;
+
+    if (all) {
+        pthread_mutex_lock(&all->lock);
+        there = find_stream_locked(all, lii_slice(s->name, LI_Z));
+        status = there ? LI_E_CONFLICT : check_count(s->engine, "limits.local_streams", all->n_streams, err);
+        if (status == LI_OK)
+            status = begin_life(s, err);
+        if (status == LI_OK)
+            status = lii_stream_store_open(s, err);
+        if (status == LI_OK) {
+            all->n_streams++;
+            s->next = all->streams;
+            all->streams = s;
+        }
+        pthread_mutex_unlock(&all->lock);
+    }
+    if (stream && (there || status == LI_OK))
+        *stream = there ? there : s;
+    if (there)
+        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, s->name, LI_Z, "there is a local stream %s already", s->name);
+    if (status != LI_OK) {
+        lii_stream_release(s);
+        return status;
+    }
+    warn_if_volatile(s->engine, s->table, s->kind->is_log ? "Kafka topic" : "stream", s->name);
+    wake_mappings(all);
+    return LI_OK;
+}
+
+size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li_local_stream_info *info), void *user)
+{
+    locals *all = locals_of(engine);
+    li_local_stream_info info;
+    li_local_stream *s = NULL;
+    size_t n = 0, i;
+
+    if (!all || !each)
+        return 0;
+    pthread_mutex_lock(&all->lock);
+    s = all->streams;                  /* new ones come before it, and none goes before the engine does */
+    pthread_mutex_unlock(&all->lock);
+    for (; s; s = s->next, n++) {
+        memset(&info, 0, sizeof info);
+        info.size = sizeof info;
+        info.name = s->name;
+        info.arn = s->arn;
+        info.is_log = s->kind->is_log;
+        pthread_mutex_lock(&s->lock);
+        lii_stream_trim_locked(s);
+        info.n_bytes = s->bytes;
+        for (i = 0; i < s->n_shards; i++) {
+            info.n_shards += !s->shards[i].is_closed;
+            info.n_records += s->shards[i].n;
+            info.n_unread += lii_stream_unread_locked(s, &s->shards[i]);
+        }
+        pthread_mutex_unlock(&s->lock);
+        each(user, &info);
+    }
+    return n;
+}
+
+/* ---- FIFO queues */
+
+static li_local_fifo *find_queue_locked(const locals *all, li_slice name)
+{
+    li_local_fifo *q = all->queues;
+
+    while (q && !lii_slice_is(name, q->name))
+        q = q->next;
+    return q;
+}
+
+li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len, li_local_fifo **queue)
+{
+    locals *all = locals_of(engine);
+    li_local_fifo *found = NULL;
+
+    if (all) {
+        pthread_mutex_lock(&all->lock);
+        found = find_queue_locked(all, lii_slice(name, name_len));
+        pthread_mutex_unlock(&all->lock);
+    }
+    if (all && !found)
+        found = lii_fifo_restore(engine, lii_slice(name, name_len));
+    if (found && queue)
+        *queue = found;
+    return found ? LI_OK : LI_E_NOT_FOUND;
+}
+
+size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name), void *user)
+{
+    locals *all = locals_of(engine);
+    li_local_fifo *q;
+    size_t n = 0;
+
+    if (!all || !each)
+        return 0;
+    lii_fifo_restore_all(engine);
+    pthread_mutex_lock(&all->lock);
+    q = all->queues;
+    pthread_mutex_unlock(&all->lock);
+    for (; q; q = q->next, n++)
+        each(user, q, q->name);
+    return n;
+}
+
+li_status lii_locals_add_queue(li_local_fifo *q, li_local_fifo **queue, li_error *err)
+{
+    locals *all = locals_of(q->engine);
+    li_local_fifo *there = NULL;
+    li_status status = LI_E_NOMEM;
+
+    if (!all) {
+        lii_no_memory(err, "a local queue");
+    } else {
+        pthread_mutex_lock(&all->lock);
+        there = find_queue_locked(all, lii_slice(q->name, LI_Z));
+        status = there ? LI_E_CONFLICT : check_count(q->engine, "limits.local_queues", all->n_queues, err);
+        if (status == LI_OK)
+            status = lii_fifo_store_open(q, err);
+        if (status == LI_OK) {
+            all->n_queues++;
+            q->next = all->queues;
+            all->queues = q;
+        }
+        pthread_mutex_unlock(&all->lock);
+    }
+    if (queue && (there || status == LI_OK))
+        *queue = there ? there : q;
+    if (there)
+        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, q->name, LI_Z, "there is a local FIFO queue %s already", q->name);
+    if (status != LI_OK) {
+        lii_fifo_release(q);
+        return status;
+    }
+    warn_if_volatile(q->engine, q->table, "FIFO queue", q->name);
+    wake_mappings(all);
+    return LI_OK;
+}

@@ -1,0 +1,308 @@
+/* log.c - local logs: streams of a fixed number of partitions, with offsets, as Kafka has them. Whoever reads one commits how far he has
+ * come, and partitions can be taken away from him (ESM-140..145, 185, 358). */
+#include "mapping/local/stream.h"
+
+#include <stdio.h>
+
+#include "base/base64.h"
+#include "base/format/event_log.h"
+#include "json/write.h"
+
+#define CLUSTER "local/00000000-0000-0000-0000-000000000000-1"
+
+enum { ENVELOPE = 400, GROUPS_KEPT = 100, ARN_MOST = 520 };
+
+/* ---- records: a NULL key or value is a null, an empty one "" (ESM-140) */
+
+static void member_bytes(lii_json_writer *w, const char *name, li_slice bytes)
+{
+    lii_json_key(w, name);
+    if (!bytes.ptr) {
+        lii_json_null(w);
+        return;
+    }
+    lii_buf_add_byte(w->out, '"');
+    lii_base64(w->out, bytes.ptr, bytes.len);
+    lii_buf_add_byte(w->out, '"');
+    w->needs_comma = 1;
+}
+
+static void write_record(const li_local_stream *s, const lii_shard *partition, lii_stream_record *r, li_slice key, li_slice value, lii_buf *out)
+{
+    lii_json_writer w;
+
+    lii_json_begin(&w, out);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "topic", s->name, LI_Z);
+    lii_json_member_u64(&w, "partition", (uint64_t)(partition - s->shards));
+    lii_json_member_u64(&w, "offset", r->sequence - 1);
+    lii_json_member_u64(&w, "timestamp", r->arrival_ms);
+    lii_json_member_string(&w, "timestampType", "CREATE_TIME", LI_Z);
+    r->data_at = out->len;
+    member_bytes(&w, "key", key);
+    member_bytes(&w, "value", value);
+    r->data_end = out->len;
+    lii_json_key(&w, "headers");
+    lii_json_raw(&w, "[]", 2);
+    lii_json_close(&w, '}');
+}
+
+/* ---- the source */
+
+static const lii_stream_record *record_of(const li_item *item)
+{
+    return item->internal;
+}
+
+static size_t log_encoded_size(void *self, const li_item *item)
+{
+    (void)self;
+    return record_of(item)->json_len + 1;
+}
+
+/* The one that the mapping names; a topic's own ARN is of the local cluster. */
+static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MOST])
+{
+    const li_engine *engine = r->stream->engine;
+    const char *given = r->host->source_arn, *topic = strchr(given, '#');
+
+    if (topic)
+        snprintf(arn, ARN_MOST, "%.*s", (int)(topic - given), given);
+    else
+        snprintf(arn, ARN_MOST, "arn:%s:kafka:%s:%s:cluster/" CLUSTER, li_engine_get_partition(engine), li_engine_get_region(engine),
+                 li_engine_get_account(engine));
+    return arn;
+}
+
+/* Records of a partition stand together. The event without records has the longest name there can be: sizes are never too small. */
+static li_status log_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
+{
+    const li_local_stream *s = ((const lii_stream_reader *)self)->stream;
+    unsigned partition = n ? (unsigned)record_of(items[0])->shard : UINT32_MAX;
+    char text[ENVELOPE + 300 + ARN_MOST], arn[ARN_MOST];
+    li_status status;
+    size_t i;
+    int len;
+
+    len = snprintf(text, sizeof text, "{\"eventSource\":\"aws:kafka\",\"eventSourceArn\":\"%s\",\"bootstrapServers\":\"localhost:9092\",\"records\":{\"%s-%u\":[",
+                   cluster_of(self, arn), s->name, partition);
+    status = out->write(out->self, text, (size_t)len);
+    for (i = 0; status == LI_OK && i < n; i++) {
+        if (i > 0 && (unsigned)record_of(items[i])->shard != partition) {
+            partition = (unsigned)record_of(items[i])->shard;
+            status = out->write(out->self, text, (size_t)snprintf(text, sizeof text, "],\"%s-%u\":[", s->name, partition));
+        } else if (i > 0) {
+            status = out->write(out->self, ",", 1);
+        }
+        if (status == LI_OK)
+            status = out->write(out->self, lii_stream_record_json(items[i]), record_of(items[i])->json_len);
+    }
+    return status == LI_OK ? out->write(out->self, "]}}", 3) : status;
+}
+
+static li_slice given(const char *ptr, size_t len)
+{
+    li_slice s = { len > 0 ? ptr : NULL, len };
+
+    return s;
+}
+
+static li_status log_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
+{
+    const lii_stream_record *r = record_of(item);
+    const char *json = lii_stream_record_json(item);
+    li_status status = out->write(out->self, json, r->data_at);
+
+    (void)self;
+    data[0] = given(item->group.ptr, item->group.len);
+    data[1] = given(item->data, item->data_len);
+    return status == LI_OK ? out->write(out->self, json + r->data_end, r->json_len - r->data_end) : status;
+}
+
+static int32_t partition_of_item(const li_item *item)
+{
+    return (int32_t)record_of(item)->shard;
+}
+
+static li_status log_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+{
+    const li_local_stream *s = ((const lii_stream_reader *)self)->stream;
+    size_t i, size = ENVELOPE;
+    char arn[ARN_MOST];
+    lii_json_writer w;
+    li_status status;
+    lii_buf text;
+
+    (void)lane;
+    for (i = 0; i < n; i++)
+        size += record_of(items[i])->json_len + 1;
+    lii_buf_init(&text, s->allocator);
+    lii_json_begin(&w, &text);
+    lii_buf_addf(&text, "\"batchSize\":%zu,\"eventSourceArn\":\"%s\",\"bootstrapServers\":\"localhost:9092\",\"payloadSize\":%zu", n, cluster_of(self, arn), size);
+    w.needs_comma = 1;
+    lii_log_describe(&w, s->name, partition_of_item, items, n);
+    status = text.status == LI_OK ? out->write(out->self, text.data, text.len) : text.status;
+    lii_buf_fini(&text);
+    return status;
+}
+
+/* Groups of mappings that are gone are forgotten when there are many. */
+static void forget_groups(li_local_stream *log)
+{
+    lii_log_group **link = &log->groups, *g;
+    size_t n = 0;
+
+    while ((g = *link) != NULL) {
+        if (++n <= GROUPS_KEPT || g->n_readers > 0) {
+            link = &g->next;
+            continue;
+        }
+        *link = g->next;
+        lii_free(log->allocator, g);
+    }
+}
+
+lii_log_group *lii_log_group_of(li_local_stream *log, const char *name)
+{
+    lii_log_group *g = log->groups;
+    size_t i;
+
+    while (g && strcmp(g->name, name) != 0)
+        g = g->next;
+    if (!g) {
+        g = lii_calloc(log->allocator, 1, sizeof *g + log->n_shards * sizeof g->committed[0]);
+        if (!g)
+            return NULL;
+        snprintf(g->name, sizeof g->name, "%s", name);
+        for (i = 0; i < log->n_shards; i++)
+            g->committed[i] = UINT64_MAX;
+        g->next = log->groups;
+        log->groups = g;
+    }
+    g->n_readers++;
+    forget_groups(log);
+    return g;
+}
+
+static li_status log_commit(void *self, const li_source_lane *lane, const char *position, size_t len)
+{
+    lii_stream_reader *r = self;
+    const lii_shard *partition = lii_reader_shard(r->stream, lane);
+    li_status status;
+    uint64_t offset;
+
+    if (!lii_log_offset(position, len, &offset))
+        return LI_E_INVALID;
+    pthread_mutex_lock(&r->stream->lock);
+    status = lii_log_store_commit(r, partition, offset);
+    if (status == LI_OK)
+        r->group->committed[partition - r->stream->shards] = offset;
+    pthread_mutex_unlock(&r->stream->lock);
+    if (status == LI_OK)
+        lii_reader_finished(r, lane, lii_slice(position, len));
+    return status;
+}
+
+static const li_source_ops ops = { .size = sizeof ops,
+                                   .version = 1,
+                                   .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION,
+                                   .name = "kafka",
+                                   .open = lii_reader_open,
+                                   .lanes = lii_reader_lanes,
+                                   .start = lii_reader_start,
+                                   .fetch = lii_reader_fetch,
+                                   .encoded_size = log_encoded_size,
+                                   .encode = log_encode,
+                                   .settle = lii_reader_settle,
+                                   .commit = log_commit,
+                                   .release = lii_reader_release,
+                                   .close = lii_reader_close,
+                                   .free = lii_reader_free,
+                                   .data = &lii_log_data,
+                                   .view = log_view,
+                                   .traits = &lii_log_traits,
+                                   .describe = log_describe };
+
+const lii_stream_kind lii_kind_log = { "topic/" CLUSTER "/", "kafka", write_record, &ops, 1, 0 };
+
+/* ---- for programs */
+
+li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **log, li_error *err)
+{
+    return lii_stream_make(engine, options, &lii_kind_log, log, err);
+}
+
+static lii_shard *partition_of(const li_local_stream *s, uint32_t partition)
+{
+    return s && s->kind->is_log && partition < s->n_shards ? &s->shards[partition] : NULL;
+}
+
+li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *key, size_t key_len, const char *value, size_t value_len,
+                           uint64_t *offset)
+{
+    lii_shard *p = partition_of(s, partition);
+    li_slice k = lii_slice(key, key_len), v = lii_slice(value, value_len);
+    lii_stream_record *r;
+    li_status status;
+
+    if (!p)
+        return LI_E_NOT_FOUND;
+    if (k.len > LII_STREAM_DATA_MOST || v.len > LII_STREAM_DATA_MOST - k.len)
+        return LI_E_TOO_LARGE;
+    pthread_mutex_lock(&s->lock);
+    status = lii_stream_put(s, p, k, v, &r);
+    if (status == LI_OK && offset)
+        *offset = r->sequence - 1;
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+li_status li_local_log_revoke(li_local_stream *s, uint32_t partition, uint64_t grace_ms)
+{
+    lii_shard *p = partition_of(s, partition);
+    lii_stream_reader *r;
+    li_source_lane lane;
+
+    if (!p)
+        return LI_E_NOT_FOUND;
+    memset(&lane, 0, sizeof lane);
+    lane.size = sizeof lane;
+    lane.id = lii_slice(p->id, LI_Z);
+    pthread_mutex_lock(&s->lock);
+    p->is_away = 1;
+    for (r = s->readers; r; r = r->next)
+        r->host->post_event(r->host->host, LI_SOURCE_REVOKE, &lane, grace_ms ? li_engine_now_ms(s->engine) + grace_ms : 0);
+    pthread_mutex_unlock(&s->lock);
+    return LI_OK;
+}
+
+li_status li_local_log_assign(li_local_stream *s, uint32_t partition)
+{
+    lii_shard *p = partition_of(s, partition);
+
+    if (!p)
+        return LI_E_NOT_FOUND;
+    pthread_mutex_lock(&s->lock);
+    p->is_away = 0;
+    lii_stream_tell_locked(s, LI_SOURCE_LANES);
+    pthread_mutex_unlock(&s->lock);
+    return LI_OK;
+}
+
+li_status li_local_log_get_committed(li_local_stream *s, uint32_t partition, uint64_t *offset)
+{
+    const lii_stream_reader *r;
+    uint64_t least = UINT64_MAX;
+
+    if (!partition_of(s, partition) || !offset)
+        return LI_E_NOT_FOUND;
+    pthread_mutex_lock(&s->lock);
+    for (r = s->readers; r; r = r->next)
+        if (r->group->committed[partition] < least)
+            least = r->group->committed[partition];
+    pthread_mutex_unlock(&s->lock);
+    if (least == UINT64_MAX)
+        return LI_E_NOT_FOUND;
+    *offset = least;
+    return LI_OK;
+}

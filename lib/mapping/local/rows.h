@@ -1,0 +1,73 @@
+/* rows.h - the encoding of rows in which local FIFO queues and streams are stored (fifo_store.c, stream_store.c).
+ *
+ * A number has eight bytes, the lowest first. A text is its length plus one, or 0 for NULL, followed by its bytes. */
+#ifndef LII_MAPPING_LOCAL_ROWS_H
+#define LII_MAPPING_LOCAL_ROWS_H
+
+#include "mapping/poller.h"
+
+static inline int lii_locals_are_stored(li_engine *engine)
+{
+    int64_t is_on = 0;
+
+    li_config_get(engine, "local_sources.store", &is_on);
+    return is_on != 0;
+}
+
+static inline void lii_row_add_number(lii_buf *row, uint64_t number)
+{
+    unsigned char bytes[8];
+    size_t i;
+
+    for (i = 0; i < sizeof bytes; i++)
+        bytes[i] = (unsigned char)(number >> 8 * i);
+    lii_buf_add(row, bytes, sizeof bytes);
+}
+
+static inline void lii_row_add_text(lii_buf *row, li_slice text)
+{
+    lii_row_add_number(row, text.ptr ? text.len + 1 : 0);
+    if (text.len > 0)
+        lii_buf_add(row, text.ptr, text.len);
+}
+
+/* The readers consume the beginning of *row. If the row is too short, they set row->ptr to NULL. */
+static inline li_slice lii_row_take(li_slice *row, uint64_t len)
+{
+    li_slice part = { row->ptr, (size_t)len };
+
+    if (!row->ptr || len > row->len)
+        return *row = (li_slice){ NULL, 0 };
+    row->ptr += len;
+    row->len -= (size_t)len;
+    return part;
+}
+
+static inline uint64_t lii_row_number(li_slice *row)
+{
+    li_slice bytes = lii_row_take(row, 8);
+    uint64_t number = 0;
+
+    while (bytes.len-- > 0)
+        number = number << 8 | (unsigned char)bytes.ptr[bytes.len];
+    return number;
+}
+
+static inline li_slice lii_row_text(li_slice *row)
+{
+    uint64_t len = lii_row_number(row);
+
+    return len > 0 ? lii_row_take(row, len - 1) : (li_slice){ NULL, 0 };
+}
+
+/* A change that sets the row to value, or removes the row if value is NULL. */
+static inline li_store_change lii_row_change(const char *table, const char *key, const lii_buf *value)
+{
+    li_store_change change = { .table = lii_slice(table, LI_Z), .key = lii_slice(key, LI_Z), .is_removal = !value };
+
+    if (value)
+        change.value = lii_slice(value->data, value->len);
+    return change;
+}
+
+#endif

@@ -1,0 +1,459 @@
+/* stream.c - local streams: records are put, shards are split and merged, what is old is trimmed. */
+#include "mapping/local/stream.h"
+
+#include <stdio.h>
+
+#include "base/crc.h"
+#include "base/options.h"
+
+enum { KEY_MOST = 256, NAME_MOST = 128 };
+
+static const li_local_stream_options defaults = LI_LOCAL_STREAM_OPTIONS_INIT;
+
+/* ---- one stream */
+
+const char *li_local_stream_get_arn(const li_local_stream *s)
+{
+    return s ? s->arn : "";
+}
+
+void lii_stream_record_release(const li_local_stream *s, lii_stream_record *r)
+{
+    if (atomic_fetch_sub(&r->refs, 1) == 1)
+        lii_free(s->allocator, r);
+}
+
+void lii_stream_drop_shards(li_local_stream *s)
+{
+    size_t i, k;
+
+    for (i = 0; i < s->n_shards; i++) {
+        for (k = 0; k < s->shards[i].n; k++)
+            lii_stream_record_release(s, s->shards[i].records[s->shards[i].first + k]);
+        lii_free(s->allocator, s->shards[i].records);
+        lii_free(s->allocator, s->shards[i].id);
+    }
+    memset(s->shards, 0, s->n_shards * sizeof *s->shards);
+    s->n_shards = 0;
+}
+
+void lii_stream_release(li_local_stream *s)
+{
+    lii_log_group *g, *next;
+
+    if (atomic_fetch_sub(&s->refs, 1) > 1)
+        return;
+    lii_stream_drop_shards(s);
+    lii_buf_fini(&s->trimmed);
+    for (g = s->groups; g; g = next) {
+        next = g->next;
+        lii_free(s->allocator, g);
+    }
+    pthread_mutex_destroy(&s->lock);
+    lii_free(s->allocator, s->shards);
+    lii_free(s->allocator, s);
+}
+
+/* LI_E_NOMEM: it is not there. */
+li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other)
+{
+    lii_shard *shard = &s->shards[s->n_shards];
+    char id[NAME_MOST + 16];
+
+    if (s->kind->is_log)
+        snprintf(id, sizeof id, "%s-%u", s->name, (unsigned)s->n_shards);
+    else
+        snprintf(id, sizeof id, "shardId-%012u", (unsigned)s->n_shards);
+    shard->id = lii_copy_text(s->allocator, id, LI_Z);
+    if (!shard->id)
+        return LI_E_NOMEM;
+    shard->parents[0] = parent ? parent->id : NULL;
+    shard->parents[1] = other ? other->id : NULL;
+    shard->low = low;
+    shard->high = high;
+    s->n_shards++;
+    return LI_OK;
+}
+
+static li_status check(const li_local_stream_options *o, li_error *err)
+{
+    size_t i;
+
+    for (i = 0; i < o->name.len; i++)
+        if (!((o->name.ptr[i] >= 'a' && o->name.ptr[i] <= 'z') || (o->name.ptr[i] >= 'A' && o->name.ptr[i] <= 'Z') ||
+              (o->name.ptr[i] >= '0' && o->name.ptr[i] <= '9') || memchr("_.-", o->name.ptr[i], 3)))
+            break;
+    if (o->name.len == 0 || o->name.len > NAME_MOST || i < o->name.len)
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
+                        "the name of a stream is 1 to 128 of [a-zA-Z0-9_.-], not \"%.*s\"", LII_TEXT(o->name));
+    if (o->n_shards > LII_SHARDS_MOST || o->retention_ms == 0 || o->max_bytes == 0)
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "n_shards", LI_Z,
+                        "a stream has up to 1000 shards, and retention_ms and max_bytes above 0");
+    return LI_OK;
+}
+
+static li_local_stream *stream_new(li_engine *engine, const li_local_stream_options *o, const lii_stream_kind *kind)
+{
+    const li_allocator *allocator = lii_engine_allocator(engine);
+    li_local_stream *s = lii_calloc(allocator, 1, sizeof *s);
+    uint64_t part = (UINT64_C(1) << 32) / o->n_shards, i;
+
+    if (!s)
+        return NULL;
+    s->shards = lii_calloc(allocator, LII_SHARDS_MOST, sizeof *s->shards);
+    if (!s->shards) {
+        lii_free(allocator, s);
+        return NULL;
+    }
+    pthread_mutex_init(&s->lock, NULL);
+    atomic_init(&s->refs, 1);
+    s->allocator = allocator;
+    s->engine = engine;
+    s->kind = kind;
+    lii_buf_init(&s->trimmed, allocator);
+    s->retention_ms = o->retention_ms;
+    s->max_bytes = o->max_bytes;
+    s->setting = o->max_bytes == defaults.max_bytes ? lii_engine_setting(engine, "limits.local_stream_bytes") : NULL;
+    s->name = s->arn + snprintf(s->arn, sizeof s->arn, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(engine), kind->service,
+                                li_engine_get_region(engine), li_engine_get_account(engine), kind->arn);
+    snprintf(s->arn + strlen(s->arn), sizeof s->arn - strlen(s->arn), "%.*s", (int)o->name.len, o->name.ptr);
+    if (!kind->is_log)
+        snprintf(s->end, sizeof s->end,
+                 "\",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
+                 "\"eventSourceARN\":\"%s\"}", li_engine_get_partition(engine), li_engine_get_account(engine), li_engine_get_region(engine), s->arn);
+    for (i = 0; i < o->n_shards; i++)
+        if (lii_stream_open_shard(s, (uint32_t)(i * part), i + 1 < o->n_shards ? (uint32_t)((i + 1) * part - 1) : UINT32_MAX, NULL, NULL) != LI_OK) {
+            lii_stream_release(s);
+            return NULL;
+        }
+    return s;
+}
+
+li_status li_local_stream_options_init(li_local_stream_options *options, size_t size)
+{
+    return lii_options_init(options, size, &defaults, sizeof defaults);
+}
+
+li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **stream, li_error *err)
+{
+    return lii_stream_make(engine, options, &lii_kind_stream, stream, err);
+}
+
+li_status lii_stream_make(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream,
+                          li_error *err)
+{
+    li_local_stream_options o = LI_LOCAL_STREAM_OPTIONS_INIT;
+    li_status status = engine ? lii_options_read(&o, sizeof o, options, "li_local_stream_options", err) : lii_is_null(err, "engine");
+    li_local_stream *s;
+
+    o.name = lii_measured(o.name);
+    if (status == LI_OK)
+        status = check(&o, err);
+    if (status != LI_OK)
+        return status;
+    if (o.n_shards == 0)
+        o.n_shards = lii_stream_last_shards(engine, o.name);
+    s = stream_new(engine, &o, kind);
+    return s ? lii_locals_add_stream(s, stream, err) : lii_no_memory(err, "a local stream");
+}
+
+/* ---- records */
+
+size_t lii_write_digits(uint64_t number, char out[24])
+{
+    char digits[24];
+    size_t n = sizeof digits;
+
+    do
+        digits[--n] = (char)('0' + number % 10);
+    while ((number /= 10) > 0);
+    memcpy(out, digits + n, sizeof digits - n);
+    out[sizeof digits - n] = '\0';
+    return sizeof digits - n;
+}
+
+static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard, li_slice key, li_slice data, uint64_t sequence,
+                                     uint64_t arrival_ms)
+{
+    lii_stream_record head, *r = NULL;
+    lii_buf json;
+
+    memset(&head, 0, sizeof head);
+    atomic_init(&head.refs, 1);
+    head.sequence = sequence;
+    head.arrival_ms = arrival_ms;
+    head.key_len = (uint32_t)key.len;
+    head.shard = (uint32_t)(shard - s->shards);
+    head.data_len = data.len;
+    lii_write_digits(sequence - (s->kind->is_log != 0), head.sequence_text);
+    lii_buf_init(&json, s->allocator);
+    s->kind->write(s, shard, &head, key, data, &json);
+    head.json_len = json.len;
+    if (json.status == LI_OK)
+        r = lii_alloc(s->allocator, sizeof *r + key.len + data.len + json.len);
+    if (r) {
+        memcpy(r, &head, sizeof head);
+        if (key.len > 0)
+            memcpy(r->bytes, key.ptr, key.len);
+        if (data.len > 0)
+            memcpy(r->bytes + key.len, data.ptr, data.len);
+        memcpy(r->bytes + key.len + data.len, json.data, json.len);
+    }
+    lii_buf_fini(&json);
+    return r;
+}
+
+static size_t weight(const lii_stream_record *r)
+{
+    return sizeof *r + r->key_len + r->data_len + r->json_len;
+}
+
+/* Make sure that append cannot fail. */
+static li_status reserve(const li_local_stream *s, lii_shard *shard)
+{
+    size_t cap = shard->cap ? shard->cap * 2 : 16;
+    lii_stream_record **records;
+
+    if (shard->first + shard->n == shard->cap) {
+        if (shard->first > shard->n) {
+            memmove(shard->records, shard->records + shard->first, shard->n * sizeof(lii_stream_record *));
+        } else {
+            records = lii_alloc(s->allocator, cap * sizeof(lii_stream_record *));
+            if (!records)
+                return LI_E_NOMEM;
+            if (shard->n > 0)
+                memcpy(records, shard->records + shard->first, shard->n * sizeof(lii_stream_record *));
+            lii_free(s->allocator, shard->records);
+            shard->records = records;
+            shard->cap = cap;
+        }
+        shard->first = 0;
+    }
+    return LI_OK;
+}
+
+static void append(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
+{
+    shard->records[shard->first + shard->n++] = r;
+    s->bytes += weight(r);
+}
+
+li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms)
+{
+    lii_stream_record *r = reserve(s, shard) == LI_OK ? record_new(s, shard, key, data, sequence, arrival_ms) : NULL;
+
+    if (!r)
+        return LI_E_NOMEM;
+    append(s, shard, r);
+    if (s->kind->is_log && sequence > shard->sequence)
+        shard->sequence = sequence;
+    return LI_OK;
+}
+
+static void trim_first(li_local_stream *s, lii_shard *shard)
+{
+    lii_stream_record *r = shard->records[shard->first++];
+
+    shard->n--;
+    s->bytes -= weight(r);
+    lii_stream_store_forget(s, r);
+    lii_stream_record_release(s, r);
+}
+
+void lii_stream_trim_locked(li_local_stream *s)
+{
+    uint64_t now_ms = li_engine_now_ms(s->engine);
+    size_t i;
+
+    for (i = 0; i < s->n_shards; i++)
+        while (s->shards[i].n > 0 && now_ms > s->shards[i].records[s->shards[i].first]->arrival_ms &&
+               now_ms - s->shards[i].records[s->shards[i].first]->arrival_ms > s->retention_ms)
+            trim_first(s, &s->shards[i]);
+}
+
+/* Records that no mapping has read yet count as unread, so that a mapping that is created later finds them. */
+static uint64_t finished_locked(const li_local_stream *s, const lii_shard *shard)
+{
+    size_t number = (size_t)(shard - s->shards);
+    uint64_t finished = shard->finished;
+    const lii_stream_reader *r;
+
+    for (r = s->readers; r; r = r->next)
+        if (number < r->n_at && r->at[number].is_started && r->at[number].finished < finished)
+            finished = r->at[number].finished;
+    return finished;
+}
+
+size_t lii_stream_unread_locked(const li_local_stream *s, const lii_shard *shard)
+{
+    return shard->n - lii_shard_find(shard, finished_locked(s, shard));
+}
+
+/* Delete the oldest finished records until so many more bytes fit. */
+static li_status make_room_locked(li_local_stream *s, size_t bytes)
+{
+    uint64_t max_bytes = s->setting ? (uint64_t)atomic_load_explicit(s->setting, memory_order_relaxed) : s->max_bytes;
+    lii_shard *shard, *oldest;
+
+    if (bytes > max_bytes)
+        return LI_E_TOO_LARGE;
+    while (s->bytes > max_bytes - bytes) {
+        oldest = NULL;
+        for (shard = s->shards; shard < s->shards + s->n_shards; shard++) {
+            const lii_stream_record *first = shard->n > 0 ? shard->records[shard->first] : NULL;
+
+            if (first && (!oldest || first->arrival_ms < oldest->records[oldest->first]->arrival_ms) &&
+                first->sequence <= finished_locked(s, shard))
+                oldest = shard;
+        }
+        if (!oldest)
+            return LI_E_FULL;
+        trim_first(s, oldest);
+    }
+    return LI_OK;
+}
+
+size_t lii_shard_find(const lii_shard *shard, uint64_t sequence)
+{
+    size_t low = 0, high = shard->n, middle;
+
+    while (low < high) {
+        middle = low + (high - low) / 2;
+        if (shard->records[shard->first + middle]->sequence <= sequence)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+lii_shard *lii_stream_shard_of(const li_local_stream *s, li_slice key)
+{
+    uint32_t hash = lii_crc32(key.ptr, key.len);
+    size_t i = 0;
+
+    while (s->shards[i].is_closed || hash < s->shards[i].low || hash > s->shards[i].high)
+        i++;
+    return &s->shards[i];
+}
+
+li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put)
+{
+    uint64_t *last = s->kind->is_log ? &shard->sequence : &s->sequence;
+    lii_stream_record *r = record_new(s, shard, key, data, *last + 1, li_engine_now_ms(s->engine));
+    li_status status;
+
+    lii_stream_trim_locked(s);
+    status = r ? make_room_locked(s, weight(r)) : LI_E_NOMEM;
+    if (status == LI_OK)
+        status = reserve(s, shard);
+    if (status == LI_OK)
+        status = lii_stream_store_record(s, r, key, data);
+    if (status != LI_OK) {
+        lii_free(s->allocator, r);
+        return status;
+    }
+    append(s, shard, r);
+    ++*last;
+    *put = r;
+    lii_stream_tell_locked(s, LI_SOURCE_READY);
+    return LI_OK;
+}
+
+li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_len, const char *data, size_t data_len, char sequence[24])
+{
+    li_slice k = lii_slice(key, key_len), d = lii_slice(data, data_len);
+    lii_stream_record *r;
+    li_status status;
+
+    if (!s || s->kind->is_log)
+        return LI_E_INVALID;
+    if (k.len == 0 || k.len > KEY_MOST)
+        return LI_E_VALIDATION;
+    if (d.len > LII_STREAM_DATA_MOST)
+        return LI_E_TOO_LARGE;
+    pthread_mutex_lock(&s->lock);
+    status = lii_stream_put(s, lii_stream_shard_of(s, k), k, d, &r);
+    if (status == LI_OK && sequence)
+        memcpy(sequence, r->sequence_text, sizeof r->sequence_text);
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+/* ---- shards */
+
+static lii_shard *open_one(const li_local_stream *s, uint32_t shard)
+{
+    return shard < s->n_shards && !s->shards[shard].is_closed ? &s->shards[shard] : NULL;
+}
+
+/* Store the shards from number n_old on, or take them back. */
+static li_status commit_shards_locked(li_local_stream *s, size_t n_old, li_status status)
+{
+    if (status == LI_OK)
+        status = lii_stream_store_shards(s);
+    while (status != LI_OK && s->n_shards > n_old)
+        lii_free(s->allocator, s->shards[--s->n_shards].id);
+    return status;
+}
+
+li_status li_local_stream_split(li_local_stream *s, uint32_t shard)
+{
+    li_status status = LI_OK;
+    lii_shard *old;
+    uint32_t middle;
+
+    if (!s || s->kind->is_log)
+        return LI_E_INVALID;
+    pthread_mutex_lock(&s->lock);
+    old = open_one(s, shard);
+    if (!old)
+        status = LI_E_NOT_FOUND;
+    else if (old->low == old->high)
+        status = LI_E_INVALID;
+    else if (s->n_shards + 2 > LII_SHARDS_MOST)
+        status = LI_E_FULL;
+    if (status == LI_OK) {
+        size_t n_old = s->n_shards;
+
+        middle = old->low + (old->high - old->low) / 2;
+        status = lii_stream_open_shard(s, old->low, middle, old, NULL);
+        if (status == LI_OK)
+            status = lii_stream_open_shard(s, middle + 1, old->high, old, NULL);
+        status = commit_shards_locked(s, n_old, status);
+    }
+    if (status == LI_OK) {
+        old->is_closed = 1;
+        lii_stream_tell_locked(s, LI_SOURCE_LANES);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+li_status li_local_stream_merge(li_local_stream *s, uint32_t shard, uint32_t neighbour)
+{
+    li_status status = LI_OK;
+    lii_shard *a, *b;
+
+    if (!s || s->kind->is_log)
+        return LI_E_INVALID;
+    pthread_mutex_lock(&s->lock);
+    a = open_one(s, shard);
+    b = open_one(s, neighbour);
+    if (!a || !b)
+        status = LI_E_NOT_FOUND;
+    else if (a->high + UINT64_C(1) != b->low && b->high + UINT64_C(1) != a->low)
+        status = LI_E_INVALID;
+    else if (s->n_shards + 1 > LII_SHARDS_MOST)
+        status = LI_E_FULL;
+    if (status == LI_OK)
+        status = lii_stream_open_shard(s, a->low < b->low ? a->low : b->low, a->high > b->high ? a->high : b->high, a, b);
+    if (status == LI_OK)
+        status = commit_shards_locked(s, s->n_shards - 1, status);
+    if (status == LI_OK) {
+        a->is_closed = b->is_closed = 1;
+        lii_stream_tell_locked(s, LI_SOURCE_LANES);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}

@@ -1,0 +1,427 @@
+/* stream_source.c - a local stream as event source, with the event shape of Kinesis (ESM-100..109, 223). */
+#include "mapping/local/stream.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/base64.h"
+#include "base/time.h"
+#include "json/write.h"
+
+enum { FETCH_MOST = 1000, FETCH_BYTES = 10485760, ENVELOPE = 400 };
+
+void lii_stream_tell_locked(li_local_stream *s, int32_t event)
+{
+    lii_stream_reader *r;
+
+    for (r = s->readers; r; r = r->next)
+        r->host->post_event(r->host->host, event, NULL, 0);
+}
+
+li_status lii_reader_open(void *self, const li_source_host *host, li_error *err)
+{
+    lii_stream_reader *r = self;
+
+    pthread_mutex_lock(&r->stream->lock);
+    r->group = r->stream->kind->is_log ? lii_log_group_of(r->stream, host->uuid) : NULL;
+    if (r->stream->kind->is_log && !r->group) {
+        pthread_mutex_unlock(&r->stream->lock);
+        return lii_no_memory(err, "a group of readers");
+    }
+    r->host = host;
+    r->next = r->stream->readers;
+    r->stream->readers = r;
+    pthread_mutex_unlock(&r->stream->lock);
+    return LI_OK;
+}
+
+void lii_reader_close(void *self)
+{
+    lii_stream_reader *r = self, **link = &r->stream->readers;
+
+    pthread_mutex_lock(&r->stream->lock);
+    while (*link && *link != r)
+        link = &(*link)->next;
+    if (*link)
+        *link = r->next;
+    if (r->group)
+        r->group->n_readers--;
+    pthread_mutex_unlock(&r->stream->lock);
+}
+
+void lii_reader_free(void *self)
+{
+    lii_stream_reader *r = self;
+    const li_allocator *allocator = r->stream->allocator;
+
+    lii_free(allocator, r->at);
+    lii_stream_release(r->stream);
+    lii_free(allocator, r);
+}
+
+/* ---- lanes */
+
+li_status lii_reader_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+{
+    li_local_stream *s = ((lii_stream_reader *)self)->stream;
+    size_t i, k, count = 0;
+
+    pthread_mutex_lock(&s->lock);
+    for (i = 0; i < s->n_shards; i++) {
+        if (s->shards[i].is_away)
+            continue;
+        if (count < max) {
+            memset(&lanes[count], 0, sizeof lanes[0]);
+            lanes[count].size = sizeof lanes[0];
+            lanes[count].id = lii_slice(s->shards[i].id, LI_Z);
+            for (k = 0; k < 2; k++)
+                lanes[count].parents[k] = lii_slice(s->shards[i].parents[k], LI_Z);
+        }
+        count++;
+    }
+    pthread_mutex_unlock(&s->lock);
+    *n = count;
+    return LI_OK;
+}
+
+/* Shards stand in the order of their numbers. */
+lii_shard *lii_reader_shard(const li_local_stream *s, const li_source_lane *lane)
+{
+    const char *number = lane->id.ptr + lane->id.len;
+
+    while (number > lane->id.ptr && number[-1] >= '0' && number[-1] <= '9')
+        number--;
+    return &s->shards[strtoul(number, NULL, 10)];
+}
+
+static uint64_t before_time(const lii_shard *shard, uint64_t last, uint64_t time_ms)
+{
+    size_t i;
+
+    for (i = 0; i < shard->n; i++)
+        if (shard->records[shard->first + i]->arrival_ms >= time_ms)
+            return shard->records[shard->first + i]->sequence - 1;
+    return last;
+}
+
+static li_status reserve(lii_stream_reader *r, size_t n)
+{
+    lii_reader_place *at = n > r->n_at ? lii_realloc(r->stream->allocator, r->at, n * sizeof *at) : r->at;
+
+    if (!at)
+        return LI_E_NOMEM;
+    r->at = at;
+    for (; r->n_at < n; r->n_at++)
+        memset(&at[r->n_at], 0, sizeof at[0]);
+    return LI_OK;
+}
+
+/* The number in a position: a sequence number, or the offset of a Kafka topic, which is one less. */
+static uint64_t sequence_of(const li_local_stream *s, li_slice position)
+{
+    char text[24] = "";
+
+    if (position.len > 0 && position.len < sizeof text)
+        memcpy(text, position.ptr, position.len);
+    return strtoull(text, NULL, 10) + (s->kind->is_log != 0);
+}
+
+static void finish_locked(lii_stream_reader *r, lii_shard *shard, uint64_t sequence)
+{
+    r->at[shard - r->stream->shards].finished = sequence;
+    if (sequence > shard->finished)
+        shard->finished = sequence;
+}
+
+void lii_reader_finished(lii_stream_reader *r, const li_source_lane *lane, li_slice position)
+{
+    lii_shard *shard = lii_reader_shard(r->stream, lane);
+
+    pthread_mutex_lock(&r->stream->lock);
+    if ((size_t)(shard - r->stream->shards) < r->n_at)
+        finish_locked(r, shard, sequence_of(r->stream, position));
+    pthread_mutex_unlock(&r->stream->lock);
+}
+
+li_status lii_reader_start(void *self, const li_source_lane *lane, const li_source_position *from)
+{
+    lii_stream_reader *r = self;
+    li_local_stream *s = r->stream;
+    lii_shard *shard = lii_reader_shard(s, lane);
+    uint64_t after = 0, last;
+    li_status status;
+
+    pthread_mutex_lock(&s->lock);
+    last = s->kind->is_log ? shard->sequence : s->sequence;
+    if (from->kind == LI_POSITION_STORED) {
+        after = sequence_of(s, from->stored);
+        after = after > last ? 0 : after;              /* of another life, whose records are gone: what is there is new */
+    } else if (from->kind == LI_POSITION_LATEST) {
+        after = last;
+    } else if (from->kind == LI_POSITION_TIME) {
+        after = before_time(shard, last, from->time_ms);
+    }
+    status = reserve(r, s->n_shards);
+    if (status == LI_OK && r->group)
+        status = lii_log_store_start(r, shard, after);
+    if (status == LI_OK) {
+        if (from->kind != LI_POSITION_STORED && r->group && r->group->committed[shard - s->shards] != UINT64_MAX)
+            after = r->group->committed[shard - s->shards];                 /* its own place wins (ESM-143) */
+        r->at[shard - s->shards].after = after;
+        r->at[shard - s->shards].is_told = 0;
+        r->at[shard - s->shards].is_started = 1;
+        finish_locked(r, shard, after);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
+/* ---- records */
+
+static const lii_stream_record *record_of(const li_item *item)
+{
+    return item->internal;
+}
+
+static void give_item(li_item *item, lii_stream_record *record)
+{
+    atomic_fetch_add(&record->refs, 1);
+    memset(item, 0, sizeof *item);
+    item->tag = record->sequence;
+    item->sequence = item->identifier = lii_slice(record->sequence_text, LI_Z);
+    item->group = lii_slice(record->bytes, record->key_len);
+    item->arrival_ms = record->arrival_ms;
+    item->lease_until_ms = UINT64_MAX;
+    item->data = record->bytes + record->key_len;
+    item->data_len = record->data_len;
+    item->internal = record;
+}
+
+static char *place_text(const li_local_stream *s, uint64_t after)
+{
+    char text[24];
+
+    return lii_copy_text(s->allocator, text, (size_t)snprintf(text, sizeof text, "%llu", (unsigned long long)after));
+}
+
+li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
+{
+    lii_stream_reader *r = self;
+    li_local_stream *s = r->stream;
+    lii_shard *shard = lii_reader_shard(s, lane);
+    size_t bytes = 0, i;
+    lii_reader_place *at;
+    uint64_t lag;
+
+    (void)wait_ms;
+    fetch->n = 0;
+    pthread_mutex_lock(&s->lock);
+    at = &r->at[shard - s->shards];
+    if (!at->is_told && !(fetch->internal = place_text(s, at->after))) {
+        pthread_mutex_unlock(&s->lock);
+        return LI_E_NOMEM;
+    }
+    lii_stream_trim_locked(s);
+    for (i = lii_shard_find(shard, at->after); i < shard->n && fetch->n < fetch->max && bytes < FETCH_BYTES; i++) {
+        lii_stream_record *record = shard->records[shard->first + i];
+
+        give_item(&fetch->items[fetch->n++], record);
+        bytes += record->data_len;
+        at->after = record->sequence;
+    }
+    fetch->is_end = fetch->max > 0 && shard->is_closed && i == shard->n;
+    fetch->seen_ms = i < shard->n ? shard->records[shard->first + i]->arrival_ms : li_engine_now_ms(s->engine);
+    fetch->behind_ms = i < shard->n ? li_engine_now_ms(s->engine) - shard->records[shard->first + i]->arrival_ms : 0;
+    if (fetch->n == 0 && !at->is_told && !s->kind->is_log)  /* before there is a record to say so (ESM-352) */
+        fetch->position = lii_slice(fetch->internal, LI_Z);
+    if (fetch->is_end) {
+        lii_free(s->allocator, fetch->internal);
+        fetch->internal = place_text(s, at->after);
+        fetch->position = lii_slice(fetch->internal, fetch->internal ? LI_Z : 0);
+    }
+    at->is_told = 1;
+    lag = s->kind->is_log ? shard->sequence - at->after : 0;
+    pthread_mutex_unlock(&s->lock);
+    if (lag > 0)
+        r->host->measure(r->host->host, "OffsetLag", lag);
+    return LI_OK;
+}
+
+void lii_reader_release(void *self, li_fetch *fetch)
+{
+    const lii_stream_reader *r = self;
+    size_t i;
+
+    for (i = 0; i < fetch->n; i++)
+        lii_stream_record_release(r->stream, fetch->items[i].internal);
+    fetch->n = 0;
+    lii_free(r->stream->allocator, fetch->internal);
+    fetch->internal = NULL;
+}
+
+/* ---- the event */
+
+static const char *json_of(const lii_stream_record *r)
+{
+    return r->bytes + r->key_len + r->data_len;
+}
+
+const char *lii_stream_record_json(const li_item *item)
+{
+    return json_of(record_of(item));
+}
+
+static size_t reader_encoded_size(void *self, const li_item *item)
+{
+    return record_of(item)->json_len + 1 + strlen(((const lii_stream_reader *)self)->consumer);
+}
+
+/* A record from a place in its JSON on. It ends with the stream's ARN, which is that of the consumer for who reads by one (ESM-100). */
+static li_status write_rest(const lii_stream_reader *r, const lii_stream_record *record, size_t from, const li_writer *out)
+{
+    static const char close[] = "\"}";
+    size_t end = record->json_len - (r->consumer[0] ? sizeof close - 1 : 0);
+    li_status status = out->write(out->self, json_of(record) + from, end - from);
+
+    if (status == LI_OK && r->consumer[0])
+        status = out->write(out->self, r->consumer, strlen(r->consumer));
+    return status == LI_OK && r->consumer[0] ? out->write(out->self, close, sizeof close - 1) : status;
+}
+
+static li_status reader_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
+{
+    li_status status = out->write(out->self, "{\"Records\":[", 12);
+    size_t i;
+
+    for (i = 0; status == LI_OK && i < n; i++) {
+        if (i > 0)
+            status = out->write(out->self, ",", 1);
+        if (status == LI_OK)
+            status = write_rest(self, record_of(items[i]), 0, out);
+    }
+    return status == LI_OK ? out->write(out->self, "]}", 2) : status;
+}
+
+/* The members of "kinesis" without the data, and those of the record beside it, in one object (ESM-223). */
+static li_status reader_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
+{
+    static const char open[] = "{\"kinesis\":";
+    const lii_stream_record *r = record_of(item);
+    const char *json = json_of(r);
+    li_status status = out->write(out->self, json + sizeof open - 1, r->data_at - (sizeof open - 1));
+
+    data[0] = lii_slice(item->data, item->data_len);
+    if (status == LI_OK)
+        status = out->write(out->self, json + r->data_end, r->kinesis_end - r->data_end);
+    return status == LI_OK ? write_rest(self, r, r->kinesis_end + 1, out) : status;
+}
+
+static li_status reader_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+{
+    const lii_stream_reader *r = self;
+    char first[LII_TIME_SIZE], last[LII_TIME_SIZE], text[1600];
+    int len;
+
+    if (n == 0) {                          /* of the last call of a tumbling window */
+        len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s%s\"", (int)lane->id.len, lane->id.ptr, r->stream->arn,
+                       r->consumer);
+        return out->write(out->self, text, (size_t)len);
+    }
+    lii_time_ms(items[0]->arrival_ms, first);
+    lii_time_ms(items[n - 1]->arrival_ms, last);
+    len = snprintf(text, sizeof text,
+                   "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%s\",\"endSequenceNumber\":\"%s\","
+                   "\"approximateArrivalOfFirstRecord\":\"%s\",\"approximateArrivalOfLastRecord\":\"%s\",\"batchSize\":%zu,"
+                   "\"streamArn\":\"%s%s\"",
+                   (int)lane->id.len, lane->id.ptr, record_of(items[0])->sequence_text, record_of(items[n - 1])->sequence_text, first, last,
+                   n, r->stream->arn, r->consumer);
+    return out->write(out->self, text, (size_t)len);
+}
+
+/* Nothing of a stream is settled: its readers keep their places. */
+li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+{
+    (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
+    return LI_OK;
+}
+
+static const li_source_data filtered = { sizeof filtered, { "data", NULL }, LI_FILTER_OBJECT, 0u };
+
+static const li_source_traits traits = { .size = sizeof traits,
+                                         .batch_info = "KinesisBatchInfo",
+                                         .features = LI_TRAIT_KEEPS | LI_TRAIT_LIMITS | LI_TRAIT_PARALLEL,
+                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON | 1u << LI_POSITION_TIME,
+                                         .fetch_max = FETCH_MOST,
+                                         .window_from = LI_WINDOW_FROM_ANSWER };
+
+static const li_source_ops ops = { .size = sizeof ops,
+                                   .version = 1,
+                                   .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS,
+                                   .name = "kinesis",
+                                   .open = lii_reader_open,
+                                   .lanes = lii_reader_lanes,
+                                   .start = lii_reader_start,
+                                   .fetch = lii_reader_fetch,
+                                   .encoded_size = reader_encoded_size,
+                                   .encode = reader_encode,
+                                   .settle = lii_reader_settle,
+                                   .release = lii_reader_release,
+                                   .close = lii_reader_close,
+                                   .free = lii_reader_free,
+                                   .data = &filtered,
+                                   .view = reader_view,
+                                   .traits = &traits,
+                                   .describe = reader_describe };
+
+/* ---- the record of Kinesis */
+
+static void add(lii_buf *out, const char *text)
+{
+    lii_buf_add(out, text, strlen(text));
+}
+
+static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key, li_slice data, lii_buf *out)
+{
+    char seconds[24], ms[5] = { '.', (char)('0' + r->arrival_ms / 100 % 10), (char)('0' + r->arrival_ms / 10 % 10), (char)('0' + r->arrival_ms % 10), 0 };
+    lii_json_writer w;
+
+    if (lii_buf_reserve(out, ENVELOPE + strlen(s->end) + key.len + (data.len + 2) / 3 * 4) != LI_OK)
+        return;
+    lii_write_digits(r->arrival_ms / 1000, seconds);
+    lii_json_begin(&w, out);
+    add(out, "{\"kinesis\":{\"kinesisSchemaVersion\":\"1.0\",\"partitionKey\":");
+    lii_json_string(&w, key.ptr, key.len);
+    add(out, ",\"sequenceNumber\":\"");
+    add(out, r->sequence_text);
+    add(out, "\"");
+    r->data_at = out->len;
+    add(out, ",\"data\":\"");
+    lii_base64(out, data.ptr, data.len);
+    add(out, "\"");
+    r->data_end = out->len;
+    add(out, ",\"approximateArrivalTimestamp\":");
+    add(out, seconds);
+    add(out, ms);
+    r->kinesis_end = out->len;
+    add(out, "},\"eventSource\":\"aws:kinesis\",\"eventVersion\":\"1.0\",\"eventID\":\"");
+    add(out, shard->id);
+    add(out, ":");
+    add(out, r->sequence_text);
+    add(out, s->end);
+}
+
+const lii_stream_kind lii_kind_stream = { "stream/", "kinesis", write_record, &ops, 0, 0 };
+
+li_status lii_stream_source_new(li_local_stream *s, const char *consumer, li_source *source)
+{
+    lii_stream_reader *r = lii_calloc(s->allocator, 1, sizeof *r);
+
+    if (!r)
+        return LI_E_NOMEM;
+    atomic_fetch_add(&s->refs, 1);
+    r->stream = s;
+    snprintf(r->consumer, sizeof r->consumer, "%s", consumer);
+    source->ops = s->kind->ops;
+    source->self = r;
+    return LI_OK;
+}

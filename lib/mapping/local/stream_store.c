@@ -1,0 +1,227 @@
+/* stream_store.c - local streams and Kafka topics in the engine's store, if the setting local_sources.store is 1.
+ *
+ * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence number. Rows are
+ * written under the stream's lock, before anybody sees the change. The rows of trimmed records are removed with the next write.
+ * The offsets that mappings commit are rows of the table "checkpoint", which source/store.c removes with their mapping. */
+#include <stdio.h>
+
+#include "base/log.h"
+#include "json/scan.h"
+#include "mapping/local/rows.h"
+#include "mapping/local/stream.h"
+
+enum { KEY_SIZE = 24, REMOVED_AT_ONCE = 4096 };
+
+static const char shards_key[] = "#shards";      /* sorts before the keys of records */
+
+static void key_of(const lii_stream_record *r, char key[KEY_SIZE])
+{
+    snprintf(key, KEY_SIZE, "%04x:%016llx", (unsigned)r->shard & 0xffffu, (unsigned long long)r->sequence);
+}
+
+/* ---- writing */
+
+/* 0 for none, else its number plus one. */
+static uint64_t parent_number(const li_local_stream *s, const char *id)
+{
+    size_t i = 0;
+
+    while (id && s->shards[i].id != id)
+        i++;
+    return id ? i + 1 : 0;
+}
+
+static void write_shards(const li_local_stream *s, lii_buf *row)
+{
+    const lii_shard *shard;
+
+    for (shard = s->shards; shard < s->shards + s->n_shards; shard++) {
+        lii_row_add_number(row, (uint64_t)shard->high << 32 | shard->low);
+        lii_row_add_number(row, parent_number(s, shard->parents[0]));
+        lii_row_add_number(row, parent_number(s, shard->parents[1]));
+        lii_row_add_number(row, shard->sequence);
+    }
+}
+
+li_status lii_stream_store_shards(const li_local_stream *s)
+{
+    li_store_change change;
+    li_status status;
+    lii_buf row;
+
+    if (!s->table[0])
+        return LI_OK;
+    lii_buf_init(&row, s->allocator);
+    write_shards(s, &row);
+    change = lii_row_change(s->table, shards_key, &row);
+    status = row.status == LI_OK ? lii_store_write(s->engine, &change, 1, NULL) : row.status;
+    lii_buf_fini(&row);
+    return status;
+}
+
+/* Without memory for the key, the row stays until the record is trimmed again after a restart. */
+void lii_stream_store_forget(li_local_stream *s, const lii_stream_record *r)
+{
+    char key[KEY_SIZE] = "";
+
+    if (!s->table[0])
+        return;
+    key_of(r, key);
+    lii_buf_add(&s->trimmed, key, sizeof key);
+    s->trimmed.status = LI_OK;
+}
+
+/* This is a write of its own, which needs no space on a full disk. Offsets of a topic must continue after its last record is gone. */
+static void remove_trimmed(li_local_stream *s)
+{
+    size_t n = s->trimmed.len / KEY_SIZE, i;
+    li_store_change *changes;
+
+    n = n < REMOVED_AT_ONCE ? n : REMOVED_AT_ONCE;
+    changes = n > 0 ? lii_alloc(s->allocator, n * sizeof *changes) : NULL;
+    if (!changes)
+        return;
+    for (i = 0; i < n; i++)
+        changes[i] = lii_row_change(s->table, s->trimmed.data + s->trimmed.len - (i + 1) * KEY_SIZE, NULL);
+    if ((!s->kind->is_log || lii_stream_store_shards(s) == LI_OK) && lii_store_write(s->engine, changes, n, NULL) == LI_OK)
+        s->trimmed.len -= n * KEY_SIZE;
+    lii_free(s->allocator, changes);
+}
+
+li_status lii_stream_store_record(li_local_stream *s, const lii_stream_record *r, li_slice key, li_slice data)
+{
+    li_store_change change;
+    char row_key[KEY_SIZE];
+    li_status status;
+    lii_buf row;
+
+    if (!s->table[0])
+        return LI_OK;
+    remove_trimmed(s);
+    key_of(r, row_key);
+    lii_buf_init(&row, s->allocator);
+    lii_row_add_number(&row, r->shard);
+    lii_row_add_number(&row, r->sequence);
+    lii_row_add_number(&row, r->arrival_ms);
+    lii_row_add_text(&row, key);
+    lii_row_add_text(&row, data);
+    change = lii_row_change(s->table, row_key, &row);
+    status = row.status == LI_OK ? lii_store_write(s->engine, &change, 1, NULL) : row.status;
+    lii_buf_fini(&row);
+    return status;
+}
+
+/* ---- reading */
+
+typedef struct loading {
+    li_local_stream *stream;
+    size_t n_wanted;             /* shards that the caller asked for */
+    size_t n_original;           /* stored shards without a parent; 0: nothing is stored */
+    li_status status;
+} loading;
+
+static const lii_shard *close_parent(li_local_stream *s, uint64_t number)
+{
+    if (number == 0)
+        return NULL;
+    s->shards[number - 1].is_closed = 1;
+    return &s->shards[number - 1];
+}
+
+static li_status read_shards(loading *l, li_slice row)
+{
+    li_local_stream *s = l->stream;
+    li_status status = LI_OK;
+
+    lii_stream_drop_shards(s);
+    while (status == LI_OK && (row.len > 0 || s->n_shards == 0)) {
+        uint64_t range = lii_row_number(&row), parent = lii_row_number(&row), other = lii_row_number(&row), sequence = lii_row_number(&row);
+
+        if (!row.ptr || s->n_shards == LII_SHARDS_MOST || parent > s->n_shards || other > s->n_shards)
+            return LI_E_CORRUPT;
+        l->n_original += parent == 0;
+        s->shards[s->n_shards].sequence = sequence;
+        status = lii_stream_open_shard(s, (uint32_t)range, (uint32_t)(range >> 32), close_parent(s, parent), close_parent(s, other));
+    }
+    return status;
+}
+
+static li_status read_record(loading *l, li_slice row)
+{
+    uint64_t shard = lii_row_number(&row), sequence = lii_row_number(&row), arrival_ms = lii_row_number(&row);
+    li_slice key = lii_row_text(&row), data = lii_row_text(&row);
+
+    if (!row.ptr || shard >= l->stream->n_shards)
+        return LI_E_CORRUPT;
+    return lii_stream_restore_record(l->stream, &l->stream->shards[shard], key, data, sequence, arrival_ms);
+}
+
+static int32_t read_row(void *user, li_slice key, li_slice value)
+{
+    loading *l = user;
+
+    l->status = lii_slice_is(key, shards_key) ? read_shards(l, value) : read_record(l, value);
+    return l->status != LI_OK;
+}
+
+li_status lii_stream_store_open(li_local_stream *s, li_error *err)
+{
+    loading l = { s, s->n_shards, 0, LI_OK };
+    li_status status;
+
+    if (!lii_locals_are_stored(s->engine))
+        return LI_OK;
+    snprintf(s->table, sizeof s->table, "%s/%s", s->kind->service, s->name);
+    status = lii_store_each(s->engine, lii_slice(s->table, LI_Z), read_row, &l);
+    status = status == LI_OK ? l.status : status;
+    if (status == LI_OK && l.n_original == 0)
+        status = lii_stream_store_shards(s);
+    if (status != LI_OK)
+        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot open the stored records of %s: %s", s->name, li_strerror(status));
+    if (l.n_original > 0 && l.n_original != l.n_wanted)
+        lii_log(lii_engine_logger(s->engine), LI_LOG_WARN, "%s was created with %zu shards or partitions, and keeps them instead of getting %zu",
+                s->name, l.n_original, l.n_wanted);
+    return LI_OK;
+}
+
+/* ---- committed offsets */
+
+enum { CHECKPOINT_KEY_SIZE = LI_ID_TEXT_SIZE + LII_LANE_MOST };
+
+static const char *checkpoint_key(const lii_stream_reader *r, const lii_shard *partition, char key[CHECKPOINT_KEY_SIZE])
+{
+    snprintf(key, CHECKPOINT_KEY_SIZE, "%s/%s", r->group->name, partition->id);
+    return key;
+}
+
+static void read_offset(void *user, const char *data, size_t len)
+{
+    int64_t offset;
+
+    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) == 0 && lii_json_i64(lii_json_get(lii_json_root(data, len), "offset", LI_Z), &offset) == 0)
+        *(uint64_t *)user = (uint64_t)offset;
+}
+
+li_status lii_log_store_commit(const lii_stream_reader *r, const lii_shard *partition, uint64_t offset)
+{
+    char key[CHECKPOINT_KEY_SIZE], value[40];
+    li_store_change change = { .table = LII_S("checkpoint") };
+
+    if (!r->stream->table[0])
+        return LI_OK;
+    change.key = lii_slice(checkpoint_key(r, partition, key), LI_Z);
+    change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"offset\":%llu}", (unsigned long long)offset));
+    return lii_store_write(r->stream->engine, &change, 1, NULL);
+}
+
+li_status lii_log_store_start(const lii_stream_reader *r, const lii_shard *partition, uint64_t first)
+{
+    uint64_t *committed = &r->group->committed[partition - r->stream->shards];
+    char key[CHECKPOINT_KEY_SIZE];
+    li_status status;
+
+    if (!r->stream->table[0] || *committed != UINT64_MAX)
+        return LI_OK;
+    status = lii_store_get(r->stream->engine, LII_S("checkpoint"), lii_slice(checkpoint_key(r, partition, key), LI_Z), read_offset, committed);
+    return status == LI_E_NOT_FOUND ? lii_log_store_commit(r, partition, first) : status;
+}

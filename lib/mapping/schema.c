@@ -1,0 +1,223 @@
+/* schema.c - keys and values of topics are decoded by whoever knows their registry, and take their places in events (ESM-246). */
+#include <lambdainvoke/schema.h>
+
+#include "base/base64.h"
+#include "json/write.h"
+#include "mapping/poller.h"
+
+static const char *const names[] = { "key", "value" };
+
+struct lii_decoded {
+    const char *why;                   /* the condition of its failure record; NULL: it was decoded */
+    lii_buf text;                      /* the key, and behind it the value */
+    size_t key_len;
+    li_schema_data parts[2];           /* size 0: it stays as it was sent */
+};
+
+/* ---- what the mapping wants */
+
+void lii_schema_options(lii_poller *p, lii_json_value properties)
+{
+    static const char *const configs[] = { "AmazonManagedKafkaEventSourceConfig", "SelfManagedKafkaEventSourceConfig" };
+    const li_source_data *data = p->mapping->ops.data;
+    lii_json_value registry, each;
+    size_t i, at = 0;
+
+    for (i = 0; i < 2; i++) {
+        registry = lii_json_get(lii_json_get(properties, configs[i], LI_Z), "SchemaRegistryConfig", LI_Z);
+        if (registry.type == LII_JSON_OBJECT && data && data->names[1] && strcmp(data->names[1], names[1]) == 0)
+            p->registry = lii_slice(registry.ptr, registry.len);
+    }
+    if (p->registry.len == 0)
+        return;
+    registry = lii_json_get(lii_json_root(p->registry.ptr, p->registry.len), "SchemaValidationConfigs", LI_Z);
+    while (registry.type == LII_JSON_ARRAY && lii_json_next(registry, &at, NULL, &each)) {
+        each = lii_json_get(each, "Attribute", LI_Z);
+        if (each.type == LII_JSON_STRING)
+            p->is_decoding[lii_json_text_is(each, "VALUE", LI_Z)] = 1;
+    }
+}
+
+/* Nothing is fetched then: a function would get what it does not expect. */
+int lii_schema_lacks(lii_poller *p)
+{
+    int lacks = p->registry.len > 0 && !li_schema_decoder_get(p->engine), before = p->is_lacking;
+
+    p->is_lacking = lacks;
+    if (lacks != before)
+        p->host.state(p, LI_OK, NULL, NULL);
+    return lacks;
+}
+
+/* ---- a record */
+
+static li_status write_text(void *self, const char *data, size_t len)
+{
+    return lii_buf_add(self, data, len);
+}
+
+/* An error: nobody can say yet. */
+static li_status decode(const lii_poller *p, lii_decoded *d, int i, li_slice data)
+{
+    const li_schema_decoder *decoder = li_schema_decoder_get(p->engine);
+    li_schema_data *part = &d->parts[i];
+    li_writer out = { write_text, &d->text };
+    li_status status;
+
+    part->size = sizeof *part;
+    part->registry = p->registry;
+    part->data = data;
+    part->source_arn = p->mapping->info.source_arn;
+    part->is_key = i == 0;
+    status = decoder->decode(decoder->user, part, &out);
+    part->data_format[sizeof part->data_format - 1] = part->schema_id[sizeof part->schema_id - 1] = '\0';
+    if (d->text.status != LI_OK || li_status_is_retryable(status))
+        return d->text.status != LI_OK ? d->text.status : status;
+    if (status != LI_OK)
+        d->why = status == LI_E_NOT_FOUND ? "SCHEMA_NOT_FOUND" : "DESERIALIZATION_ERROR";
+    return LI_OK;
+}
+
+static void note(const lii_poller *p, const char *why)
+{
+    lii_engine_journal(p->engine, LI_STEP_BATCH, NULL, p->mapping->name, 0, why);
+    if (p->is_counting_errors)
+        lii_engine_measure(p->engine, "SchemaRegistryErrorCount", p->mapping->info.function, p->mapping->info.uuid, 1);
+}
+
+static size_t digits_of(size_t len)
+{
+    return (len + 2) / 3 * 4;
+}
+
+/* Places in the text, which has ended to grow; and how much longer the record is by them. */
+static size_t place(lii_decoded *d, li_slice data[2])
+{
+    static const char ids[] = ",\"valueSchemaMetadata\":{\"dataFormat\":\"\",\"schemaId\":\"\"}";
+    size_t more = 0, i;
+
+    for (i = 0; i < 2; i++) {
+        li_slice now = { d->text.data ? d->text.data + (i ? d->key_len : 0) : "", i ? d->text.len - d->key_len : d->key_len };
+
+        if (d->parts[i].size == 0)
+            continue;
+        more += digits_of(now.len) + sizeof ids + 6 * (strlen(d->parts[i].data_format) + strlen(d->parts[i].schema_id));
+        d->parts[i].data = data[i] = now;
+    }
+    return more;
+}
+
+li_status lii_schema_read(lii_poller *p, lii_lane_record *r, int32_t *is_wanted)
+{
+    li_mapping *m = p->mapping;
+    li_slice data[2] = { { NULL, 0 }, { NULL, 0 } };
+    li_writer metadata = { write_text, &m->view };
+    lii_decoded *d = r->decoded = lii_calloc(p->allocator, 1, sizeof *d);
+    li_status status = d ? LI_OK : LI_E_NOMEM;
+    int i;
+
+    *is_wanted = 1;
+    if (!d)
+        return status;
+    lii_buf_init(&d->text, p->allocator);
+    lii_buf_clear(&m->view);
+    status = m->ops.view(m->source.self, r->item, &metadata, data);
+    for (i = 0; status == LI_OK && !d->why && i < 2; i++) {
+        if (p->is_decoding[i] && data[i].ptr)
+            status = decode(p, d, i, data[i]);
+        d->key_len = i ? d->key_len : d->text.len;
+    }
+    if (status != LI_OK && r->plan.until_ms > li_engine_now_ms(p->engine))
+        return status;
+    if (status != LI_OK) {             /* it is too old to be waited for, and given up as it came */
+        lii_schema_end(p, r);
+        return LI_OK;
+    }
+    if (d->why) {
+        r->plan.until_ms = 0;          /* it is given up at once */
+        note(p, d->why);
+        return LI_OK;
+    }
+    r->plan.size += place(d, data);
+    return m->filter ? m->filtering.passes(m->filter, m->view.data, m->view.len, data, is_wanted) : LI_OK;
+}
+
+void lii_schema_end(const lii_poller *p, lii_lane_record *r)
+{
+    if (r->decoded)
+        lii_buf_fini(&r->decoded->text);
+    lii_free(p->allocator, r->decoded);
+    r->decoded = NULL;
+}
+
+const char *lii_schema_why(const lii_decoded *d)
+{
+    return d && d->why ? d->why : "DESERIALIZATION_ERROR";
+}
+
+/* ---- an event */
+
+static void write_ids(lii_buf *out, const lii_decoded *d)
+{
+    static const char *const members[] = { "keySchemaMetadata", "valueSchemaMetadata" };
+    lii_json_writer w;
+    size_t i;
+
+    lii_json_begin(&w, out);
+    w.needs_comma = 1;
+    for (i = 0; i < 2; i++) {
+        if (d->parts[i].size == 0)
+            continue;
+        lii_json_key(&w, members[i]);
+        lii_json_open(&w, '{');
+        lii_json_member_string(&w, "dataFormat", d->parts[i].data_format, LI_Z);
+        lii_json_member_string(&w, "schemaId", d->parts[i].schema_id, LI_Z);
+        lii_json_close(&w, '}');
+    }
+}
+
+/* from: so far the event has been written. */
+static void write_record(lii_buf *out, const char **from, lii_json_value record, const lii_decoded *d)
+{
+    const char *end = record.ptr + record.len - 1;
+    lii_json_value name, value;
+    size_t at = 0;
+    int i;
+
+    while (lii_json_next(record, &at, &name, &value)) {
+        i = lii_json_text_is(name, names[0], LI_Z) ? 0 : lii_json_text_is(name, names[1], LI_Z) ? 1 : -1;
+        if (i < 0 || d->parts[i].size == 0)
+            continue;
+        lii_buf_add(out, *from, (size_t)(value.ptr - *from));
+        lii_buf_add_byte(out, '"');
+        lii_base64(out, d->parts[i].data.ptr, d->parts[i].data.len);
+        lii_buf_add_byte(out, '"');
+        *from = value.ptr + value.len;
+    }
+    lii_buf_add(out, *from, (size_t)(end - *from));
+    write_ids(out, d);
+    *from = end;
+}
+
+li_status lii_schema_write(const lii_poller *p, const lii_decoded *const *decoded, size_t n, lii_buf *event)
+{
+    lii_json_value partitions = lii_json_get(lii_json_root(event->data, event->len), "records", LI_Z), list, record;
+    const char *from = event->data;
+    size_t at = 0, in, i = 0;
+    lii_buf out;
+
+    lii_buf_init(&out, p->allocator);
+    lii_buf_reserve(&out, event->len);
+    while (partitions.type == LII_JSON_OBJECT && lii_json_next(partitions, &at, NULL, &list))
+        for (in = 0; i < n && lii_json_next(list, &in, NULL, &record); i++)
+            if (decoded[i] && !decoded[i]->why)
+                write_record(&out, &from, record, decoded[i]);
+    lii_buf_add(&out, from, (size_t)(event->data + event->len - from));
+    if (out.status != LI_OK) {
+        lii_buf_fini(&out);
+        return LI_E_NOMEM;
+    }
+    lii_buf_fini(event);
+    *event = out;
+    return LI_OK;
+}

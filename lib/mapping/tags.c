@@ -1,0 +1,43 @@
+/* tags.c - what is written on a mapping, beside its places in the store, with which it goes. */
+#include "mapping/poller.h"
+
+#include <stdio.h>
+
+enum { TAGS_MOST = 65536, KEY_SIZE = 64 };
+
+static li_status key_of(li_engine *engine, const char *uuid, size_t uuid_len, char key[KEY_SIZE], li_error *err)
+{
+    li_mapping_info info = { .size = sizeof info };
+
+    if (li_mapping_describe(engine, uuid, uuid_len, &info) != LI_OK)
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_MAPPING_NOT_FOUND, uuid, uuid_len, "The resource you requested does not exist.");
+    snprintf(key, KEY_SIZE, "%s/\ttags", info.uuid);      /* no lane's name begins so */
+    return LI_OK;
+}
+
+li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_len, li_slice text, li_error *err)
+{
+    char key[KEY_SIZE];
+    li_store_change change;
+    li_status status = key_of(engine, uuid, uuid_len, key, err);
+
+    text = lii_measured(text);
+    if (status == LI_OK && (text.len > TAGS_MOST || lii_json_check(text.ptr, text.len, LII_JSON_DEPTH, NULL) != 0))
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "text", LI_Z, "annotations are JSON of up to 64 KiB");
+    if (status != LI_OK)
+        return status;
+    memset(&change, 0, sizeof change);
+    change.table = LII_S("checkpoint");
+    change.key = lii_slice(key, LI_Z);
+    change.value = text;
+    return lii_store_write(engine, &change, 1, err);
+}
+
+li_status li_mapping_get_annotations(li_engine *engine, const char *uuid, size_t uuid_len, void (*write)(void *user, const char *text, size_t len),
+                                     void *user)
+{
+    char key[KEY_SIZE];
+    li_status status = key_of(engine, uuid, uuid_len, key, NULL);
+
+    return status == LI_OK ? lii_store_get(engine, LII_S("checkpoint"), lii_slice(key, LI_Z), write, user) : status;
+}

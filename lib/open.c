@@ -1,0 +1,10 @@
+/* open.c - li_engine_new: an engine, and the registries above it that keep what they have in its store. */
+#include "mapping/mapping.h"
+#include "trigger/trigger.h"
+
+static const lii_stored stored[] = { { "trigger", lii_triggers_live }, { "mapping", lii_mappings_live }, { NULL, NULL } };
+
+li_status li_engine_new(li_engine **engine, const li_engine_options *options, li_error *err)
+{
+    return lii_engine_new(engine, options, stored, err);
+}

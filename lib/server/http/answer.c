@@ -1,0 +1,165 @@
+/* answer.c - the answer to a request: made of what the API gives, sent at once or when it comes, or streamed. */
+#include <string.h>
+#include <sys/socket.h>
+
+#include "server/http/http.h"
+
+/* What the client waits for is there. response: NULL when it is sent already, and there is more of its body; status is 0 then.
+ * With the lock open again, the request may be gone. */
+void answer_tell(request *r, struct MHD_Response *response, unsigned status)
+{
+    struct MHD_Connection *suspended = NULL;
+    host *h = r->host;
+    int is_left, is_handed_over, wakes;
+
+    pthread_mutex_lock(&h->lock);
+    r->response = response;
+    if (status != 0)
+        r->status = status;
+    is_left = r->is_left;
+    wakes = r->n_looks > 0 || status == 0;
+    if (!is_left && r->peer->is_suspended) {
+        r->peer->is_suspended = 0;
+        suspended = r->connection;
+    }
+    is_handed_over = r->is_handed_over;
+    r->is_handed_over = 0;       /* the last word about r, unless its client has left: the daemon may end it now */
+    pthread_mutex_unlock(&h->lock);
+    if (suspended)               /* without the lock: the daemon's thread wants it at once */
+        MHD_resume_connection(suspended);
+    if (wakes)
+        http_wake(h);            /* who is resumed while the daemon runs has to wait for its next turn */
+    if (is_handed_over)          /* after it is resumed: a host that ends serves once more when nobody waits */
+        h->n_waiting--;
+    if (is_left)
+        request_free(r);
+}
+
+void answer_more(void *user)
+{
+    answer_tell(user, NULL, 0);
+}
+
+/* The daemon asks for the next piece of a body. Without one the connection waits for answer_more. */
+static ssize_t read_stream(void *user, uint64_t at, char *out, size_t max)
+{
+    request *r = user;
+    host *h = r->host;
+    li_status status;
+    size_t n = 0;
+
+    (void)at;
+    pthread_mutex_lock(&h->lock);
+    status = li_api_stream_read(r->stream, out, max, &n);
+    if (n > 0)
+        h->is_busy = 1;
+    peer_does(r->peer, status == LI_OK && n == 0 ? PEER_WAITS : PEER_READS);
+    if (status == LI_OK && n == 0) {
+        r->is_handed_over = 1;
+        h->n_waiting++;
+        r->peer->is_suspended = 1;
+        MHD_suspend_connection(r->connection);
+    }
+    pthread_mutex_unlock(&h->lock);
+    if (status == LI_OK)
+        return (ssize_t)n;
+    if (status == LI_E_CLOSED)
+        return MHD_CONTENT_READER_END_OF_STREAM;
+    shutdown(r->peer->fd, SHUT_RDWR);            /* the daemon may leave the connection open, and its client waiting */
+    return MHD_CONTENT_READER_END_WITH_ERROR;
+}
+
+static void add_headers(request *r, struct MHD_Response *response, const li_api_header *headers, size_t n)
+{
+    const li_api_header *h, *end = headers + n;
+
+    for (h = headers; h < end; h++) {
+        r->n_head += (h->name.len == LI_Z ? strlen(h->name.ptr) : h->name.len) + (h->value.len == LI_Z ? strlen(h->value.ptr) : h->value.len) + 4;
+        MHD_add_response_header(response, h->name.ptr, h->value.ptr);
+    }
+}
+
+static struct MHD_Response *make_response(request *r, const li_api_response *given)
+{
+    struct MHD_Response *response;
+    void *copy;
+
+    r->stream = given->stream;
+    if (r->stream)
+        response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 65536, read_stream, r, NULL);
+    else if (given->body.len > 0 && (copy = request_take(r, given->body.len)) != NULL)
+        response = MHD_create_response_from_buffer(given->body.len, memcpy(copy, given->body.ptr, given->body.len), MHD_RESPMEM_PERSISTENT);
+    else
+        response = MHD_create_response_from_buffer(given->body.len, (void *)(uintptr_t)given->body.ptr, MHD_RESPMEM_MUST_COPY);
+    if (response)
+        add_headers(r, response, given->headers, given->n_headers);
+    return response;
+}
+
+void answer_give(void *user, const li_api_response *given)
+{
+    request *r = user;
+
+    refusals_count(r->host, given->status, r->target);
+    answer_tell(r, make_response(r, given), (unsigned)given->status);
+}
+
+/* One that does not fit in would end the connection without a word. */
+int answer_has_room(const request *r, size_t n_head)
+{
+    enum { OWN = 512, A_HEADER = 64 };           /* what the daemon says itself, and what it notes of a header that came */
+    struct MHD_Connection *c = r->connection;
+    size_t asked = MHD_get_connection_info(c, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+    int n = MHD_get_connection_values(c, MHD_HEADER_KIND | MHD_GET_ARGUMENT_KIND | MHD_COOKIE_KIND, NULL, NULL);
+
+    return asked + (size_t)n * A_HEADER + n_head + OWN <= r->host->options.head_bytes + BESIDE_HEAD;
+}
+
+static enum MHD_Result send_too_long(request *r)
+{
+    static char body[] = "Internal Server Error";
+    struct MHD_Response *response = MHD_create_response_from_buffer(sizeof body - 1, body, MHD_RESPMEM_PERSISTENT);
+    enum MHD_Result result;
+
+    log_line(LI_LOG_WARN, "an answer with %zu bytes of headers cannot be sent", r->n_head);
+    MHD_add_response_header(response, "Content-Type", "application/json");
+    result = MHD_queue_response(r->connection, 502, response);
+    MHD_destroy_response(response);
+    return result;
+}
+
+enum MHD_Result answer_send(request *r)
+{
+    enum { ALWAYS_FITS = 1024 };
+    enum MHD_Result result;
+
+    peer_does(r->peer, PEER_READS);
+    if (!r->response)
+        return answer_without_memory(r->host, r->connection);
+    if (r->n_head > ALWAYS_FITS && !answer_has_room(r, r->n_head))
+        return send_too_long(r);
+    if (r->host->is_ending && !MHD_get_response_header(r->response, "Connection"))
+        MHD_add_response_header(r->response, "Connection", "close");     /* the client's next request goes to another one */
+    result = MHD_queue_response(r->connection, r->status, r->response);
+    MHD_destroy_response(r->response);           /* the daemon has its own reference */
+    r->response = NULL;
+    return result;
+}
+
+struct MHD_Response *answer_prepare(void)
+{
+    static char body[] = "{\"Type\":\"Service\",\"message\":\"There is no memory for this request just now: ask again in a moment.\"}";
+    struct MHD_Response *response = MHD_create_response_from_buffer(sizeof body - 1, body, MHD_RESPMEM_PERSISTENT);
+
+    if (response) {
+        MHD_add_response_header(response, "Content-Type", "application/json");
+        MHD_add_response_header(response, "x-amzn-ErrorType", "ServiceUnavailableException");
+    }
+    return response;
+}
+
+enum MHD_Result answer_without_memory(host *h, struct MHD_Connection *connection)
+{
+    refusals_count(h, 503, "");
+    return MHD_queue_response(connection, 503, h->no_memory);
+}

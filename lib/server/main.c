@@ -1,0 +1,115 @@
+/* main.c - lambdainvoked: the Lambda API on an engine in this process. */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "server/runtime/programs.h"
+#include "server/runtime/runtimes.h"
+#include "server/project/template.h"
+
+static int print_address(FILE *file, const host_options *o)
+{
+    const char *format = strchr(o->address, ':') ? "[%s]:%u" : "%s:%u";
+
+    return fprintf(file, format, o->address, o->port);
+}
+
+/* Written beside its place and moved there: who waits for the file finds a whole one. */
+static int write_port_file(const host_options *o)
+{
+    char beside[4096];
+    FILE *file;
+
+    snprintf(beside, sizeof beside, "%s.part", o->port_file);
+    file = fopen(beside, "we");
+    if (!file || print_address(file, o) < 0 || fputc('\n', file) == EOF || fclose(file) != 0 || rename(beside, o->port_file) != 0) {
+        log_line(LI_LOG_ERROR, "%s: %s", o->port_file, strerror(errno));
+        return -1;
+    }
+    return 0;
+}
+
+/* A descriptor that is readable when the host is to end. Threads that are made later leave these signals alone, too. */
+static int take_signals(void)
+{
+    sigset_t set;
+
+    signal(SIGPIPE, SIG_IGN);
+    sigemptyset(&set);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGHUP);     /* the terminal has gone */
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* 0, or -1 and said on stderr. */
+static int start(host *h)
+{
+    const host_options *o = &h->options;
+
+    h->is_kept = o->data || (o->queue && strncmp(o->queue, "memory", 6) != 0);
+    h->is_shared = o->queue && strncmp(o->queue, "postgres", 8) == 0 && !o->data;
+    h->is_one_loop = h->is_kept || o->clock != CLOCK_REAL;
+    h->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    pthread_mutex_init(&h->lock, NULL);
+    pthread_mutex_init(&h->turn, NULL);
+    if (http_listen(h) != 0 || (o->template && template_load(h) != 0) || modules_load(h) != 0)
+        return -1;
+    if (clock_start(h) != 0 || runtimes_start(h) != 0)
+        return -1;
+    if (!generation_new(h) || http_start(h) != 0)
+        return -1;
+    return o->port_file ? write_port_file(o) : 0;
+}
+
+static void greet(const host_options *o)
+{
+    int i;
+
+    printf("lambdainvoked %s listens on http%s://", li_version(), o->tls_cert ? "s" : "");
+    print_address(stdout, o);
+    if (o->no_auth)
+        printf(", nobody is authenticated (--no-auth)");
+    if (o->clock != CLOCK_REAL)
+        printf(", on a virtual clock: its ids repeat and are not for exposure");
+    for (i = 0; i < o->n_attached; i++)
+        printf("\na runtime of yours runs %.*s by AWS_LAMBDA_RUNTIME_API=127.0.0.1:%s", (int)strcspn(o->attached[i], "="), o->attached[i],
+               strchr(o->attached[i], '=') + 1);
+    printf(o->is_signed ? "\nsignatures are checked\n" : "\nany signature is accepted: keep it on this machine\n");
+    fflush(stdout);
+}
+
+int main(int argc, char **argv)
+{
+    static host h;
+    int exit_status = argc == 5 && strcmp(argv[1], "--worker") == 0 ? worker_run(argv) : options_read(&h.options, argc, argv);
+    int signal_fd;
+    uint64_t left_ms;
+
+    if (exit_status >= 0)
+        return exit_status;
+    if (h.options.dry_run)
+        return template_print(&h.options);
+    log_open(h.options.log_level, h.options.is_log_json);
+    signal_fd = take_signals();
+    if (start(&h) != 0)
+        return 1;
+    greet(&h.options);
+    if (h.options.template)
+        template_greet(&h, NULL);
+    notify("READY=1");
+    left_ms = loop_run(&h, signal_fd);
+    if (!stop_engines(&h, left_ms) || h.n_waiting > 0)
+        _exit(0);                /* nobody will answer them any more; their connections end with the process */
+    http_stop(&h);
+    if (generation_free(&h, h.current, left_ms))
+        runtimes_stop(&h);
+    programs_close(&h);
+    li_clock_free(h.clock);
+    return 0;
+}

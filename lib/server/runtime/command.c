@@ -1,0 +1,278 @@
+/* command.c - what a runtime of the service means here: AWS's own client for its language, or a command of whoever runs the host. */
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/runtime/programs.h"
+#include "replay.h"
+
+/* AWS's client where it is installed; otherwise the function fails with what would install it, as with an error of its own. */
+static const char python[] =
+    "import os, sys\n"
+    "sys.path[0] = os.getcwd()\n"
+    "try:\n"
+    "    from awslambdaric.__main__ import main\n"
+    "except ModuleNotFoundError as error:\n"
+    "    if error.name != 'awslambdaric':\n"
+    "        raise\n"
+    "    import http.client, json\n"
+    "    text = 'awslambdaric is not installed for %s: run `%s -m pip install awslambdaric`, or start the host where a virtual '\\\n"
+    "           'environment with it is active' % (sys.executable, sys.executable)\n"
+    "    body = json.dumps({'errorMessage': text, 'errorType': 'Runtime.InvalidEntrypoint', 'stackTrace': []})\n"
+    "    host = http.client.HTTPConnection(os.environ['AWS_LAMBDA_RUNTIME_API'])\n"
+    "    host.request('POST', '/2018-06-01/runtime/init/error', body,\n"
+    "                 {'Lambda-Runtime-Function-Error-Type': 'Runtime.InvalidEntrypoint'})\n"
+    "    host.getresponse().read()\n"
+    "    sys.exit(text)\n"
+    "main(sys.argv)\n";
+
+/* The file of a program in one of the folders of PATH: its length, or 0. */
+static size_t find_program(const char *name, char out[PROGRAM_TEXT])
+{
+    const char *folder = getenv("PATH");
+
+    for (folder = folder ? folder : "/usr/bin:/bin"; *folder; folder += *folder == ':') {
+        size_t n = strcspn(folder, ":");
+        int len = snprintf(out, PROGRAM_TEXT, "%.*s/%s", (int)n, folder, name);
+
+        if (n > 0 && len < PROGRAM_TEXT && access(out, X_OK) == 0)
+            return (size_t)len;
+        folder += n;
+    }
+    return 0;
+}
+
+/* ---- Node */
+
+#define NODE_CLIENT "aws-lambda-ric"
+
+/* The package.json of a folder; NULL: there is none, or it is not JSON. */
+static cJSON *read_package(const char *folder)
+{
+    char path[PROGRAM_TEXT], text[65536];
+    FILE *file = snprintf(path, sizeof path, "%s/package.json", folder) < PROGRAM_TEXT ? fopen(path, "re") : NULL;
+    cJSON *package;
+
+    if (!file)
+        return NULL;
+    package = cJSON_ParseWithLength(text, fread(text, 1, sizeof text, file));
+    fclose(file);
+    return package;
+}
+
+/* out: the folder of the client's package. */
+static int is_client_in(const char *folder, size_t len, const char *more, char out[PROGRAM_TEXT])
+{
+    int n = snprintf(out, PROGRAM_TEXT, "%.*s%s/" NODE_CLIENT "/package.json", (int)len, folder, more);
+
+    if (len == 0 || n >= PROGRAM_TEXT || access(out, R_OK) != 0)
+        return 0;
+    *strrchr(out, '/') = '\0';
+    return 1;
+}
+
+/* Append the client's executable to its folder. Only "bin" of its package.json says where that is: it has moved between versions. */
+static int add_client_script(char path[PROGRAM_TEXT])
+{
+    cJSON *package = read_package(path);
+    const cJSON *bin = cJSON_GetObjectItemCaseSensitive(package, "bin");
+    const char *script = cJSON_GetStringValue(cJSON_IsObject(bin) ? cJSON_GetObjectItemCaseSensitive(bin, NODE_CLIENT) : bin);
+    size_t len = strlen(path);
+    int is_there = script && (size_t)snprintf(path + len, PROGRAM_TEXT - len, "/%s", script) < PROGRAM_TEXT - len && access(path, R_OK) == 0;
+
+    if (!is_there)
+        path[len] = '\0';
+    cJSON_Delete(package);
+    return is_there;
+}
+
+/* npm's global packages are in PREFIX/lib/node_modules, and their executables in PREFIX/bin. */
+static int is_client_beside(const char *program, char out[PROGRAM_TEXT])
+{
+    char path[PROGRAM_TEXT];
+    size_t n = find_program(program, path), tail = strlen("/bin/") + strlen(program);
+
+    return n > tail && is_client_in(path, n - tail, "/lib/node_modules", out);
+}
+
+/* With the function, where NODE_PATH says, or where `npm install -g` has put it. */
+static int find_node_client(const program_of *of, char out[PROGRAM_TEXT])
+{
+    const char *folder = getenv("NODE_PATH");
+
+    if (is_client_in(of->folder, strlen(of->folder), "/node_modules", out))
+        return 1;
+    for (folder = folder ? folder : ""; *folder; folder += *folder == ':') {
+        size_t len = strcspn(folder, ":");
+
+        if (is_client_in(folder, len, "", out))
+            return 1;
+        folder += len;
+    }
+    return is_client_beside(NODE_CLIENT, out) || is_client_beside("node", out) || is_client_in("/usr/local", 10, "/lib/node_modules", out) ||
+           is_client_in("/usr", 4, "/lib/node_modules", out);
+}
+
+void command_find_packages(const program_of *of, char out[PROGRAM_TEXT])
+{
+    if (strncmp(of->runtime, "nodejs", 6) == 0 && find_node_client(of, out))
+        *strrchr(out, '/') = '\0';
+    else
+        out[0] = '\0';
+}
+
+/* Whether its handler is an ES module. */
+static int is_module(const program_of *of)
+{
+    const char *name = strrchr(of->handler, '/');
+    char path[PROGRAM_TEXT];
+    cJSON *package;
+    int n = (int)(name ? name - of->handler : 0), is;
+
+    n += (int)strcspn(of->handler + n, ".");
+    if (snprintf(path, sizeof path, "%s/%.*s.mjs", of->folder, n, of->handler) < PROGRAM_TEXT && access(path, F_OK) == 0)
+        return 1;
+    package = read_package(of->folder);
+    name = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(package, "type"));
+    is = name && strcmp(name, "module") == 0;
+    cJSON_Delete(package);
+    return is;
+}
+
+/* Layers and what a build has installed lie behind NODE_PATH, where `import` does not look by itself, and does on AWS: a name that is not
+ * found is looked for there, too. */
+static const char import_packages[] =
+    "data:text/javascript,import{register}from'node:module';register('data:text/javascript,'+encodeURIComponent(`"
+    "import{pathToFileURL}from'node:url';"
+    "export async function resolve(name,context,next){try{return await next(name,context)}catch(error){"
+    "if(error.code==='ERR_MODULE_NOT_FOUND'&&!/^[./]|:/.test(name))for(const folder of(process.env.NODE_PATH||'').split(':'))"
+    "try{return await next(name,{...context,parentURL:pathToFileURL(folder+'/../package.json').href})}catch{}"
+    "throw error}}`))";
+
+/* Node queues whatever does not fit into a pipe, so a long line would be split by the response, or lost at an exit. Opening either stream
+ * makes their common pipe non-blocking, so both are opened first. Worker threads inherit this option and have no handles. */
+static const char blocking_output[] =
+    "data:text/javascript,for(const{_handle:h}of[process.stdout,process.stderr])if(h&&h.setBlocking)h.setBlocking(true)";
+
+const char *command_advice(const char *output, size_t len)
+{
+    static const char *const table[][2] = {
+        { "Runtime.CallbackHandlerDeprecated",
+          "aws-lambda-ric 4 refuses handlers that take a callback, although AWS runs them up to nodejs22.x. "
+          "Remove the handler's third parameter, or run `npm install -g aws-lambda-ric@3`" },
+        { "rapid-client.node",
+          "aws-lambda-ric cannot load its native module, which its install scripts compile with cmake, autoconf, libtool and g++. "
+          "Run `npm rebuild -g --ignore-scripts=false aws-lambda-ric`" }
+    };
+    size_t i;
+
+    for (i = 0; i < sizeof table / sizeof table[0]; i++)
+        if (memmem(output, len, table[i][0], strlen(table[i][0])))
+            return table[i][1];
+    return NULL;
+}
+
+/* ---- each runtime */
+
+/* The python3 of whoever runs the host, whatever the version: that is where his modules are. */
+static int make_python(const program_of *of, program_command *c, char *why, size_t size)
+{
+    c->arguments[0] = c->program;               /* by its path: Python looks for its modules beside the file that it was called by */
+    c->arguments[1] = "-c";
+    c->arguments[2] = of->is_replay ? replay_py : python;
+    c->arguments[3] = of->handler;
+    if (find_program("python3", c->program))
+        return 0;
+    snprintf(why, size, "There is no python3 here: install it, or say where it is by --runtime '%s=COMMAND'", of->runtime);
+    return -1;
+}
+
+static int make_node(const program_of *of, program_command *c, char *why, size_t size)
+{
+    int n = 0;
+
+    c->arguments[n++] = "node";
+    if (fnmatch("nodejs1[0-8].x", of->runtime, 0) != 0) {     /* a Node older than 18.18 has no --import */
+        c->arguments[n++] = "--import";
+        c->arguments[n++] = blocking_output;
+    }
+    if (of->packages[0] || is_module(of)) {     /* others do without its thread */
+        c->arguments[n++] = "--import";
+        c->arguments[n++] = import_packages;
+    }
+    if (of->is_replay) {
+        c->arguments[n++] = "--input-type=module";
+        c->arguments[n++] = "-e";
+    }
+    c->arguments[n++] = of->is_replay ? replay_mjs : c->program;
+    c->arguments[n] = of->handler;
+    if (!find_program("node", c->program))
+        snprintf(why, size, "There is no node here: install it, or say where it is by --runtime '%s=COMMAND'", of->runtime);
+    else if (!of->is_replay && !find_node_client(of, c->program))
+        snprintf(why, size, "aws-lambda-ric is not installed: run `npm install -g aws-lambda-ric`, or start the host with NODE_PATH=FOLDER/node_modules");
+    else if (!of->is_replay && !add_client_script(c->program))
+        snprintf(why, size, "The package.json in %.2000s names no executable that exists: run `npm install -g aws-lambda-ric` again", c->program);
+    else
+        return 0;
+    return -1;
+}
+
+/* A program of the function's own, or of a layer. Of go1.x the handler is its name. */
+static int make_own(const program_of *of, program_command *c, char *why, size_t size)
+{
+    const char *name = strcmp(of->runtime, "go1.x") == 0 ? of->handler : "bootstrap", *folder = of->folder;
+    int i = 0;
+
+    c->arguments[0] = c->program;
+    while (folder) {
+        if (snprintf(c->program, sizeof c->program, "%s/%s", folder, name) < PROGRAM_TEXT && access(c->program, F_OK) == 0)
+            return 0;
+        folder = i < of->n_layers ? of->layers[i++] : NULL;
+    }
+    snprintf(why, size, "Error: Couldn't find valid bootstrap(s): [%.2000s/%.100s%s]", of->folder, name, of->n_layers ? ", and in its layers" : "");
+    return -1;
+}
+
+static const struct {
+    const char *pattern;
+    int (*make)(const program_of *of, program_command *command, char *why, size_t size);
+} runtimes[] = { { "python3*", make_python }, { "nodejs*", make_node }, { "provided*", make_own }, { "go1.x", make_own } };
+
+const char *command_given(const host_options *o, const char *runtime)
+{
+    char name[100];
+    int i;
+
+    for (i = 0; i < o->n_runtimes; i++) {
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(o->runtimes[i], "="), o->runtimes[i]);
+        if (fnmatch(name, runtime, 0) == 0)
+            return strchr(o->runtimes[i], '=') + 1;
+    }
+    return NULL;
+}
+
+int command_make(const program_of *of, program_command *c, char *why, size_t size)
+{
+    const char *given = command_given(&of->host->options, of->runtime);
+    size_t i;
+
+    memset(c->arguments, 0, sizeof c->arguments);
+    if (of->is_replay && (given || (strncmp(of->runtime, "python", 6) != 0 && strncmp(of->runtime, "nodejs", 6) != 0))) {
+        snprintf(why, size, "Histories are replayed for runtimes of Python and Node that the host starts by itself, not for %s",
+                 given ? "those of --runtime" : of->runtime[0] ? of->runtime : "a function without one");
+        return -1;
+    }
+    if (given) {
+        c->arguments[0] = "/bin/sh";
+        c->arguments[1] = "-c";
+        c->arguments[2] = given;
+        return 0;
+    }
+    for (i = 0; i < sizeof runtimes / sizeof runtimes[0]; i++)
+        if (fnmatch(runtimes[i].pattern, of->runtime, 0) == 0)
+            return runtimes[i].make(of, c, why, size);
+    snprintf(why, size, "This host has no command for the runtime %s: start it with --runtime '%s=COMMAND'", of->runtime, of->runtime);
+    return -1;
+}

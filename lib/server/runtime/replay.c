@@ -1,0 +1,221 @@
+/* replay.c - histories tried on functions that run in programs: one is started apart from the engine, with replay.py or replay.mjs inside,
+ * and leaves in the file that is its standard input what the function has called. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "server/runtime/programs.h"
+
+enum { START_S = 30 };           /* to load its modules; then it has its own time */
+
+typedef struct replay {
+    host *h;
+    char *function, *history;
+    size_t function_len, history_len;
+    void (*done)(void *user, li_status status, const li_error *err);
+    void *done_user;
+    generation *g;
+    cJSON *attributes;
+    char *answer;
+    char last[200];              /* what the program has printed last */
+    pthread_mutex_t lock;
+    pthread_cond_t ended;
+    int is_over;                 /* lock */
+} replay;
+
+/* ---- what the program does, told by the thread that watches */
+
+static void on_output(void *user, const char *text, size_t len)
+{
+    replay *r = user;
+
+    while (len > 0 && text[len - 1] == '\n')
+        len--;
+    while (memchr(text, '\n', len)) {
+        len--;
+        text++;
+    }
+    if (len > 0)
+        snprintf(r->last, sizeof r->last, "%.*s", (int)(len < sizeof r->last ? len : sizeof r->last), text);
+}
+
+static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
+{
+    replay *r = user;
+
+    if (is_out_of_memory)
+        snprintf(r->last, sizeof r->last, "it took more memory than the function has");
+    else if (!r->last[0])
+        snprintf(r->last, sizeof r->last, "it ended with status %d", (int)status);
+    pthread_mutex_lock(&r->lock);
+    r->is_over = 1;
+    pthread_cond_signal(&r->ended);
+    pthread_mutex_unlock(&r->lock);
+}
+
+/* ---- */
+
+static void take_attributes(void *user, const char *json, size_t len)
+{
+    ((replay *)user)->attributes = cJSON_ParseWithLength(json, len);
+}
+
+static li_status fail(li_error *err, li_status status, const char *why)
+{
+    snprintf(err->text, sizeof err->text, "%.*s", (int)sizeof err->text - 1, why);
+    return status;
+}
+
+/* 0: it has not ended in time. */
+static int wait_for_end(replay *r, unsigned seconds)
+{
+    struct timespec until;
+    int is_over;
+
+    clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_sec += seconds;
+    pthread_mutex_lock(&r->lock);
+    while (!r->is_over && pthread_cond_timedwait(&r->ended, &r->lock, &until) != ETIMEDOUT) {
+    }
+    is_over = r->is_over;
+    pthread_mutex_unlock(&r->lock);
+    return is_over;
+}
+
+/* {"Calls":…}, or {"Error":…}; or the event, if it did not come so far. */
+static li_status read_answer(replay *r, int file, li_slice *answer, li_error *err)
+{
+    static const char calls[] = "{\"Calls\"";
+    struct stat of;
+    ssize_t n = -1;
+    cJSON *document;
+
+    if (fstat(file, &of) == 0 && (r->answer = malloc((size_t)of.st_size + 1)) != NULL)
+        n = pread(file, r->answer, (size_t)of.st_size, 0);
+    if (n < 0)
+        return fail(err, LI_E_NOMEM, "no memory for a replay");
+    *answer = (li_slice){ r->answer, (size_t)n };
+    if ((size_t)n > sizeof calls && memcmp(r->answer, calls, sizeof calls - 1) == 0)
+        return LI_OK;
+    document = cJSON_ParseWithLength(r->answer, (size_t)n);
+    fail(err, LI_E_INVALID, cJSON_IsString(cJSON_GetObjectItem(document, "Error")) ? cJSON_GetObjectItem(document, "Error")->valuestring : r->last);
+    cJSON_Delete(document);
+    return LI_E_INVALID;
+}
+
+static li_status start(replay *r, const program_of *of, int file, li_process **process, li_error *err)
+{
+    li_processes *processes = programs_watch(r->h, err);
+    li_process_options options;
+    char **variables = processes ? variables_make(of) : NULL, why[PROGRAM_TEXT];
+    li_status status = LI_E_NOMEM;
+    program_command command;
+
+    if (variables && command_make(of, &command, why, sizeof why) != 0) {
+        status = fail(err, LI_E_NOTSUP, why);
+    } else if (variables) {
+        options = program_options(of, &command, variables);
+        options.on_output = on_output;
+        options.on_end = on_end;
+        options.user = r;
+        options.input = file;
+        status = li_process_start(processes, &options, process, err);
+    }
+    variables_free(variables);
+    return status;
+}
+
+/* For li_durable_replay_program. */
+static li_status run(void *user, li_slice event, li_slice *answer, li_error *err)
+{
+    replay *r = user;
+    program_of of = { .attributes = r->attributes, .address = "", .initialization = "on-demand", .is_replay = 1 };
+    int file = memfd_create("replay", MFD_CLOEXEC);
+    program_code code = { NULL, { NULL } };
+    li_process *process = NULL;
+    unsigned seconds;
+    li_status status;
+    const char *why;
+    int is_over;
+
+    of.info.size = sizeof of.info;
+    status = li_function_describe(r->g->engine, r->function, r->function_len, NULL, 0, &of.info, err);
+    if (status == LI_OK && (file < 0 || pwrite(file, event.ptr, event.len, 0) != (ssize_t)event.len))
+        status = fail(err, LI_E_IO, strerror(errno));
+    if (status == LI_OK && (why = program_find(r->h, &of, &code, NULL, err)) != NULL)
+        status = why == err->text ? LI_E_INVALID : fail(err, LI_E_NOTSUP, why);
+    if (status == LI_OK)
+        status = start(r, &of, file, &process, err);
+    if (status == LI_OK) {
+        seconds = START_S + of.info.timeout_ms / 1000;
+        is_over = wait_for_end(r, seconds);
+        li_process_free(process);        /* nothing is told from here on */
+        if (!is_over)
+            snprintf(r->last, sizeof r->last, "it has not ended within %u seconds", seconds);
+        status = read_answer(r, file, answer, err);
+    }
+    program_forget(&code);
+    if (file >= 0)
+        close(file);
+    return status;
+}
+
+/* ---- a thread for each, and one program at a time: others wait, and are as many as their clients have connections */
+
+static void *work(void *user)
+{
+    static pthread_mutex_t one = PTHREAD_MUTEX_INITIALIZER;
+    li_error err = LI_ERROR_INIT;
+    replay *r = user;
+    li_status status;
+
+    pthread_mutex_lock(&one);
+    status = li_function_get_attributes(r->g->engine, r->function, r->function_len, NULL, 0, take_attributes, r, &err);
+    if (status == LI_OK)
+        status = li_durable_replay_program(r->g->engine, r->function, r->function_len, r->history, r->history_len, run, r, &err);
+    pthread_mutex_unlock(&one);
+    r->g->n_requests--;
+    r->done(r->done_user, status, &err);
+    pthread_mutex_destroy(&r->lock);
+    pthread_cond_destroy(&r->ended);
+    cJSON_Delete(r->attributes);
+    free(r->answer);
+    free(r);
+    return NULL;
+}
+
+void replay_begin(void *user, li_slice function, li_slice history, void (*done)(void *done_user, li_status status, const li_error *err), void *done_user)
+{
+    replay *r = calloc(1, sizeof *r + function.len + history.len);
+    li_error err = LI_ERROR_INIT;
+    host *h = user;
+    pthread_t thread;
+
+    if (r) {
+        r->h = h;
+        r->function = memcpy(r + 1, function.ptr, function.len);
+        r->function_len = function.len;
+        r->history = memcpy(r->function + function.len, history.ptr, history.len);
+        r->history_len = history.len;
+        r->done = done;
+        r->done_user = done_user;
+        pthread_mutex_init(&r->lock, NULL);
+        pthread_cond_init(&r->ended, NULL);
+        pthread_mutex_lock(&h->lock);
+        r->g = h->current;
+        r->g->n_requests++;              /* it stays for so long */
+        pthread_mutex_unlock(&h->lock);
+        if (pthread_create(&thread, NULL, work, r) == 0) {
+            pthread_detach(thread);
+            return;
+        }
+        r->g->n_requests--;
+        free(r);
+    }
+    fail(&err, LI_E_NOMEM, "no memory for a replay");
+    done(done_user, LI_E_NOMEM, &err);
+}

@@ -1,0 +1,144 @@
+/* workers.c - handlers of modules in processes of their own: this program again, with one environment of a function inside. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <lambdainvoke/process.h>
+
+#include "server/runtime/programs.h"
+
+/* The handler of a symbol of a module; the same one serves all generations. */
+struct worker_kind {
+    worker_kind *next;
+    const char *file;
+    char symbol[136];
+    li_executor executor;
+};
+
+/* ---- a handler here that asks one there */
+
+static int32_t init(li_init *of, void *user, void **environment)
+{
+    const li_executor *there = &((worker_kind *)user)->executor;
+
+    return there->ops->init(there->self, of, environment);
+}
+
+static int32_t handle(li_invocation *invocation, void *environment, void *user)
+{
+    const li_executor *there = &((worker_kind *)user)->executor;
+
+    return there->ops->run(there->self, invocation, environment);
+}
+
+static void end(void *environment, void *user, int32_t reason)
+{
+    const li_executor *there = &((worker_kind *)user)->executor;
+
+    there->ops->retire(there->self, environment, reason);
+}
+
+/* ---- which */
+
+typedef struct search {
+    host *h;
+    li_engine *engine;
+    const char *file;
+    li_status status;
+    li_error *err;
+} search;
+
+static worker_kind *find(host *h, const char *file, const char *symbol, li_error *err)
+{
+    const char *const arguments[] = { "/proc/self/exe", "--worker", file, symbol, NULL };
+    li_processes *processes = programs_watch(h, err);
+    worker_kind *kind = h->worker_kinds;
+
+    while (kind && (strcmp(kind->symbol, symbol) != 0 || strcmp(kind->file, file) != 0))
+        kind = kind->next;
+    if (kind || !processes)
+        return kind;
+    kind = calloc(1, sizeof *kind);
+    if (!kind || li_workers_new(processes, arguments, &kind->executor, err) != LI_OK) {
+        free(kind);
+        return NULL;
+    }
+    kind->file = file;
+    snprintf(kind->symbol, sizeof kind->symbol, "%s", symbol);
+    kind->next = h->worker_kinds;
+    h->worker_kinds = kind;
+    return kind;
+}
+
+static int is_known(const host *h, const char *symbol, const char *file)
+{
+    const worker_kind *kind = h->worker_kinds;
+
+    while (kind && (strcmp(kind->symbol, symbol) != 0 || strcmp(kind->file, file) == 0))
+        kind = kind->next;
+    return kind != NULL;
+}
+
+/* A function whose handler has come with this module, and not with one before. */
+static void take(void *user, const li_function_info *info)
+{
+    search *s = user;
+    const char *symbol = info->binding + 2;
+    worker_kind *kind;
+
+    if (s->status != LI_OK || !info->is_bound || strncmp(info->binding, "c:", 2) != 0 || is_known(s->h, symbol, s->file))
+        return;
+    kind = find(s->h, s->file, symbol, s->err);
+    s->status = kind ? li_handler_register(s->engine, symbol, LI_Z, handle, init, end, kind) : LI_E_NOMEM;
+}
+
+li_status workers_take(host *h, li_engine *engine, const char *file, li_error *err)
+{
+    search s = { h, engine, file, LI_OK, err };
+
+    li_function_each(engine, NULL, 0, SIZE_MAX, take, &s);
+    return s.status;
+}
+
+void workers_free(host *h)
+{
+    worker_kind *kind;
+
+    while ((kind = h->worker_kinds) != NULL) {
+        h->worker_kinds = kind->next;
+        li_workers_free(&kind->executor);
+        free(kind);
+    }
+}
+
+/* ---- there: lambdainvoked --worker FILE SYMBOL NAME */
+
+int worker_run(char **argv)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    li_error err = LI_ERROR_INIT;
+    char binding[140];
+    li_engine *engine;
+    li_module module;
+    li_status status;
+
+    options.logger = li_worker_logger();
+    if (module_load(argv[2], &module) != 0)
+        return 1;
+    status = li_engine_new(&engine, &options, &err);
+    if (status == LI_OK) {
+        li_services_add(engine, NULL);
+        li_config_set(engine, "local_queues.auto", 1, NULL);
+        status = module(engine, &err);
+    }
+    snprintf(binding, sizeof binding, "c:%s", argv[3]);
+    spec.name = li_z(argv[4]);
+    spec.binding = li_z(binding);
+    if (status == LI_OK)
+        status = li_function_create(engine, &spec, NULL, &err);
+    if (status == LI_OK || status == LI_E_CONFLICT)      /* it may be the module's own */
+        return li_worker_main(engine, argv[4], LI_Z);
+    log_line(LI_LOG_ERROR, "%s: %s", argv[2], err.text);
+    return 1;
+}

@@ -1,0 +1,316 @@
+/* batch.c - what waits becomes the arguments of one transaction: an array for each column. */
+#include <string.h>
+
+#include "base/tail.h"
+#include "storage/postgres/postgres.h"
+
+/* Where the arguments of each statement begin in q->batch.arrays. */
+enum { OF_PUT = 0, OF_KEYED = 10, OF_RESOLVE = 21, OF_END = 25, OF_DELAY = 27, OF_ASIDE = 34, OF_SETTINGS = 36, OF_APPEND = 41 };
+
+void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
+{
+    uint64_t bytes = 0;
+    size_t n = 0;
+    lii_pg_request **link = &b->requests;
+    lii_pg_event **end = &b->changes;
+
+    while (q->locked.first && (b->n_requests == 0 || (n + q->locked.first->n <= LII_PG_BATCH &&
+                                                      bytes + q->locked.first->bytes <= LII_PG_BATCH_BYTES))) {
+        *link = q->locked.first;
+        n += (*link)->n;
+        bytes += (*link)->bytes;
+        q->locked.first = (*link)->next;
+        link = &(*link)->next;
+        b->n_requests++;
+    }
+    *link = NULL;
+    if (!q->locked.first)
+        q->locked.last = NULL;
+    *end = q->locked.again;
+    q->locked.again = NULL;
+    while (*end)
+        end = &(*end)->next;
+    for (n = 0; q->locked.changed_first && n < LII_PG_BATCH; n++) {
+        *end = q->locked.changed_first;
+        q->locked.changed_first = (*end)->next;
+        end = &(*end)->next;
+    }
+    *end = NULL;
+    b->n_changes = n;
+    if (!q->locked.changed_first)
+        q->locked.changed_last = NULL;
+}
+
+/* Start a call, with its arrays. types: a letter for each, n number, u id, b bytes. */
+static lii_buf *begin_call(lii_pg *q, lii_pg_batch *b, int sql, int first, const char *types)
+{
+    int i;
+
+    lii_pg_call_init(&b->calls[b->n_calls++], sql);
+    for (i = 0; types[i]; i++)
+        lii_pg_array_begin(&q->batch.arrays[first + i], types[i] == 'n' ? LII_PG_INT8 : types[i] == 'u' ? LII_PG_UUID : LII_PG_BYTEA);
+    return &q->batch.arrays[first];
+}
+
+static li_status end_call(lii_pg *q, lii_pg_batch *b, int first, int n)
+{
+    li_status status = LI_OK;
+    int i;
+
+    for (i = 0; i < n; i++) {
+        lii_pg_add_array(&b->calls[b->n_calls - 1], &q->batch.arrays[first + i]);
+        if (q->batch.arrays[first + i].status != LI_OK)
+            status = q->batch.arrays[first + i].status;
+    }
+    return status;
+}
+
+lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind)
+{
+    while (r && r->kind != kind)
+        r = r->next;
+    return r;
+}
+
+uint32_t lii_pg_lane_id(lii_pg *q, uint32_t number)
+{
+    uint32_t id;
+
+    pthread_mutex_lock(&q->lock);
+    id = q->locked.lanes[number].id;
+    pthread_mutex_unlock(&q->lock);
+    return id;
+}
+
+static void add_event(lii_pg *q, lii_buf *a, const li_queue_event *e)
+{
+    const li_event_header *h = &e->header;
+
+    lii_pg_array_add_number(&a[0], lii_pg_lane_id(q, h->lane));
+    lii_pg_array_add(&a[1], h->id.bytes, sizeof h->id.bytes);
+    lii_pg_array_add_number(&a[2], lii_pg_to_db(q, h->accepted_ms));
+    lii_pg_array_add_number(&a[3], lii_pg_to_db(q, h->due_ms));
+    lii_pg_array_add_number(&a[4], h->starts);
+    lii_pg_array_add_number(&a[5], h->function_failures);
+    lii_pg_array_add_number(&a[6], h->system_failures);
+    lii_pg_array_add_number(&a[7], lii_pg_sum(q, &h->id, e->payload, h->payload_len, e->tail, h->tail_len));
+    lii_pg_array_add(&a[8], e->payload, h->payload_len);
+    lii_pg_array_add(&a[9], h->tail_len ? e->tail : NULL, h->tail_len);
+}
+
+/* Events with an idempotency key, or those without. */
+static li_status add_puts(lii_pg *q, lii_pg_batch *b, int is_keyed)
+{
+    int is_keeping = q->host && q->host->key && q->host->keys_since, first = is_keyed ? OF_KEYED : OF_PUT, is_tried = 0, has_tail = 0;
+    lii_pg_request *r;
+    lii_buf *a = NULL;
+    li_status status;
+    li_slice key;
+    size_t i;
+    int n;
+
+    for (r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
+        for (i = 0; i < r->n; i++) {
+            const li_queue_event *e = &r->events[i];
+
+            key = is_keeping && e->header.tail_len ? lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY) : lii_slice(NULL, 0);
+            if ((key.len > 0) != is_keyed)
+                continue;
+            if (!a)
+                a = begin_call(q, b, is_keyed ? LII_PG_PUT_KEYED : LII_PG_PUT, first, is_keyed ? "nunnnnnnbbb" : "nunnnnnnbb");
+            add_event(q, a, e);
+            is_tried |= (e->header.starts | e->header.function_failures | e->header.system_failures) != 0;
+            has_tail |= e->header.tail_len != 0;
+            if (is_keyed)
+                lii_pg_array_add(&a[10], key.ptr, key.len);
+        }
+    if (!a)
+        return LI_OK;
+    status = end_call(q, b, first, is_keyed ? 11 : 10);
+    if (!is_keyed) {
+        for (n = 4; n < 7 && !is_tried; n++)
+            lii_pg_make_null(&b->calls[b->n_calls - 1], n);
+        if (!has_tail)
+            lii_pg_make_null(&b->calls[b->n_calls - 1], 9);
+        return status;
+    }
+    lii_pg_add_number(&b->calls[b->n_calls - 1], lii_pg_to_db(q, q->host->keys_since(q->host->engine)));
+    b->keys = (int)b->n_calls;
+    lii_pg_call_init(&b->calls[b->n_calls], LII_PG_KNOWN_KEYS);
+    lii_pg_add_array(&b->calls[b->n_calls], &a[0]);
+    lii_pg_add_array(&b->calls[b->n_calls], &a[1]);
+    lii_pg_add_array(&b->calls[b->n_calls++], &a[10]);
+    return status;
+}
+
+static li_status add_outcomes(lii_pg *q, lii_pg_batch *b)
+{
+    lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_RESOLVE);
+    lii_buf *a;
+
+    b->resolves = -1;
+    if (!r)
+        return LI_OK;
+    b->resolves = (int)b->n_calls;
+    a = begin_call(q, b, LII_PG_RESOLVE, OF_RESOLVE, "nnnb");
+    for (; r; r = lii_pg_next_of(r->next, LII_PG_A_RESOLVE)) {
+        lii_pg_array_add_number(&a[0], r->key);
+        lii_pg_array_add_number(&a[1], r->lease);
+        lii_pg_array_add_number(&a[2], (uint64_t)r->outcome);
+        lii_pg_array_add(&a[3], r->record, r->record_len);
+        b->n_resolves++;
+    }
+    return end_call(q, b, OF_RESOLVE, 4);
+}
+
+/* What other hosts read again when it changes. What a host sets while it starts is in its code, and so in theirs. */
+static int is_shared(lii_pg *q, li_slice table)
+{
+    static const char *const tables[] = { "function", "version", "alias", "event-config", "provisioned", "trigger", "policy", "mapping" };
+    size_t i;
+
+    for (i = 0; i < sizeof tables / sizeof tables[0] && atomic_load(&q->is_threaded); i++)
+        if (lii_slice_is(table, tables[i]))
+            return 1;
+    return 0;
+}
+
+/* Rows of executions, which hosts add to in turn. */
+static li_status add_appends(lii_pg *q, lii_pg_batch *b)
+{
+    lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);
+    uint64_t number = 0;
+    li_status status;
+    lii_buf *a;
+    size_t i;
+
+    b->appends = -1;
+    while (r && r->first == r->n)
+        r = lii_pg_next_of(r->next, LII_PG_A_WRITE);
+    if (!r)
+        return LI_OK;
+    a = begin_call(q, b, LII_PG_APPEND, OF_APPEND, "bbbnn");
+    for (; r; r = lii_pg_next_of(r->next, LII_PG_A_WRITE)) {
+        if (r->first == r->n)
+            continue;
+        r->key = ++number;
+        for (i = 0; i < r->n; i++) {
+            lii_pg_array_add(&a[0], r->changes[i].table.ptr, r->changes[i].table.len);
+            lii_pg_array_add(&a[1], r->changes[i].key.ptr, r->changes[i].key.len);
+            lii_pg_array_add(&a[2], r->changes[i].value.ptr, r->changes[i].value.len);
+            lii_pg_array_add_number(&a[3], number);
+            lii_pg_array_add_number(&a[4], i == r->first);
+        }
+    }
+    status = end_call(q, b, OF_APPEND, 5);
+    lii_pg_add_number(&b->calls[b->n_calls - 1], q->owner);
+    b->appends = (int)b->n_calls;
+    lii_pg_call_init(&b->calls[b->n_calls++], LII_PG_APPENDED);
+    for (i = 0; i < 5; i++)
+        lii_pg_add_array(&b->calls[b->n_calls - 1], &a[i]);
+    lii_pg_add_number(&b->calls[b->n_calls - 1], q->owner);
+    return status;
+}
+
+static li_status add_settings(lii_pg *q, lii_pg_batch *b)
+{
+    lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);
+    li_status status;
+    size_t i, n = 0;
+    lii_buf *a;
+
+    if (!r)
+        return LI_OK;
+    a = begin_call(q, b, LII_PG_SETTINGS, OF_SETTINGS, "bbbnn");
+    for (; r; r = lii_pg_next_of(r->next, LII_PG_A_WRITE))
+        for (i = 0; r->first == r->n && i < r->n; i++, n++) {
+            const li_store_change *c = &r->changes[i];
+
+            lii_pg_array_add(&a[0], c->table.len ? c->table.ptr : "", c->table.len);
+            lii_pg_array_add(&a[1], c->key.len ? c->key.ptr : "", c->key.len);
+            lii_pg_array_add(&a[2], c->is_removal ? NULL : c->value.len ? c->value.ptr : "", c->value.len);
+            lii_pg_array_add_number(&a[3], !is_shared(q, c->table));
+            lii_pg_array_add_number(&a[4], lii_slice_is(c->table, "message") || lii_slice_is(c->table, "outcome") ? q->owner : 0);
+        }
+    if (n == 0) {
+        b->n_calls--;
+        return LI_OK;
+    }
+    status = end_call(q, b, OF_SETTINGS, 5);
+    lii_pg_add_number(&b->calls[b->n_calls - 1], q->owner);
+    return status;
+}
+
+static lii_pg_event *next_change(lii_pg_event *e, int change)
+{
+    while (e && e->change != change)
+        e = e->next;
+    return e;
+}
+
+static li_status add_ends(lii_pg *q, lii_pg_batch *b, int change, int sql, int first)
+{
+    lii_pg_event *e = next_change(b->changes, change);
+    lii_buf *a;
+
+    if (!e)
+        return LI_OK;
+    if (change == LII_PG_ENDED)
+        b->ends = (int)b->n_calls;
+    a = begin_call(q, b, sql, first, "nn");
+    for (; e; e = next_change(e->next, change)) {
+        lii_pg_array_add_number(&a[0], e->key);
+        lii_pg_array_add_number(&a[1], e->lease);
+        b->n_ends += change == LII_PG_ENDED;
+    }
+    return end_call(q, b, first, 2);
+}
+
+static li_status add_delays(lii_pg *q, lii_pg_batch *b)
+{
+    lii_pg_event *e = next_change(b->changes, LII_PG_DELAYED);
+    lii_buf *a;
+
+    if (!e)
+        return LI_OK;
+    a = begin_call(q, b, LII_PG_DELAY, OF_DELAY, "nnnnnnn");
+    for (; e; e = next_change(e->next, LII_PG_DELAYED)) {
+        lii_pg_array_add_number(&a[0], e->key);
+        lii_pg_array_add_number(&a[1], e->lease);
+        lii_pg_array_add_number(&a[2], lii_pg_to_db(q, e->header.due_ms));
+        lii_pg_array_add_number(&a[3], e->header.starts);
+        lii_pg_array_add_number(&a[4], e->header.function_failures);
+        lii_pg_array_add_number(&a[5], e->header.system_failures);
+        lii_pg_array_add_number(&a[6], e->lost);
+    }
+    return end_call(q, b, OF_DELAY, 7);
+}
+
+/* The first call names the commit: of two copies of it one changes nothing. */
+li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
+{
+    li_status status;
+
+    b->n_calls = b->n_ends = 0;
+    b->n_resolves = 0;
+    b->ends = b->keys = -1;
+    lii_pg_call_init(&b->calls[b->n_calls++], LII_PG_FENCE);
+    lii_pg_add_number(&b->calls[0], q->batch.id);
+    lii_pg_add_number(&b->calls[0], q->batch.number + 1);
+    status = add_puts(q, b, 0);
+    if (status == LI_OK)
+        status = add_puts(q, b, 1);
+    if (status == LI_OK)
+        status = add_outcomes(q, b);
+    if (status == LI_OK)
+        status = add_settings(q, b);
+    if (status == LI_OK)
+        status = add_appends(q, b);
+    if (status == LI_OK)
+        status = add_ends(q, b, LII_PG_ENDED, LII_PG_END, OF_END);
+    if (status == LI_OK)
+        status = add_delays(q, b);
+    if (status == LI_OK)
+        status = add_ends(q, b, LII_PG_SET_ASIDE, LII_PG_ASIDE, OF_ASIDE);
+    return status;
+}

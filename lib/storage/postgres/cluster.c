@@ -1,0 +1,126 @@
+/* cluster.c - what is told of the hosts that share a database, and of how this one gets along with it. */
+#include "json/write.h"
+#include "storage/postgres/postgres.h"
+
+enum { LANES_TOLD = 100 };
+
+/* What this host runs, as a JSON object: how many events of each lane. */
+void lii_pg_write_running(lii_pg *q, lii_buf *out)
+{
+    lii_json_writer w;
+    size_t i, n = 0;
+
+    lii_json_begin(&w, out);
+    lii_json_open(&w, '{');
+    pthread_mutex_lock(&q->lock);
+    for (i = 0; i < q->locked.n_lanes && n < LANES_TOLD; i++)
+        if (q->locked.lanes[i].leased > 0) {
+            lii_json_key_text(&w, q->locked.lanes[i].name, q->locked.lanes[i].name_len);
+            lii_json_u64(&w, q->locked.lanes[i].leased);
+            n++;
+        }
+    pthread_mutex_unlock(&q->lock);
+    lii_json_close(&w, '}');
+}
+
+static lii_pg *of_store(const li_store *store)
+{
+    return store && store->ops == &lii_pg_store_ops ? store->self : NULL;
+}
+
+li_status li_postgres_cluster(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len), void *user, li_error *err)
+{
+    lii_pg *q = of_store(store);
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+    li_slice text;
+
+    if (!q)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "store", LI_Z, "not a store in PostgreSQL");
+    lii_pg_call_init(&call, LII_PG_CLUSTER);
+    pthread_mutex_lock(&q->lend.lock);
+    status = lii_pg_ask(q, &q->lend, &call, 1, &result, err);
+    pthread_mutex_unlock(&q->lend.lock);
+    if (status == LI_OK) {
+        text = lii_pg_bytes(result, 0, 0);
+        status = write(user, text.ptr, text.len);
+    }
+    lii_pg_clear(&result, 1);
+    return status;
+}
+
+void li_postgres_leave(const li_store *store)
+{
+    lii_pg *q = of_store(store);
+
+    if (q)
+        atomic_store(&q->is_leaving, 1);
+}
+
+void li_postgres_continue(const li_store *store, const li_store *before)
+{
+    lii_pg *q = of_store(store), *old = of_store(before);
+    uint64_t late;
+
+    if (!q || !old || q == old)
+        return;
+    atomic_fetch_add(&q->told.commits, atomic_exchange(&old->told.commits, 0));
+    atomic_fetch_add(&q->told.commit_ms, atomic_exchange(&old->told.commit_ms, 0));
+    atomic_fetch_add(&q->told.looked_up, atomic_exchange(&old->told.looked_up, 0));
+    pthread_mutex_lock(&old->lock);
+    late = old->locked.late;
+    old->locked.late = 0;
+    pthread_mutex_unlock(&old->lock);
+    pthread_mutex_lock(&q->lock);
+    q->locked.late += late;
+    pthread_mutex_unlock(&q->lock);
+}
+
+li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len), void *user)
+{
+    lii_pg *q = of_store(store);
+    uint64_t late, silent_ms, events, oldest_ms = 0, now_ms;
+    li_status status;
+    lii_buf out;
+    size_t i;
+
+    if (!q)
+        return LI_E_INVALID;
+    now_ms = q->host ? q->host->now_ms(q->host->engine) : 0;
+    pthread_mutex_lock(&q->lock);
+    late = q->locked.late;
+    events = q->locked.events;
+    for (i = 0; i < q->locked.n_lanes; i++) {
+        uint64_t since_ms = q->locked.lanes[i].oldest_ms;
+
+        if (since_ms && since_ms < now_ms && now_ms - since_ms > oldest_ms)
+            oldest_ms = now_ms - since_ms;
+    }
+    silent_ms = atomic_load(&q->is_threaded) ? lii_pg_clock_ms() - q->locked.alive_ms : 0;
+    pthread_mutex_unlock(&q->lock);
+    lii_buf_init(&out, &q->allocator);
+    {
+        const struct {
+            const char *name, *type, *help;
+            uint64_t value;
+        } rows[] = {
+            { "events", "gauge", "accepted events of all hosts that have not ended", events },
+            { "oldest_event_seconds", "gauge", "since the first of them was accepted", oldest_ms / 1000 },
+            { "commits_total", "counter", "transactions that wrote events and settings", atomic_load(&q->told.commits) },
+            { "commit_milliseconds_total", "counter", "how long they took", atomic_load(&q->told.commit_ms) },
+            { "commits_looked_up_total", "counter", "transactions whose answer did not come", atomic_load(&q->told.looked_up) },
+            { "late_ends_total", "counter", "ends of events that another host had taken over", late },
+            { "silent_seconds", "gauge", "since the last sign of life that was written", silent_ms / 1000 },
+            { "dead_rows", "gauge", "ended events that are not cleaned away yet", atomic_load(&q->told.dead_rows) },
+            { "oldest_snapshot_seconds", "gauge", "age of the transaction that keeps them", atomic_load(&q->told.snapshot_s) },
+        };
+
+        for (i = 0; i < sizeof rows / sizeof rows[0]; i++)
+            lii_buf_addf(&out, "# HELP lambdainvoke_database_%s %s\n# TYPE lambdainvoke_database_%s %s\nlambdainvoke_database_%s %llu\n",
+                         rows[i].name, rows[i].help, rows[i].name, rows[i].type, rows[i].name, (unsigned long long)rows[i].value);
+    }
+    status = out.status == LI_OK ? write(user, out.data, out.len) : out.status;
+    lii_buf_fini(&out);
+    return status;
+}

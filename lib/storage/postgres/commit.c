@@ -1,0 +1,417 @@
+/* commit.c - whatever waits becomes one transaction: puts, outcomes and settings, whose callers are answered, and ends and delays.
+ *
+ * One commit is under way at a time, and what comes meanwhile gathers for the next. Each has a number, which it writes into a row of
+ * ours. When no answer comes, that row tells whether the commit is there; it is sent again only if it is not. Ends and delays name
+ * their lease, so that writing them twice does nothing. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/list.h"
+#include "storage/postgres/postgres.h"
+
+void lii_pg_ask_locked(lii_pg *q, lii_pg_request *r)
+{
+    LII_LIST_ADD(q->locked.first, q->locked.last, r);
+    q->locked.asked++;
+    pthread_cond_broadcast(&q->work);
+}
+
+void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e)
+{
+    LII_LIST_ADD(q->locked.changed_first, q->locked.changed_last, e);
+    q->locked.changed++;
+    pthread_cond_broadcast(&q->work);
+}
+
+/* ---- written, or not */
+
+/* Lanes that have no row yet get one. */
+static li_status name_lanes(lii_pg *q, const lii_pg_batch *b)
+{
+    const lii_pg_request *r;
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+    lii_pg_lane *lane;
+    size_t i;
+
+    for (r = b->requests; r; r = r->next)
+        for (i = 0; r->kind == LII_PG_A_PUT && i < r->n; i++) {
+            if (lii_pg_lane_id(q, r->events[i].header.lane) != 0)
+                continue;
+            lii_pg_call_init(&call, LII_PG_LANE);
+            pthread_mutex_lock(&q->lock);
+            lane = &q->locked.lanes[r->events[i].header.lane];
+            lii_pg_add_bytes(&call, lane->name, lane->name_len);     /* stays where it is */
+            pthread_mutex_unlock(&q->lock);
+            status = lii_pg_ask(q, &q->commit, &call, 1, &result, NULL);
+            if (status == LI_OK) {
+                pthread_mutex_lock(&q->lock);
+                q->locked.lanes[r->events[i].header.lane].id = (uint32_t)lii_pg_number(result, 0, 0);
+                pthread_mutex_unlock(&q->lock);
+            }
+            lii_pg_clear(&result, 1);
+            if (status != LI_OK)
+                return status == LI_E_UNKNOWN ? LI_E_IO : status;
+        }
+    return LI_OK;
+}
+
+li_status lii_pg_new_number(lii_pg *q)
+{
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+
+    if (q->batch.id != 0)
+        return LI_OK;
+    lii_pg_call_init(&call, LII_PG_NEW_BATCH);
+    status = lii_pg_ask(q, &q->commit, &call, 1, &result, NULL);
+    if (status == LI_OK) {
+        q->batch.id = lii_pg_number(result, 0, 0);
+        q->batch.number = 0;
+    }
+    lii_pg_clear(&result, 1);
+    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+}
+
+/* An event that another host had accepted before us is not stored again: its submitter learns the known id. */
+static void note_known(lii_pg *q, const lii_pg_batch *b, const PGresult *found)
+{
+    li_id id;
+    int i;
+
+    for (i = 0; i < PQntuples(found); i++) {
+        li_slice key = lii_pg_bytes(found, i, 1), mine = lii_pg_bytes(found, i, 2);
+        const lii_pg_request *r;
+        size_t k;
+
+        memcpy(id.bytes, lii_pg_bytes(found, i, 3).ptr, sizeof id.bytes);
+        for (r = b->requests; r; r = r->next)
+            for (k = 0; r->kind == LII_PG_A_PUT && k < r->n; k++) {
+                const li_event_header *h = &r->events[k].header;
+
+                if (memcmp(h->id.bytes, mine.ptr, sizeof h->id.bytes) != 0)
+                    continue;
+                q->host->key(q->host->engine, h->lane, key.ptr, key.len, &id, lii_pg_from_db(q, lii_pg_number(found, i, 4)));
+                pthread_mutex_lock(&q->lock);
+                lii_pg_leave_locked(q, h);
+                pthread_mutex_unlock(&q->lock);
+            }
+    }
+}
+
+/* What another host was first to add to is as it left it, and whoever asked decides again. */
+static void note_appended(const lii_pg_batch *b, const PGresult *found)
+{
+    lii_pg_request *r;
+    int i;
+
+    for (r = b->requests; r; r = r->next) {
+        if (r->kind != LII_PG_A_WRITE || r->first == r->n)
+            continue;
+        for (i = 0; i < PQntuples(found) && lii_pg_number(found, i, 0) != r->key; i++)
+            continue;
+        r->status = i < PQntuples(found) ? LI_OK : LI_E_CONFLICT;
+    }
+}
+
+/* The commit is there, and its answer was lost. */
+static void ask_for_known(lii_pg *q, const lii_pg_batch *b)
+{
+    PGresult *found;
+
+    if (b->appends >= 0) {
+        if (lii_pg_ask(q, &q->commit, &b->calls[b->appends], 1, &found, NULL) == LI_OK)
+            note_appended(b, found);
+        lii_pg_clear(&found, 1);
+    }
+    if (b->keys >= 0) {
+        if (lii_pg_ask(q, &q->commit, &b->calls[b->keys], 1, &found, NULL) == LI_OK)
+            note_known(q, b, found);
+        lii_pg_clear(&found, 1);
+    }
+}
+
+/* Each outcome whose lease was lost is told so. */
+static void note_results(lii_pg *q, lii_pg_batch *b, PGresult **results)
+{
+    lii_pg_request *r;
+    int i;
+
+    if (b->keys >= 0)
+        note_known(q, b, results[b->keys]);
+    if (b->appends >= 0)
+        note_appended(b, results[b->appends]);
+    if (b->resolves >= 0 && PQntuples(results[b->resolves]) < b->n_resolves)
+        for (r = lii_pg_next_of(b->requests, LII_PG_A_RESOLVE); r; r = lii_pg_next_of(r->next, LII_PG_A_RESOLVE)) {
+            const PGresult *found = results[b->resolves];
+
+            for (i = 0; i < PQntuples(found) && lii_pg_number(found, i, 0) != r->key; i++)
+                continue;
+            r->status = i < PQntuples(found) ? LI_OK : LI_E_NOT_FOUND;
+        }
+    if (b->ends >= 0) {
+        uint64_t n = (uint64_t)strtoull(PQcmdTuples(results[b->ends]), NULL, 10);
+
+        pthread_mutex_lock(&q->lock);
+        q->locked.late += b->n_ends - n;
+        pthread_mutex_unlock(&q->lock);
+    }
+}
+
+static li_status send_batch(lii_pg *q, lii_pg_batch *b)
+{
+    PGresult *results[LII_PG_CALLS];
+    li_status status = lii_pg_new_number(q);
+    uint64_t began_ms;
+
+    if (status == LI_OK)
+        status = name_lanes(q, b);
+    if (status != LI_OK)
+        return status;
+    status = lii_pg_batch_build(q, b);
+    if (status != LI_OK)
+        return status;
+    if (b->n_calls == 1)
+        return LI_OK;
+    began_ms = lii_pg_clock_ms();
+    status = lii_pg_ask(q, &q->commit, b->calls, b->n_calls, results, NULL);
+    if (status == LI_OK) {
+        q->batch.number++;
+        atomic_fetch_add(&q->told.commits, 1);
+        atomic_fetch_add(&q->told.commit_ms, lii_pg_clock_ms() - began_ms);
+        note_results(q, b, results);
+    } else if (results[0] && (lii_pg_is_error(results[0], "22012") || lii_pg_is_error(results[0], "25006"))) {
+        if (lii_pg_is_error(results[0], "25006"))
+            lii_pg_disconnect(&q->commit);       /* it only reads: there may be another that writes */
+        status = LI_E_UNKNOWN;
+    }
+    lii_pg_clear(results, b->n_calls);
+    return status;
+}
+
+/* Is the commit there whose answer did not come? */
+static li_status look_up(lii_pg *q, int *is_there)
+{
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+    uint64_t number;
+
+    *is_there = 0;
+    atomic_fetch_add(&q->told.looked_up, 1);
+    lii_pg_call_init(&call, LII_PG_LOOK_UP);
+    lii_pg_add_number(&call, q->batch.id);
+    status = lii_pg_ask(q, &q->commit, &call, 1, &result, NULL);
+    if (status == LI_OK && PQntuples(result) == 0) {
+        q->batch.id = 0;         /* our row is gone: nobody has looked for days */
+    } else if (status == LI_OK) {
+        number = lii_pg_number(result, 0, 0);
+        *is_there = number > q->batch.number;
+        q->batch.number = number;
+    }
+    lii_pg_clear(&result, 1);
+    return status;
+}
+
+/* 0: the queue is being closed. */
+int lii_pg_pause(lii_pg *q, unsigned ms)
+{
+    struct timespec until;
+    int is_stopping;
+
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_nsec += (long)(ms % 1000) * 1000000;
+    until.tv_sec += (time_t)(ms / 1000) + until.tv_nsec / 1000000000;
+    until.tv_nsec %= 1000000000;
+    pthread_mutex_lock(&q->lock);
+    while (!q->locked.is_stopping && pthread_cond_timedwait(&q->work, &q->lock, &until) != ETIMEDOUT)
+        continue;
+    is_stopping = q->locked.is_stopping;
+    pthread_mutex_unlock(&q->lock);
+    return !is_stopping;
+}
+
+/* Whoever waits learns of a failure in time; the first that fails has patience, since servers fail over, those after it have none. */
+static li_status write_batch(lii_pg *q, lii_pg_batch *b)
+{
+    li_status status;
+    int is_there;
+
+    for (;;) {
+        status = LI_OK;
+        if (q->batch.is_doubted) {
+            status = look_up(q, &is_there);
+            q->batch.is_doubted = status != LI_OK;
+            if (status == LI_OK && is_there && b->n_calls > 0) {
+                ask_for_known(q, b);
+                break;
+            }
+        }
+        if (status == LI_OK) {
+            status = send_batch(q, b);
+            q->batch.is_doubted = status == LI_E_UNKNOWN;
+            if (status == LI_OK || (q->commit.conn && !q->batch.is_doubted))
+                break;           /* done, or the server has refused it */
+        }
+        if (q->batch.failing_ms == 0)
+            q->batch.failing_ms = lii_pg_clock_ms();
+        if (lii_pg_clock_ms() - q->batch.failing_ms > LII_PG_PATIENCE_MS || !lii_pg_pause(q, LII_PG_AGAIN_MS))
+            return q->batch.is_doubted && b->n_calls > 0 ? LI_E_UNKNOWN : LI_E_IO;
+    }
+    if (status == LI_OK)
+        q->batch.failing_ms = 0;
+    return status;
+}
+
+/* ---- answered */
+
+/* Something waits in the lane from now on. With the lock. */
+static void lower_locked(const lii_pg *q, lii_pg_lane *lane, uint64_t due_ms, int is_new)
+{
+    uint64_t due = lii_pg_to_db(q, due_ms);
+
+    if (lane->is_due_known && due_ms < lane->next_due)
+        lane->next_due = due_ms;
+    if (due < lane->from_due || (due == lane->from_due && !is_new)) {
+        lane->from_due = due;
+        lane->from_key = 0;
+    }
+}
+
+static void settle_put_locked(lii_pg *q, const lii_pg_request *r)
+{
+    size_t i;
+
+    for (i = 0; i < r->n; i++) {
+        const li_event_header *h = &r->events[i].header;
+        lii_pg_lane *lane = &q->locked.lanes[h->lane];
+
+        if (r->status == LI_OK) {
+            lower_locked(q, lane, h->due_ms, 1);
+            continue;
+        }
+        lii_pg_leave_locked(q, h);
+    }
+}
+
+/* Changes are over when they are written; others are tried again. */
+static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
+{
+    uint64_t now_ms = q->host ? q->host->now_ms(q->host->engine) : 0;
+    lii_pg_event *e, *next;
+    uint32_t lane;
+    int is_due;
+
+    if (status != LI_OK) {
+        pthread_mutex_lock(&q->lock);
+        q->locked.again = b->changes;
+        pthread_mutex_unlock(&q->lock);
+        return;
+    }
+    for (e = b->changes; e; e = next) {
+        next = e->next;
+        lane = e->header.lane;
+        is_due = e->change == LII_PG_DELAYED && e->header.due_ms <= now_ms;
+        if (e->change == LII_PG_DELAYED) {
+            pthread_mutex_lock(&q->lock);
+            lower_locked(q, &q->locked.lanes[lane], e->header.due_ms, 0);
+            pthread_mutex_unlock(&q->lock);
+        }
+        lii_free(&q->allocator, e);
+        if (is_due && q->host && !q->is_closing)
+            q->host->wake(q->host->engine, lane);    /* it may have looked before this was there */
+    }
+}
+
+static _Thread_local int is_answering;       /* this thread is in a callback: it cannot wait for that to end */
+
+/* With the turn, which ends before anybody is called: who is called may ask for another. */
+static void commit(lii_pg *q)
+{
+    li_status status = LI_OK;
+    lii_pg_request *r, *next;
+    lii_pg_batch b;
+
+    memset(&b, 0, sizeof b);
+    pthread_mutex_lock(&q->lock);
+    lii_pg_batch_take_locked(q, &b);
+    pthread_mutex_unlock(&q->lock);
+    if (b.requests || b.changes)
+        status = write_batch(q, &b);
+    for (r = b.requests; r; r = r->next)
+        if (status != LI_OK || (r->kind != LII_PG_A_RESOLVE && (r->kind != LII_PG_A_WRITE || r->first == r->n)))
+            r->status = status;
+    settle_changes(q, &b, status);
+    pthread_mutex_lock(&q->lock);
+    for (r = b.requests; r; r = r->next)
+        if (r->kind == LII_PG_A_PUT)
+            settle_put_locked(q, r);
+    q->locked.is_committing = 0;
+    q->locked.settled += b.n_requests;
+    q->locked.written += b.n_changes;
+    pthread_cond_broadcast(&q->idle);
+    pthread_mutex_unlock(&q->lock);
+    is_answering++;
+    for (r = b.requests; r; r = next) {
+        next = r->next;
+        r->done(r->user, r->status);
+        lii_free(&q->allocator, r);
+    }
+    is_answering--;
+    pthread_mutex_lock(&q->lock);
+    q->locked.answered += b.n_requests;
+    pthread_cond_broadcast(&q->idle);
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* One more commit, or the wait for one that is under way. With the lock, which is open meanwhile. */
+void lii_pg_turn_locked(lii_pg *q)
+{
+    if (q->locked.is_committing || (!q->locked.first && !q->locked.changed_first && !q->locked.again)) {
+        pthread_cond_wait(&q->idle, &q->lock);
+        return;
+    }
+    q->locked.is_committing = 1;
+    pthread_mutex_unlock(&q->lock);
+    commit(q);
+    pthread_mutex_lock(&q->lock);
+}
+
+void lii_pg_flush(lii_pg *q)
+{
+    uint64_t asked, changed;
+
+    pthread_mutex_lock(&q->lock);
+    asked = q->locked.asked;
+    changed = q->locked.changed;
+    while (q->locked.settled < asked || q->locked.written < changed)
+        lii_pg_turn_locked(q);
+    while (q->locked.answered < asked && !is_answering)
+        pthread_cond_wait(&q->idle, &q->lock);
+    pthread_mutex_unlock(&q->lock);
+}
+
+void *lii_pg_committer(void *user)
+{
+    lii_pg *q = user;
+
+    pthread_mutex_lock(&q->lock);
+    while (!q->locked.is_stopping) {
+        if (q->locked.first || q->locked.changed_first) {
+            lii_pg_turn_locked(q);
+        } else if (q->locked.again) {
+            pthread_mutex_unlock(&q->lock);
+            lii_pg_pause(q, LII_PG_CHANGES_MS);
+            pthread_mutex_lock(&q->lock);
+            if (q->locked.again)
+                lii_pg_turn_locked(q);
+        } else {
+            pthread_cond_wait(&q->work, &q->lock);
+        }
+    }
+    pthread_mutex_unlock(&q->lock);
+    return NULL;
+}

@@ -1,0 +1,216 @@
+/* credit.c - reserved concurrency is one number for all hosts: its credits are rows, which a host borrows for a moment.
+ *
+ * Whoever has none left asks for one, then for two, four and so on. A moment later it gives back what no handler uses; and, when
+ * others wait, what its handlers use, as they end. A host that has given no sign of life for half a TTL has no credits: its own end
+ * with their last handler, before anybody else gets them. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "storage/postgres/postgres.h"
+
+enum { MOMENT_MS = 100, REFUSED_MS = 30 };
+
+static lii_pg_credit *credit_of(lii_pg *q, const char *function)
+{
+    size_t i, cap = q->lending.cap ? 2 * q->lending.cap : 8;
+    lii_pg_credit *credits;
+
+    for (i = 0; i < q->lending.n; i++)
+        if (strcmp(q->lending.credits[i].name, function) == 0)
+            return &q->lending.credits[i];
+    if (q->lending.n == q->lending.cap) {
+        credits = lii_realloc(&q->allocator, q->lending.credits, cap * sizeof *credits);
+        if (!credits)
+            return NULL;
+        q->lending.credits = credits;
+        q->lending.cap = cap;
+    }
+    credits = &q->lending.credits[q->lending.n++];
+    memset(credits, 0, sizeof *credits);
+    snprintf(credits->name, sizeof credits->name, "%s", function);
+    credits->next = 1;
+    return credits;
+}
+
+/* Our number; 0: others may hold us for dead. What was borrowed under another number is theirs. */
+static uint64_t living_host(lii_pg *q)
+{
+    uint64_t host;
+    size_t i;
+
+    pthread_mutex_lock(&q->lock);
+    host = !atomic_load(&q->is_threaded) || lii_pg_clock_ms() - q->locked.alive_ms <= q->ttl_ms / 2 ? q->locked.id : 0;
+    pthread_mutex_unlock(&q->lock);
+    if (host != 0 && host != q->lending.host) {
+        for (i = 0; i < q->lending.n; i++) {
+            q->host->lend(q->host->engine, q->lending.credits[i].name, 0);
+            q->lending.credits[i].held = 0;
+        }
+        q->lending.host = host;
+    }
+    return host;
+}
+
+static void add_function(lii_pg_call *call, int sql, const lii_pg_credit *c)
+{
+    lii_pg_call_init(call, sql);
+    lii_pg_add_bytes(call, c->name, strlen(c->name));
+}
+
+static li_status ask_for_more(lii_pg *q, lii_pg_credit *c, uint64_t reserved, uint64_t timeout_ms, uint64_t *n)
+{
+    PGresult *results[2];
+    lii_pg_call calls[2];
+    li_status status;
+
+    add_function(&calls[0], LII_PG_CREDITS, c);
+    lii_pg_add_number(&calls[0], reserved);
+    add_function(&calls[1], LII_PG_BORROW, c);
+    lii_pg_add_number(&calls[1], reserved);
+    lii_pg_add_number(&calls[1], q->lending.host);
+    lii_pg_add_number(&calls[1], timeout_ms);
+    lii_pg_add_number(&calls[1], c->next);
+    if (c->made >= reserved)
+        status = lii_pg_ask(q, &q->lend, &calls[1], 1, &results[1], NULL);
+    else
+        status = lii_pg_ask(q, &q->lend, calls, 2, results, NULL);
+    *n = status == LI_OK ? (uint64_t)PQntuples(results[1]) : 0;
+    if (c->made < reserved)
+        lii_pg_clear(results, 1);
+    lii_pg_clear(&results[1], 1);
+    if (status == LI_OK && c->made < reserved)
+        c->made = reserved;
+    return status;
+}
+
+static void tell_want(lii_pg *q, const lii_pg_credit *c)
+{
+    PGresult *result;
+    lii_pg_call call;
+
+    add_function(&call, LII_PG_WANT, c);
+    lii_pg_add_number(&call, q->lending.host);
+    lii_pg_ask(q, &q->lend, &call, 1, &result, NULL);
+    lii_pg_clear(&result, 1);
+}
+
+void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms)
+{
+    lii_pg *q = self;
+    lii_pg_credit *c;
+    uint64_t n = 0;
+    li_status status;
+
+    pthread_mutex_lock(&q->lend.lock);
+    c = living_host(q) ? credit_of(q, function) : NULL;
+    if (c && lii_pg_clock_ms() >= c->again_ms) {
+        status = ask_for_more(q, c, reserved, timeout_ms, &n);
+        c->is_doubted |= status != LI_OK;
+        if (n > 0) {
+            c->held += n;
+            c->next *= 2;
+            q->host->lend(q->host->engine, c->name, c->held);
+        } else {
+            if (status == LI_OK)
+                tell_want(q, c);
+            c->again_ms = lii_pg_clock_ms() + REFUSED_MS;
+        }
+        pthread_cond_signal(&q->lending.work);
+    }
+    pthread_mutex_unlock(&q->lend.lock);
+}
+
+static void give_back(lii_pg *q, lii_pg_credit *c)
+{
+    uint64_t used = q->host->lend(q->host->engine, c->name, 0);
+    PGresult *result;
+    lii_pg_call call;
+
+    c->held = used < c->held ? used : c->held;
+    c->next = 1;
+    add_function(&call, LII_PG_GIVE_BACK, c);
+    lii_pg_add_number(&call, q->lending.host);
+    lii_pg_add_number(&call, c->held);
+    c->is_doubted = lii_pg_ask(q, &q->lend, &call, 1, &result, NULL) != LI_OK;
+    if (!c->is_doubted && lii_pg_number(result, 0, 0) != 0)
+        c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS;       /* it is their turn */
+    else if (c->held > 0)
+        q->host->lend(q->host->engine, c->name, c->held);
+    lii_pg_clear(&result, 1);
+}
+
+static int has_any(const lii_pg *q)
+{
+    size_t i;
+
+    for (i = 0; i < q->lending.n; i++)
+        if (q->lending.credits[i].held > 0 || q->lending.credits[i].is_doubted)
+            return 1;
+    return 0;
+}
+
+static void give_back_all(lii_pg *q)
+{
+    uint64_t host = living_host(q);
+    size_t i;
+
+    for (i = 0; i < q->lending.n; i++) {
+        lii_pg_credit *c = &q->lending.credits[i];
+
+        if (host == 0)
+            q->host->lend(q->host->engine, c->name, 0);
+        else if (c->held > 0 || c->is_doubted)
+            give_back(q, c);
+    }
+}
+
+void lii_pg_give_back(lii_pg *q)
+{
+    pthread_mutex_lock(&q->lend.lock);
+    give_back_all(q);
+    pthread_mutex_unlock(&q->lend.lock);
+}
+
+void lii_pg_lending_end(lii_pg *q)
+{
+    PGresult *result;
+    lii_pg_call call;
+    size_t i;
+
+    pthread_mutex_lock(&q->lend.lock);
+    for (i = 0; i < q->lending.n; i++) {
+        add_function(&call, LII_PG_GIVE_BACK, &q->lending.credits[i]);
+        lii_pg_add_number(&call, q->lending.host);
+        lii_pg_add_number(&call, 0);
+        if (q->lending.credits[i].held > 0 || q->lending.credits[i].is_doubted) {
+            lii_pg_ask(q, &q->lend, &call, 1, &result, NULL);
+            lii_pg_clear(&result, 1);
+        }
+    }
+    q->lending.n = 0;
+    pthread_mutex_unlock(&q->lend.lock);
+}
+
+void *lii_pg_lender(void *user)
+{
+    lii_pg *q = user;
+    struct timespec until;
+
+    pthread_mutex_lock(&q->lend.lock);
+    while (!q->lending.is_stopping) {
+        if (!has_any(q)) {
+            pthread_cond_wait(&q->lending.work, &q->lend.lock);
+            continue;
+        }
+        clock_gettime(CLOCK_MONOTONIC, &until);
+        until.tv_nsec += MOMENT_MS * 1000000;
+        until.tv_sec += until.tv_nsec / 1000000000;
+        until.tv_nsec %= 1000000000;
+        while (!q->lending.is_stopping && pthread_cond_timedwait(&q->lending.work, &q->lend.lock, &until) != ETIMEDOUT)
+            continue;
+        give_back_all(q);
+    }
+    pthread_mutex_unlock(&q->lend.lock);
+    return NULL;
+}

@@ -1,0 +1,273 @@
+/* lanes.c - lanes by name, by our number and by the database's; what is in them, and which keys their events had. */
+#include <poll.h>
+#include <string.h>
+
+#include "storage/postgres/postgres.h"
+
+enum { OVERLAP_MS = 3000 };          /* keys of other hosts are asked for again so long: commits and clocks differ */
+
+li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number)
+{
+    uintptr_t known = (uintptr_t)lii_table_get(&q->locked.names, name, len);
+    size_t cap = q->locked.cap_lanes ? q->locked.cap_lanes * 2 : 64;
+    lii_pg_lane *lanes;
+    char *copy;
+
+    if (known) {
+        *number = (uint32_t)(known - 1);
+        return LI_OK;
+    }
+    if (q->locked.n_lanes == q->locked.cap_lanes) {
+        lanes = lii_realloc(&q->allocator, q->locked.lanes, cap * sizeof *lanes);
+        if (!lanes)
+            return LI_E_NOMEM;
+        q->locked.lanes = lanes;
+        q->locked.cap_lanes = cap;
+    }
+    copy = lii_copy_text(&q->allocator, name, len);
+    if (!copy || lii_table_put(&q->locked.names, copy, len, (void *)(uintptr_t)(q->locked.n_lanes + 1), NULL) != LI_OK) {
+        lii_free(&q->allocator, copy);
+        return LI_E_NOMEM;
+    }
+    lanes = &q->locked.lanes[q->locked.n_lanes];
+    memset(lanes, 0, sizeof *lanes);
+    lanes->name = copy;
+    lanes->name_len = (uint32_t)len;
+    lanes->first_until_ms = UINT64_MAX;
+    *number = (uint32_t)q->locked.n_lanes++;
+    return LI_OK;
+}
+
+/* Other hosts' events are counted from time to time: never below nothing. */
+void lii_pg_leave_locked(lii_pg *q, const li_event_header *h)
+{
+    lii_pg_lane *lane = &q->locked.lanes[h->lane];
+    uint64_t bytes = (uint64_t)h->payload_len + h->tail_len;
+
+    q->locked.moves++;
+    lane->events -= lane->events > 0;
+    q->locked.events -= q->locked.events > 0;
+    lane->bytes -= lane->bytes < bytes ? lane->bytes : bytes;
+    q->locked.bytes -= q->locked.bytes < bytes ? q->locked.bytes : bytes;
+    if (lane->events == 0)
+        lane->oldest_ms = 0;
+}
+
+/* The number of a lane by its id; UINT32_MAX: not known. */
+uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id)
+{
+    return id < q->locked.cap_by_id && q->locked.by_id[id] ? q->locked.by_id[id] - 1 : UINT32_MAX;
+}
+
+li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name)
+{
+    uint32_t number, *by_id, cap = q->locked.cap_by_id ? q->locked.cap_by_id : 64;
+    li_status status;
+
+    while (cap <= id)
+        cap *= 2;
+    if (cap != q->locked.cap_by_id) {
+        by_id = lii_realloc(&q->allocator, q->locked.by_id, cap * sizeof *by_id);
+        if (!by_id)
+            return LI_E_NOMEM;
+        memset(by_id + q->locked.cap_by_id, 0, (cap - q->locked.cap_by_id) * sizeof *by_id);
+        q->locked.by_id = by_id;
+        q->locked.cap_by_id = cap;
+    }
+    status = lii_pg_lane_locked(q, name.ptr, name.len, &number);
+    if (status != LI_OK)
+        return status;
+    q->locked.by_id[id] = number + 1;
+    q->locked.lanes[number].id = (uint32_t)id;
+    return LI_OK;
+}
+
+li_status lii_pg_know_lanes(lii_pg *q, li_error *err)
+{
+    PGresult *result;
+    lii_pg_call call;
+    li_status status;
+    int i;
+
+    lii_pg_call_init(&call, LII_PG_LANES);
+    lii_pg_add_number(&call, q->keeping.last_lane);
+    status = lii_pg_ask_keep(q, &call, &result, err);
+    pthread_mutex_lock(&q->lock);
+    for (i = 0; status == LI_OK && i < PQntuples(result); i++)
+        if ((status = lii_pg_know_lane_locked(q, lii_pg_number(result, i, 0), lii_pg_bytes(result, i, 1))) == LI_OK)
+            q->keeping.last_lane = lii_pg_number(result, i, 0);
+        else
+            lii_no_memory(err, "the lanes of the queue");
+    pthread_mutex_unlock(&q->lock);
+    lii_pg_clear(&result, 1);
+    return status;
+}
+
+static void take_counts_locked(lii_pg *q, const PGresult *result)
+{
+    uint32_t number;
+    size_t k;
+    int i;
+
+    for (k = 0; k < q->locked.n_lanes; k++)
+        q->locked.lanes[k].events = q->locked.lanes[k].bytes = q->locked.lanes[k].oldest_ms = 0;
+    q->locked.events = q->locked.bytes = 0;
+    for (i = 0; i < PQntuples(result); i++) {
+        number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
+        if (number == UINT32_MAX)
+            continue;
+        q->locked.lanes[number].events = lii_pg_number(result, i, 1);
+        q->locked.lanes[number].bytes = lii_pg_number(result, i, 2);
+        q->locked.lanes[number].oldest_ms = lii_pg_from_db(q, lii_pg_number(result, i, 3));
+        q->locked.events += lii_pg_number(result, i, 1);
+        q->locked.bytes += lii_pg_number(result, i, 2);
+    }
+}
+
+int lii_pg_tell_lane(lii_pg *q, uint32_t number)
+{
+    const li_queue_host *host = q->host;
+    const char *name;
+
+    pthread_mutex_lock(&q->lock);
+    name = q->locked.lanes[number].is_asked_for ? NULL : q->locked.lanes[number].name;
+    pthread_mutex_unlock(&q->lock);
+    if (!name || host->size < offsetof(li_queue_host, found) + sizeof host->found || !host->found)
+        return 0;
+    host->found(host->engine, name);
+    return 1;
+}
+
+/* Events of others that are not due yet can be listed and cancelled here, too. */
+static void tell_lanes(lii_pg *q, const PGresult *result)
+{
+    uint32_t number;
+    int i;
+
+    for (i = 0; i < PQntuples(result) && atomic_load(&q->is_threaded); i++) {
+        pthread_mutex_lock(&q->lock);
+        number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
+        pthread_mutex_unlock(&q->lock);
+        if (number != UINT32_MAX)
+            lii_pg_tell_lane(q, number);
+    }
+}
+
+/* ---- how many events there are */
+
+static void count_begin(lii_pg *q)
+{
+    q->keeping.counted_ms = lii_pg_clock_ms();
+    q->keeping.counted_lane = q->keeping.last_lane;
+    pthread_mutex_lock(&q->lock);
+    q->keeping.count_moves = q->locked.moves;
+    q->keeping.count_is_quiet = !q->locked.is_committing && !q->locked.first && !q->locked.changed_first && !q->locked.again;
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* What we do while it is counted is in neither number: unless all was quiet, only a large difference is believed. */
+static void count_end(lii_pg *q, const PGresult *result)
+{
+    uint64_t all = 0, known;
+    int i;
+
+    for (i = 0; i < PQntuples(result); i++)
+        all += lii_pg_number(result, i, 1);
+    pthread_mutex_lock(&q->lock);
+    known = q->locked.events;
+    if ((q->keeping.count_is_quiet && q->keeping.count_moves == q->locked.moves) || (known > all ? known - all : all - known) > 1000 + known / 10)
+        take_counts_locked(q, result);
+    pthread_mutex_unlock(&q->lock);
+    tell_lanes(q, result);
+    q->keeping.count_took_ms = lii_pg_clock_ms() - q->keeping.counted_ms;
+    q->keeping.counted_ms += q->keeping.count_took_ms;
+}
+
+li_status lii_pg_count(lii_pg *q, li_error *err)
+{
+    li_status status = lii_pg_know_lanes(q, err);
+    PGresult *result;
+    lii_pg_call call;
+
+    if (status != LI_OK)
+        return status;
+    count_begin(q);
+    lii_pg_call_init(&call, LII_PG_COUNTS);
+    status = lii_pg_ask_keep(q, &call, &result, err);
+    if (status == LI_OK)
+        count_end(q, result);
+    lii_pg_clear(&result, 1);
+    return status;
+}
+
+static void count_read(lii_pg *q)
+{
+    PGresult *result;
+
+    if (PQconsumeInput(q->counting.conn) && PQisBusy(q->counting.conn))
+        return;
+    while ((result = PQgetResult(q->counting.conn)) != NULL) {
+        if (PQresultStatus(result) == PGRES_TUPLES_OK)
+            count_end(q, result);
+        PQclear(result);
+    }
+    lii_pg_disconnect(&q->counting);
+}
+
+void lii_pg_count_beside(lii_pg *q)
+{
+    enum { USUAL_MS = 20 };
+    struct pollfd answer = { .events = POLLIN };
+
+    if (!q->counting.conn) {
+        if (lii_pg_know_lanes(q, NULL) != LI_OK || lii_pg_connect(q, &q->counting, NULL) != LI_OK)
+            return;
+        count_begin(q);
+        if (!PQsendQueryParams(q->counting.conn, q->sql[LII_PG_COUNTS], 0, NULL, NULL, NULL, NULL, 1)) {
+            lii_pg_disconnect(&q->counting);
+            return;
+        }
+        answer.fd = PQsocket(q->counting.conn);
+        poll(&answer, 1, USUAL_MS);
+    }
+    count_read(q);
+}
+
+li_status lii_pg_tell_keys(lii_pg *q, li_error *err)
+{
+    const li_queue_host *host = q->host;
+    uint64_t now_ms = host->now_ms(host->engine), accepted_ms;
+    li_status status;
+    PGresult *result;
+    uint32_t number;
+    lii_pg_call call;
+    li_slice key;
+    li_id id;
+    int i;
+
+    if (!host->key || !host->keys_since)
+        return LI_OK;
+    lii_pg_call_init(&call, LII_PG_TELL_KEYS);
+    lii_pg_add_number(&call, lii_pg_to_db(q, q->keeping.told_ms ? q->keeping.told_ms : host->keys_since(host->engine)));
+    q->keeping.told_ms = now_ms > OVERLAP_MS ? now_ms - OVERLAP_MS : 0;
+    status = lii_pg_ask_keep(q, &call, &result, err);
+    for (i = 0; status == LI_OK && i < PQntuples(result); i++) {
+        pthread_mutex_lock(&q->lock);
+        number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
+        pthread_mutex_unlock(&q->lock);
+        key = lii_pg_bytes(result, i, 1);
+        memcpy(id.bytes, lii_pg_bytes(result, i, 2).ptr, sizeof id.bytes);
+        accepted_ms = lii_pg_from_db(q, lii_pg_number(result, i, 3));
+        if (number != UINT32_MAX)
+            status = host->key(host->engine, number, key.ptr, key.len, &id, accepted_ms < now_ms ? accepted_ms : now_ms);
+    }
+    lii_pg_clear(&result, 1);
+    return status;
+}
+
+li_status lii_pg_lanes_load(lii_pg *q, li_error *err)
+{
+    li_status status = lii_pg_count(q, err);
+
+    return status == LI_OK ? lii_pg_tell_keys(q, err) : status;
+}

@@ -1,0 +1,388 @@
+/* link.c - a connection: a transaction's statements go out together, and their results are awaited until a deadline. */
+#include <poll.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/redact.h"
+#include "storage/postgres/postgres.h"
+
+uint64_t lii_pg_clock_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* ---- arguments, in PostgreSQL's binary form: numbers are big-endian */
+
+static void write_big(char *out, uint64_t value, size_t len)
+{
+    while (len > 0) {
+        out[--len] = (char)(value & 255);
+        value >>= 8;
+    }
+}
+
+static uint64_t read_big(const char *in, size_t len)
+{
+    uint64_t value = 0;
+    size_t i;
+
+    for (i = 0; i < len; i++)
+        value = value << 8 | (unsigned char)in[i];
+    return value;
+}
+
+enum { NO_VALUE = -1 };
+
+void lii_pg_call_init(lii_pg_call *call, int sql)
+{
+    call->sql = sql;
+    call->n = 0;
+}
+
+/* Numbers beyond those of a bigint become its largest: "never" stays never. */
+static uint64_t bounded(uint64_t value)
+{
+    return value > INT64_MAX ? INT64_MAX : value;
+}
+
+void lii_pg_add_number(lii_pg_call *call, uint64_t value)
+{
+    write_big(call->numbers[call->n], bounded(value), 8);
+    call->lengths[call->n] = 8;
+    call->values[call->n++] = NULL;
+}
+
+void lii_pg_add_bytes(lii_pg_call *call, const void *data, size_t len)
+{
+    call->values[call->n] = len ? data : "";
+    call->lengths[call->n++] = (int)len;
+}
+
+void lii_pg_add_array(lii_pg_call *call, const lii_buf *array)
+{
+    lii_pg_add_bytes(call, array->data, array->len);
+}
+
+void lii_pg_make_null(lii_pg_call *call, int n)
+{
+    call->values[n] = NULL;
+    call->lengths[n] = NO_VALUE;
+}
+
+enum { ARRAY_HEAD = 20, ARRAY_COUNT = 12 };      /* dimensions, has NULL, type, count, first index */
+
+void lii_pg_array_begin(lii_buf *array, uint32_t type)
+{
+    char head[ARRAY_HEAD];
+
+    memset(head, 0, sizeof head);
+    head[3] = 1;
+    head[7] = 1;
+    write_big(head + 8, type, 4);
+    head[19] = 1;
+    lii_buf_clear(array);
+    lii_buf_add(array, head, sizeof head);
+}
+
+void lii_pg_array_add(lii_buf *array, const void *data, size_t len)
+{
+    char *at = lii_buf_extend(array, 4 + (data ? len : 0));
+
+    if (!at)
+        return;
+    write_big(at, data ? len : UINT32_MAX, 4);
+    if (data && len)
+        memcpy(at + 4, data, len);
+    write_big(array->data + ARRAY_COUNT, read_big(array->data + ARRAY_COUNT, 4) + 1, 4);
+}
+
+void lii_pg_array_add_number(lii_buf *array, uint64_t value)
+{
+    char number[8];
+
+    write_big(number, bounded(value), 8);
+    lii_pg_array_add(array, number, 8);
+}
+
+uint64_t lii_pg_number(const PGresult *result, int row, int column)
+{
+    uint64_t value = read_big(PQgetvalue(result, row, column), (size_t)PQgetlength(result, row, column));
+
+    return value == INT64_MAX ? UINT64_MAX : value;
+}
+
+li_slice lii_pg_bytes(const PGresult *result, int row, int column)
+{
+    li_slice s;
+
+    s.ptr = PQgetvalue(result, row, column);
+    s.len = (size_t)PQgetlength(result, row, column);
+    return s;
+}
+
+/* ---- the connection */
+
+/* "canceling wait for synchronous replication": the commit is here, and perhaps not on the standby. */
+static void notice(void *user, const PGresult *result)
+{
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE), *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
+
+    if (state && severity && strcmp(severity, "WARNING") == 0 && strcmp(state, "01000") == 0)
+        ((lii_pg_link *)user)->is_doubted = 1;
+}
+
+void lii_pg_disconnect(lii_pg_link *link)
+{
+    if (link->conn)
+        PQfinish(link->conn);
+    link->conn = NULL;
+    link->n_unread = 0;
+    link->prepared = 0;
+}
+
+/* What libpq says of the last server that it tried: `connection to server at "…", port … failed: FATAL:  …`, and a hint below. */
+static li_slice reason_of(const char *text)
+{
+    static const char *const marks[] = { "failed: ", "FATAL:  " };
+    const char *at = text, *next;
+    size_t i;
+
+    for (i = 0; i < sizeof marks / sizeof marks[0]; i++)
+        while ((next = strstr(at, marks[i])) != NULL)
+            at = next + strlen(marks[i]);
+    return lii_slice(at, strcspn(at, "\n"));
+}
+
+li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
+{
+    /* What stands before the URI is a default, what stands behind it always holds. */
+    const char *const names[] = { "connect_timeout", "target_session_attrs", "tcp_user_timeout", "keepalives_idle", "fallback_application_name",
+                                  "dbname", "client_encoding", NULL };
+    const char *const values[] = { "3", "read-write", "10000", "5", "lambdainvoke", q->uri, "UTF8", NULL };
+    li_slice why;
+    li_status status;
+
+    if (link->conn && PQstatus(link->conn) == CONNECTION_OK)
+        return LI_OK;
+    lii_pg_disconnect(link);
+    if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS)     /* others have just waited for it */
+        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: there is no connection", q->place);
+    link->conn = PQconnectdbParams(names, values, 1);
+    if (PQstatus(link->conn) == CONNECTION_OK) {
+        PQsetNoticeReceiver(link->conn, notice, link);
+        link->n_opened++;
+        link->failed_ms = 0;
+        return LI_OK;
+    }
+    link->failed_ms = lii_pg_clock_ms();
+    why = reason_of(link->conn ? PQerrorMessage(link->conn) : "no memory");
+    status = link->conn && PQconnectionNeedsPassword(link->conn) ? LI_E_DENIED : LI_E_IO;
+    lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %.*s", q->place, LII_TEXT(why));
+    lii_pg_disconnect(link);
+    return lii_redact_error(err, status, lii_slice(q->uri, LI_Z));
+}
+
+int lii_pg_is_error(const PGresult *result, const char *sqlstate)
+{
+    const char *state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+
+    return state && strcmp(state, sqlstate) == 0;
+}
+
+static li_status status_of(const PGresult *result)
+{
+    static const struct {
+        const char *state;       /* or its class */
+        li_status status;
+    } known[] = { { "53100", LI_E_NOSPC }, { "42501", LI_E_DENIED }, { "57014", LI_E_TIMEOUT }, { "55P03", LI_E_TIMEOUT }, { "54", LI_E_TOO_LARGE } };
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    size_t i;
+
+    for (i = 0; state && i < sizeof known / sizeof known[0]; i++)
+        if (strncmp(state, known[i].state, strlen(known[i].state)) == 0)
+            return known[i].status;
+    return LI_E_IO;
+}
+
+void lii_pg_clear(PGresult **results, size_t n)
+{
+    while (n > 0) {
+        PQclear(results[--n]);
+        results[n] = NULL;
+    }
+}
+
+/* Wait until something can be read or written. 0: the deadline has passed. */
+static int wait_for(PGconn *conn, int wants_write, uint64_t until_ms)
+{
+    struct pollfd p = { PQsocket(conn), (short)(POLLIN | (wants_write ? POLLOUT : 0)), 0 };
+    uint64_t now_ms = lii_pg_clock_ms();
+
+    return now_ms < until_ms && poll(&p, 1, (int)(until_ms - now_ms)) != 0;
+}
+
+/* Results up to the end of the transaction. n_unread of them are of statements that nobody waited for. -1: the connection is over. */
+static int collect(lii_pg_link *link, size_t n, PGresult **results, uint64_t until_ms)
+{
+    size_t at = 0;
+
+    for (;;) {
+        PGresult *result;
+        int unsent = PQflush(link->conn);
+
+        if (unsent < 0)
+            return -1;
+        if (PQisBusy(link->conn) || unsent > 0) {
+            if (!wait_for(link->conn, unsent, until_ms) || !PQconsumeInput(link->conn))
+                return -1;
+            if (PQisBusy(link->conn))
+                continue;
+        }
+        result = PQgetResult(link->conn);
+        if (!result) {
+            if (PQstatus(link->conn) != CONNECTION_OK)
+                return -1;
+            at += link->n_unread == 0;
+        } else if (PQresultStatus(result) == PGRES_PIPELINE_SYNC) {
+            PQclear(result);
+            if (link->n_unread == 0)
+                return 0;
+            link->n_unread--;
+        } else if (link->n_unread == 0 && at < n && !results[at]) {
+            results[at] = result;
+        } else {                 /* an error behind the last statement is the commit's */
+            int is_bad = link->n_unread == 0 && PQresultStatus(result) == PGRES_FATAL_ERROR;
+
+            PQclear(result);
+            if (is_bad)
+                return -1;
+        }
+    }
+}
+
+/* The server reads and plans a statement once for each connection, in a transaction of its own, whose result nobody waits for: if that
+ * fails, so does what follows. */
+static int prepare(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
+{
+    uint64_t bit;
+    size_t i;
+
+    for (i = 0; i < n && atomic_load(&q->is_direct); i++) {
+        bit = UINT64_C(1) << calls[i].sql;
+        if (link->prepared & bit)
+            continue;
+        link->prepared |= bit;
+        if (!PQsendPrepare(link->conn, q->names[calls[i].sql], q->sql[calls[i].sql], 0, NULL) || !PQpipelineSync(link->conn))
+            return 0;
+        link->n_unread++;
+    }
+    return 1;
+}
+
+static int send_call(lii_pg *q, lii_pg_link *link, const lii_pg_call *call)
+{
+    static const int binary[12] = { 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1 };
+    const char *values[12];
+    int i;
+
+    for (i = 0; i < call->n; i++)
+        values[i] = call->values[i] || call->lengths[i] == NO_VALUE ? call->values[i] : call->numbers[i];
+    if (link->prepared >> call->sql & 1)
+        return PQsendQueryPrepared(link->conn, q->names[call->sql], call->n, values, call->lengths, binary, 1);
+    return PQsendQueryParams(link->conn, q->sql[call->sql], call->n, NULL, values, call->lengths, binary, 1);
+}
+
+static int begin(lii_pg_link *link)
+{
+    return PQpipelineStatus(link->conn) != PQ_PIPELINE_OFF || (PQsetnonblocking(link->conn, 1) == 0 && PQenterPipelineMode(link->conn));
+}
+
+/* A pooler gave us another session, which does not have our statements: they are sent whole from now on. */
+static int has_lost_statements(lii_pg *q, lii_pg_link *link, const PGresult *result)
+{
+    if (link->prepared == 0 || !lii_pg_is_error(result, "26000"))
+        return 0;
+    atomic_store(&q->is_direct, 0);
+    lii_pg_disconnect(link);
+    return 1;
+}
+
+li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results, li_error *err)
+{
+    li_status status = lii_pg_connect(q, link, err);
+    int ok;
+    size_t i;
+
+    memset(results, 0, n * sizeof(PGresult *));
+    if (status != LI_OK)
+        return status;
+    link->is_doubted = 0;
+    ok = begin(link) && prepare(q, link, calls, n);
+    for (i = 0; i < n && ok; i++)
+        ok = send_call(q, link, &calls[i]);
+    if (!ok || !PQpipelineSync(link->conn) || collect(link, n, results, lii_pg_clock_ms() + link->answer_ms) != 0 || link->is_doubted) {
+        lii_pg_clear(results, n);
+        lii_pg_disconnect(link);
+        return lii_fail(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, 0, "%s: the connection broke, or no answer came in time", q->place);
+    }
+    for (i = 0; i < n; i++) {
+        ExecStatusType is = PQresultStatus(results[i]);
+
+        if (is == PGRES_TUPLES_OK || is == PGRES_COMMAND_OK)
+            continue;
+        if (has_lost_statements(q, link, results[i])) {
+            lii_pg_clear(results, n);
+            return lii_pg_ask(q, link, calls, n, results, err);
+        }
+        status = results[i] ? status_of(results[i]) : LI_E_IO;
+        lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
+                 results[i] && PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY) ? PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY)
+                                                                                       : "the statement failed");
+        break;
+    }
+    return status;
+}
+
+/* All that is to be sent: half a transaction would keep its locks for as long as nothing follows. */
+static int send_all(lii_pg_link *link)
+{
+    uint64_t until_ms = lii_pg_clock_ms() + LII_PG_AGAIN_MS;
+    int unsent;
+
+    while ((unsent = PQflush(link->conn)) > 0)
+        if (!wait_for(link->conn, 1, until_ms) || !PQconsumeInput(link->conn))
+            return 0;
+    return unsent == 0;
+}
+
+/* What was answered meanwhile is read, so that it does not gather. */
+void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
+{
+    int ok;
+    size_t i;
+
+    if (lii_pg_connect(q, link, NULL) != LI_OK)
+        return;
+    ok = begin(link) && prepare(q, link, calls, n);
+    for (i = 0; i < n && ok; i++)
+        ok = send_call(q, link, &calls[i]);
+    if (!ok || !PQpipelineSync(link->conn) || !send_all(link) || !PQconsumeInput(link->conn)) {
+        lii_pg_disconnect(link);
+        return;
+    }
+    link->n_unread++;
+    while (link->n_unread > 0 && !PQisBusy(link->conn)) {
+        PGresult *result = PQgetResult(link->conn);
+
+        link->n_unread -= PQresultStatus(result) == PGRES_PIPELINE_SYNC;
+        if (has_lost_statements(q, link, result) || (!result && PQstatus(link->conn) != CONNECTION_OK)) {
+            lii_pg_disconnect(link);
+            PQclear(result);
+            return;
+        }
+        PQclear(result);
+    }
+}

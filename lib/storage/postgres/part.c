@@ -1,0 +1,318 @@
+/* part.c - a URI becomes a queue and a store, which share their connections. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/random.h"
+#include "base/redact.h"
+#include "storage/postgres/postgres.h"
+
+enum { LINKS = 7 };
+
+static void links_of(lii_pg *q, lii_pg_link *links[LINKS])
+{
+    links[0] = &q->commit;
+    links[1] = &q->take;
+    links[2] = &q->keep;
+    links[3] = &q->starts;
+    links[4] = &q->care;
+    links[5] = &q->lend;
+    links[6] = &q->counting;
+}
+
+static void destroy(lii_pg *q)
+{
+    lii_pg_link *links[LINKS];
+    li_allocator allocator = q->allocator;
+    lii_pg_event *e;
+    size_t i;
+
+    links_of(q, links);
+    for (i = 0; i < LINKS; i++) {
+        lii_pg_disconnect(links[i]);
+        pthread_mutex_destroy(&links[i]->lock);
+    }
+    while ((e = q->locked.again) != NULL) {      /* of a database that did not come back: their leases end with this host */
+        q->locked.again = e->next;
+        lii_free(&allocator, e);
+    }
+    for (i = 0; i < LII_PG_ARRAYS; i++)
+        lii_buf_fini(&q->batch.arrays[i]);
+    for (i = 0; i < q->locked.n_lanes; i++) {
+        while ((e = q->locked.lanes[i].leases) != NULL) {
+            q->locked.lanes[i].leases = e->next;
+            lii_free(&allocator, e);
+        }
+        lii_free(&allocator, q->locked.lanes[i].name);
+    }
+    for (i = 0; i < LII_PG_N_SQL; i++)
+        lii_free(&allocator, q->sql[i]);
+    lii_table_fini(&q->locked.names);
+    pthread_cond_destroy(&q->work);
+    pthread_cond_destroy(&q->idle);
+    pthread_cond_destroy(&q->lending.work);
+    pthread_mutex_destroy(&q->lock);
+    lii_free(&allocator, q->locked.lanes);
+    lii_free(&allocator, q->locked.slots);
+    lii_free(&allocator, q->locked.by_id);
+    lii_free(&allocator, q->locked.gone);
+    lii_free(&allocator, q->keeping.hosts);
+    lii_free(&allocator, q->lending.credits);
+    while (q->keeping.n_told > 0)
+        lii_free(&allocator, q->keeping.told[--q->keeping.n_told]);
+    lii_free(&allocator, q->uri);
+    lii_free(&allocator, q->schema);
+    lii_free(&allocator, q->name);
+    lii_free(&allocator, q);
+}
+
+void lii_pg_release(lii_pg *q)
+{
+    if (atomic_fetch_sub(&q->refs, 1) == 1)
+        destroy(q);
+}
+
+static lii_pg *make(const li_allocator *allocator)
+{
+    lii_pg *q = lii_calloc(allocator, 1, sizeof *q);
+    pthread_condattr_t monotonic;
+    lii_pg_link *links[LINKS];
+    size_t i;
+
+    if (!q)
+        return NULL;
+    q->allocator = *allocator;
+    q->ttl_ms = 5000;
+    lii_crc_words_make(&q->crc, LII_CRC_32);
+    atomic_init(&q->refs, 1);
+    lii_table_init(&q->locked.names, &q->allocator);
+    for (i = 0; i < LII_PG_ARRAYS; i++)
+        lii_buf_init(&q->batch.arrays[i], &q->allocator);
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&q->work, &monotonic);
+    pthread_cond_init(&q->idle, &monotonic);
+    pthread_cond_init(&q->lending.work, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    pthread_mutex_init(&q->lock, NULL);
+    links_of(q, links);
+    for (i = 0; i < LINKS; i++) {
+        pthread_mutex_init(&links[i]->lock, NULL);
+        links[i]->answer_ms = LII_PG_ANSWER_MS;
+    }
+    return q;
+}
+
+/* ---- the URI: our options are taken out, the rest is libpq's */
+
+static int is_option_of_libpq(li_slice name)
+{
+    PQconninfoOption *all = PQconndefaults(), *o;
+    int is_known = lii_slice_is(name, "ssl");    /* as JDBC has it */
+
+    for (o = all; o && o->keyword; o++)
+        is_known |= lii_slice_is(name, o->keyword);
+    PQconninfoFree(all);
+    return is_known;
+}
+
+/* 1: it was one of ours; 0: it is libpq's; else an error. Values are never shown: they may be secrets. */
+static int read_pair(lii_pg *q, li_slice pair, li_error *err)
+{
+    const char *equals = memchr(pair.ptr, '=', pair.len);
+    li_slice name = lii_slice(pair.ptr, equals ? (size_t)(equals - pair.ptr) : pair.len), value = { "", 0 };
+    char quoted[68], *end;
+
+    if (equals)
+        value = lii_slice(equals + 1, pair.len - name.len - 1);
+    if (lii_slice_is(name, "schema")) {
+        if (lii_pg_schema_name(value, quoted, err) != LI_OK)
+            return LI_E_INVALID;
+        lii_free(&q->allocator, q->schema);
+        q->schema = lii_copy_text(&q->allocator, quoted, LI_Z);
+        return q->schema ? 1 : lii_no_memory(err, "a queue");
+    }
+    if (lii_slice_is(name, "name")) {
+        if (value.len == 0 || value.len > 200 || memchr(value.ptr, '%', value.len))
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "name", LI_Z, "name is 1 to 200 characters other than %%");
+        lii_free(&q->allocator, q->name);
+        q->name = lii_copy_text(&q->allocator, value.ptr, value.len);
+        return q->name ? 1 : lii_no_memory(err, "a queue");
+    }
+    if (lii_slice_is(name, "ttl")) {
+        char digits[12] = "";
+
+        if (value.len > 0 && value.len < sizeof digits)
+            memcpy(digits, value.ptr, value.len);
+        q->ttl_ms = strtoull(digits, &end, 10);
+        if (*end || q->ttl_ms < 100 || q->ttl_ms > 3600000 || digits[0] < '0' || digits[0] > '9')
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "ttl", LI_Z, "ttl is 100 to 3600000 milliseconds");
+        return 1;
+    }
+    if (!is_option_of_libpq(name))
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, name.ptr, name.len,
+                        "\"%.*s\" is no option of a database; there are schema, name, ttl and those of libpq", LII_TEXT(name));
+    return 0;
+}
+
+static li_status read_uri(lii_pg *q, li_slice uri, li_error *err)
+{
+    const char *rest = memchr(uri.ptr, '?', uri.len), *end = uri.ptr + uri.len, *next;
+    lii_buf kept;
+    char sign = '?';
+    int is_ours = 0;
+
+    if (uri.len > 4000 || memchr(uri.ptr, '\0', uri.len))
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "a URI has at most 4000 characters, none of them NUL");
+    lii_buf_init(&kept, &q->allocator);
+    lii_buf_add(&kept, uri.ptr, (size_t)((rest ? rest : end) - uri.ptr));
+    for (; rest && rest < end; rest = next) {
+        next = memchr(rest + 1, '&', (size_t)(end - rest - 1));
+        next = next ? next : end;
+        is_ours = read_pair(q, lii_slice(rest + 1, (size_t)(next - rest - 1)), err);
+        if (is_ours < 0)
+            break;
+        if (is_ours == 0) {
+            lii_buf_add_byte(&kept, sign);
+            lii_buf_add(&kept, rest + 1, (size_t)(next - rest - 1));
+            sign = '&';
+        }
+    }
+    lii_buf_add_byte(&kept, '\0');
+    if (is_ours >= 0 && kept.status == LI_OK)
+        q->uri = lii_buf_take(&kept, NULL);
+    lii_buf_fini(&kept);
+    return is_ours < 0 ? is_ours : q->uri ? LI_OK : lii_no_memory(err, "a queue");
+}
+
+/* Where it is, for messages: hosts and database, without user and password. */
+static li_status name_place(lii_pg *q, li_error *err)
+{
+    PQconninfoOption *all = PQconninfoParse(q->uri, NULL), *o;
+    const char *host = NULL, *database = NULL, *service = NULL;
+
+    if (!all)                    /* libpq's own text would show all of it */
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "not a URI of PostgreSQL; it is postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE[?name=value&…], with %%XX for other characters");
+    for (o = all; o->keyword; o++) {
+        if (strcmp(o->keyword, "host") == 0)
+            host = o->val;
+        else if (strcmp(o->keyword, "dbname") == 0)
+            database = o->val;
+        else if (strcmp(o->keyword, "service") == 0)
+            service = o->val;
+    }
+    snprintf(q->place, sizeof q->place, "postgresql://%.60s/%.40s", host ? host : service ? service : "", database ? database : "");
+    li_uri_redact(q->place, sizeof q->place, q->uri, LI_Z);    /* libpq takes the rest of a password with @ or / for the host or the database */
+    PQconninfoFree(all);
+    return LI_OK;
+}
+
+/* A name that nobody has. */
+static li_status name_host(lii_pg *q, li_error *err)
+{
+    uint64_t seed = lii_random_system_seed();
+    char name[20];
+
+    if (q->name)
+        return LI_OK;
+    lii_id_hex((const uint8_t *)&seed, sizeof seed, name);
+    q->name = lii_copy_text(&q->allocator, name, 16);
+    return q->name ? LI_OK : lii_no_memory(err, "a queue");
+}
+
+/* Before a setting is read: which change was the last, who we are, and whether a pooler is between us and the server: it has a process id
+ * of its own. */
+static li_status begin(lii_pg *q, li_error *err)
+{
+    PGresult *results[3];
+    lii_pg_call calls[3];
+    li_status status = lii_pg_new_number(q);
+
+    if (status != LI_OK)
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: this role may not write into the tables in the schema %s", q->place, q->schema);
+    q->owner = q->batch.id;
+    lii_pg_call_init(&calls[0], LII_PG_INHERIT);
+    lii_pg_add_number(&calls[0], q->owner);
+    lii_pg_call_init(&calls[1], LII_PG_CHANGED);
+    lii_pg_add_number(&calls[1], 0);
+    lii_pg_add_number(&calls[1], 0);
+    lii_pg_call_init(&calls[2], LII_PG_SESSION);
+    status = lii_pg_ask(q, &q->commit, calls, 3, results, err);
+    if (status == LI_OK) {
+        q->seen_change = lii_pg_number(results[1], 0, 0);
+        atomic_store(&q->is_direct, (int)lii_pg_number(results[2], 0, 0) == PQbackendPID(q->commit.conn));
+    }
+    lii_pg_clear(results, 3);
+    return status;
+}
+
+li_status lii_pg_open(li_slice uri, const li_allocator *given, int may_make, lii_pg **out, li_error *err)
+{
+    li_allocator allocator;
+    li_status status = lii_allocator_read(given, &allocator, err);
+    lii_pg *q = status == LI_OK ? make(&allocator) : NULL;
+
+    if (!q)
+        return status == LI_OK ? lii_no_memory(err, "a queue") : status;
+    q->schema = lii_copy_text(&q->allocator, "\"lambdainvoke\"", LI_Z);
+    if (!q->schema)
+        status = lii_no_memory(err, "a queue");
+    if (status == LI_OK)
+        status = read_uri(q, uri, err);
+    if (status == LI_OK)
+        status = name_place(q, err);
+    if (status == LI_OK)
+        status = name_host(q, err);
+    if (status == LI_OK && lii_pg_sql_make(q) != 0)
+        status = lii_no_memory(err, "a queue");
+    if (status == LI_OK)
+        status = lii_pg_connect(q, &q->commit, err);
+    if (status == LI_OK)
+        status = lii_pg_schema_ready(q, may_make, err);
+    q->lend.answer_ms = q->ttl_ms / 2;       /* who waits longer may be held for dead */
+    if (status == LI_OK && may_make)
+        status = begin(q, err);
+    if (status != LI_OK) {
+        destroy(q);
+        return lii_redact_error(err, status, uri);
+    }
+    *out = q;
+    return LI_OK;
+}
+
+static li_status open_uri(li_slice uri, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err)
+{
+    lii_pg *q = NULL;
+    li_status status = lii_pg_open(uri, allocator, 1, &q, err);
+
+    if (status != LI_OK)
+        return status;
+    atomic_store(&q->refs, (unsigned)((queue != NULL) + (store != NULL)));
+    if (queue) {
+        queue->ops = &lii_pg_queue_ops;
+        queue->self = q;
+    }
+    if (store) {
+        store->ops = &lii_pg_store_ops;
+        store->self = q;
+    }
+    return LI_OK;
+}
+
+int32_t li_postgres_is_changed(const li_store *store)
+{
+    return store && store->ops == &lii_pg_store_ops && atomic_load(&((lii_pg *)store->self)->is_changed);
+}
+
+const li_part *li_part_postgres(void)
+{
+    static const char help[] = "postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE[?schema=NAME&name=HOST&…]";
+    static const li_part_scheme schemes[] = {
+        { sizeof(li_part_scheme), "postgresql", help, open_uri },
+        { sizeof(li_part_scheme), "postgres", help, open_uri },
+    };
+    static const li_part part = { sizeof part, 1, 0, "postgres", "libpq", schemes, 2, NULL, NULL, NULL };
+
+    return &part;
+}

@@ -1,0 +1,225 @@
+/* tables.c - the tables: made, brought up to date, or refused because they are not ours. In all of these texts @ stands for the schema. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/postgres/postgres.h"
+
+/* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a default, nothing is
+ * taken away, and a later version locks one table alone, or it could wait for a host that waits for it. An administrator may run all of
+ * it again.
+ *
+ * No index names what a lease changes: taking an event leaves the indexes alone (HOT), as long as its page has room for each row a
+ * second time.
+ * event.sum is over what was accepted; NULL: the event was made by submit(). A setting that was removed stays as a row without a
+ * value, so that other hosts learn of it. Messages of local queues, and what is remembered of ended events, have an owner: the host
+ * (by its row in batch) in whose memory they are. */
+static const struct {
+    int version;
+    const char *sql;
+} tables[] = {
+    { 1, "CREATE SCHEMA IF NOT EXISTS @;\n"
+    "CREATE TABLE IF NOT EXISTS @.meta (application text PRIMARY KEY, version integer NOT NULL, changed bigint NOT NULL DEFAULT 0);\n"
+    "INSERT INTO @.meta VALUES ('lambdainvoke', 1) ON CONFLICT DO NOTHING;\n"
+    "CREATE TABLE IF NOT EXISTS @.host (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL, place text NOT NULL,\n"
+    "    beat bigint NOT NULL DEFAULT 0, is_gone boolean NOT NULL DEFAULT false, started timestamptz NOT NULL DEFAULT now(),\n"
+    "    ended timestamptz, is_leaving boolean NOT NULL DEFAULT false, running json NOT NULL DEFAULT '{}') WITH (fillfactor = 50);\n"
+    "CREATE UNIQUE INDEX IF NOT EXISTS host_name ON @.host (name) WHERE NOT is_gone;\n"
+    "CREATE TABLE IF NOT EXISTS @.batch (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, number bigint NOT NULL DEFAULT 0,\n"
+    "    looked_up bigint NOT NULL DEFAULT 0, host integer, at timestamptz NOT NULL DEFAULT now()) WITH (fillfactor = 50);\n"
+    "CREATE TABLE IF NOT EXISTS @.lane (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name bytea NOT NULL UNIQUE);\n"
+    "CREATE TABLE IF NOT EXISTS @.event (key bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, due bigint NOT NULL, accepted bigint NOT NULL,\n"
+    "    lease bigint NOT NULL DEFAULT 0, lane integer NOT NULL, throttles integer NOT NULL DEFAULT 0, id uuid NOT NULL, sum bigint,\n"
+    "    starts smallint NOT NULL DEFAULT 0, failures smallint NOT NULL DEFAULT 0, lost smallint NOT NULL DEFAULT 0,\n"
+    "    outcome smallint NOT NULL DEFAULT 0, is_entered boolean NOT NULL DEFAULT false, payload bytea NOT NULL, tail bytea,\n"
+    "    record bytea) WITH (fillfactor = 50, autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 100000);\n"
+    "CREATE INDEX IF NOT EXISTS event_due ON @.event (lane, due, key);\n"
+    "CREATE TABLE IF NOT EXISTS @.aside (LIKE @.event, at timestamptz NOT NULL DEFAULT now());\n"
+    "CREATE TABLE IF NOT EXISTS @.idempotency (lane integer NOT NULL, key bytea NOT NULL, id uuid NOT NULL, accepted bigint NOT NULL,\n"
+    "    PRIMARY KEY (lane, key));\n"
+    "CREATE INDEX IF NOT EXISTS idempotency_accepted ON @.idempotency (accepted);\n"
+    "CREATE TABLE IF NOT EXISTS @.setting (tab bytea NOT NULL, key bytea NOT NULL, owner integer NOT NULL DEFAULT 0, value bytea,\n"
+    "    changed bigint NOT NULL DEFAULT 0, changed_by integer NOT NULL DEFAULT 0, PRIMARY KEY (tab, key, owner));\n"
+    "CREATE INDEX IF NOT EXISTS setting_owner ON @.setting (owner) WHERE owner > 0;\n"
+    "CREATE INDEX IF NOT EXISTS setting_changed ON @.setting (changed) WHERE changed > 0;\n"
+    "CREATE TABLE IF NOT EXISTS @.credit (function bytea NOT NULL, number integer NOT NULL, host integer NOT NULL DEFAULT 0,\n"
+    "    timeout_ms bigint NOT NULL DEFAULT 0, wanted timestamptz, wanted_by integer, PRIMARY KEY (function, number)) WITH (fillfactor = 50);\n" },
+    { 1, "CREATE OR REPLACE VIEW @.cluster AS SELECT name, place, started, (SELECT count(*) FROM @.event e WHERE e.lease >> 40 = h.id) AS running\n"
+    "    FROM @.host h WHERE NOT is_gone ORDER BY id;\n"
+    "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval DEFAULT '0') RETURNS uuid LANGUAGE plpgsql AS $$\n"
+    "DECLARE\n"
+    "    number integer;\n"
+    "    made uuid := gen_random_uuid();\n"
+    "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
+    "BEGIN\n"
+    "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n"
+    "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n"
+    "    END IF;\n"
+    "    IF octet_length(payload::text) > 1048576 THEN\n"
+    "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n"
+    "    END IF;\n"
+    "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n"
+    "    IF number IS NULL THEN\n"
+    "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n"
+    "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n"
+    "    END IF;\n"
+    "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
+    "        VALUES (number, made, now_ms, now_ms + extract(epoch FROM delay) * 1000, convert_to(payload::text, 'UTF8'));\n"
+    "    RETURN made;\n"
+    "END $$;\n" },
+    /* an older library may use newer tables as long as its version is not below oldest */
+    { 2, "ALTER TABLE @.meta ADD COLUMN IF NOT EXISTS oldest integer NOT NULL DEFAULT 1;\n"
+    "UPDATE @.meta SET version = 2 WHERE version < 2;\n" }
+};
+enum { TABLES = sizeof tables / sizeof tables[0] };
+
+static li_status run(lii_pg *q, const char *text, li_error *err)
+{
+    char *sql = lii_pg_sql_text(q, text);
+    PGresult *result = sql ? PQexec(q->commit.conn, sql) : NULL;
+    ExecStatusType is = PQresultStatus(result);
+    const char *state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+    li_status status = LI_OK;
+
+    if (!sql)
+        status = lii_no_memory(err, "the tables");
+    else if (is != PGRES_COMMAND_OK && is != PGRES_TUPLES_OK)
+        status = lii_fail(err, state && strcmp(state, "42501") == 0 ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+                          "%s: the tables cannot be made: %s. See: lambdainvoke queue schema", q->place,
+                          result ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no answer");
+    PQclear(result);
+    lii_free(&q->allocator, sql);
+    return status;
+}
+
+static li_status wrong_tables(const lii_pg *q, const PGresult *result, li_error *err)
+{
+    const char *state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+
+    if (state && strcmp(state, "42501") == 0)
+        return lii_fail(err, LI_E_DENIED, LI_DETAIL_NONE, NULL, 0, "%s: this role may not use the tables in the schema %s", q->place, q->schema);
+    if (PQresultStatus(result) == PGRES_TUPLES_OK || (state && strcmp(state, "42703") == 0))
+        return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0,
+                        "%s: the schema %s has tables that are not a queue's; name another with schema=", q->place, q->schema);
+    return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
+                    state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no answer");
+}
+
+/* *version: of the tables; 0: there are none. *oldest: the lowest version of a library that may use them. */
+static li_status look(lii_pg *q, int *version, int *oldest, li_error *err)
+{
+    static const char *const questions[] = { "SELECT 1 WHERE to_regclass('@.meta') IS NOT NULL",
+                                             "SELECT application, version, coalesce(to_json(m) ->> 'oldest', version::text) FROM @.meta m" };
+    li_status status = LI_OK;
+    int i, is_there = 1;
+
+    *version = *oldest = 0;
+    for (i = 0; i < 2 && is_there && status == LI_OK; i++) {
+        char *sql = lii_pg_sql_text(q, questions[i]);
+        PGresult *result = sql ? PQexec(q->commit.conn, sql) : NULL;
+
+        is_there = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1;
+        if (i == 1 && is_there && strcmp(PQgetvalue(result, 0, 0), "lambdainvoke") == 0) {
+            *version = atoi(PQgetvalue(result, 0, 1));
+            *oldest = atoi(PQgetvalue(result, 0, 2));
+        } else if (i == 1 || PQresultStatus(result) != PGRES_TUPLES_OK) {
+            status = wrong_tables(q, result, err);
+        }
+        PQclear(result);
+        lii_free(&q->allocator, sql);
+    }
+    return status;
+}
+
+/* Every statement is read by the server, which says what it does not find: a column, a table, a function. */
+static li_status try_statements(lii_pg *q, li_error *err)
+{
+    li_status status = LI_OK;
+    const char *state;
+    PGresult *result;
+    int i;
+
+    for (i = 0; status == LI_OK && i < LII_PG_N_SQL; i++) {
+        result = PQprepare(q->commit.conn, "", q->sql[i], 0, NULL);
+        state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
+        if (PQresultStatus(result) != PGRES_COMMAND_OK)
+            status = lii_fail(err, state && strncmp(state, "42", 2) == 0 ? LI_E_CORRUPT : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+                              "%s: the tables in the schema %s are not as they were made: %s", q->place, q->schema,
+                              state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no answer");
+        PQclear(result);
+    }
+    return status;
+}
+
+/* To one version, unless another host has done it: those that start together wait for each other here. */
+static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
+{
+    li_status status = run(q, "BEGIN; SET LOCAL lock_timeout = '10s'; SELECT pg_advisory_xact_lock(1279347017, 0)", err);
+    int version = 0, oldest;
+    size_t i;
+
+    if (status == LI_OK)
+        status = look(q, &version, &oldest, err);
+    for (i = 0; i < TABLES && status == LI_OK; i++)
+        if (tables[i].version == wanted && version < wanted)
+            status = run(q, tables[i].sql, err);
+    if (status == LI_OK)
+        return run(q, "COMMIT", err);
+    PQclear(PQexec(q->commit.conn, "ROLLBACK"));
+    return status;
+}
+
+li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
+{
+    int version, oldest;
+    li_status status = look(q, &version, &oldest, err);
+
+    if (status != LI_OK)
+        return status;
+    if (version == 0 && !may_make)
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, 0, "%s: there is no queue in the schema %s", q->place, q->schema);
+    if (version > LII_PG_SCHEMA && (oldest > LII_PG_SCHEMA || oldest == 0))
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "%s: the tables have version %d, which this library does not know; it knows %d",
+                        q->place, version, LII_PG_SCHEMA);
+    while (may_make && version < LII_PG_SCHEMA && status == LI_OK)
+        status = bring_up_to(q, ++version, err);
+    return status == LI_OK ? try_statements(q, err) : status;
+}
+
+li_status li_postgres_schema(const char *schema, size_t schema_len, li_status (*write)(void *user, const char *text, size_t text_len),
+                             void *user, li_error *err)
+{
+    li_slice name = lii_slice(schema, schema_len);
+    char quoted[68];
+    li_status status;
+    lii_pg q;
+    char *sql;
+    size_t i;
+
+    memset(&q, 0, sizeof q);
+    q.allocator = lii_malloc_allocator;
+    q.schema = quoted;
+    status = lii_pg_schema_name(name.ptr ? name : LII_S("lambdainvoke"), quoted, err);
+    if (status != LI_OK)
+        return status;
+    for (i = 0; status == LI_OK && i < TABLES; i++) {
+        sql = lii_pg_sql_text(&q, tables[i].sql);
+        status = sql ? write(user, sql, strlen(sql)) : lii_no_memory(err, "the tables");
+        lii_free(&q.allocator, sql);
+    }
+    return status;
+}
+
+li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err)
+{
+    size_t i;
+
+    for (i = 0; i < name.len && i < 64; i++)
+        if (!((name.ptr[i] >= 'a' && name.ptr[i] <= 'z') || name.ptr[i] == '_' || (i > 0 && name.ptr[i] >= '0' && name.ptr[i] <= '9')))
+            break;
+    if (i == 0 || i != name.len || i > 63)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "schema", LI_Z, "schema is 1 to 63 of a-z, 0-9 and _, not \"%.*s\"", LII_TEXT(name));
+    quoted[0] = '"';
+    memcpy(quoted + 1, name.ptr, name.len);
+    memcpy(quoted + 1 + name.len, "\"", 2);
+    return LI_OK;
+}

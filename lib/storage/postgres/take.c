@@ -1,0 +1,356 @@
+/* take.c - events are leased, found and listed. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/postgres/postgres.h"
+
+uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint32_t payload_len, const char *tail, uint32_t tail_len)
+{
+    uint32_t sum = lii_crc_by_words(&q->crc, 0, id->bytes, sizeof id->bytes) ^ lii_crc_by_words(&q->crc, 0, payload, payload_len) * 3;
+
+    return sum ^ lii_crc_by_words(&q->crc, 0, tail, tail_len) * 5 ^ payload_len;
+}
+
+enum { FROM_START_MS = 1000, MOST = 256 };       /* events of one take */
+
+/* ---- rows become events */
+
+/* Columns as EVENT_COLUMNS has them. */
+static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint32_t lane, uint64_t lease)
+{
+    li_slice payload = lii_pg_bytes(result, row, 10), tail = lii_pg_bytes(result, row, 11), record = lii_pg_bytes(result, row, 12);
+    lii_pg_event *e = lii_alloc(&q->allocator, sizeof *e + payload.len + tail.len + record.len + 1);
+    li_event_header *h;
+
+    if (!e)
+        return NULL;
+    memset(e, 0, sizeof *e);
+    h = &e->header;
+    e->key = lii_pg_number(result, row, 0);
+    memcpy(h->id.bytes, lii_pg_bytes(result, row, 1).ptr, sizeof h->id.bytes);
+    h->accepted_ms = lii_pg_from_db(q, lii_pg_number(result, row, 2));
+    h->due_ms = lii_pg_from_db(q, lii_pg_number(result, row, 3));
+    h->starts = (uint8_t)lii_pg_number(result, row, 4);
+    h->function_failures = (uint8_t)lii_pg_number(result, row, 5);
+    h->system_failures = (uint16_t)lii_pg_number(result, row, 6);
+    e->lost = (uint8_t)lii_pg_number(result, row, 7);
+    e->outcome = (uint8_t)lii_pg_number(result, row, 8);
+    h->lane = lane;
+    h->payload_len = (uint32_t)payload.len;
+    h->tail_len = (uint32_t)tail.len;
+    e->lease = lease;
+    memcpy(e->data, payload.ptr, payload.len);
+    memcpy(e->data + payload.len, tail.ptr, tail.len);
+    memcpy(e->data + payload.len + tail.len, record.ptr, record.len);
+    e->record = e->data + payload.len + tail.len;
+    e->record_len = (uint32_t)record.len;
+    return e;
+}
+
+static int is_whole(const lii_pg *q, const PGresult *result, int row, const lii_pg_event *e)
+{
+    const li_event_header *h = &e->header;
+
+    return PQgetisnull(result, row, 9) ||
+           (uint32_t)lii_pg_number(result, row, 9) == lii_pg_sum(q, &h->id, e->data, h->payload_len, e->data + h->payload_len, h->tail_len);
+}
+
+static int by_due(const void *a, const void *b)
+{
+    const lii_pg_event *x = *(lii_pg_event *const *)a, *y = *(lii_pg_event *const *)b;
+
+    if (x->header.due_ms != y->header.due_ms)
+        return x->header.due_ms < y->header.due_ms ? -1 : 1;
+    return x->key < y->key ? -1 : x->key > y->key;
+}
+
+/* A row that somebody changed or cut: it moves aside, and counts as dropped. */
+static void set_aside(lii_pg *q, lii_pg_event *e)
+{
+    li_id id = e->header.id;
+    const char *name;
+
+    pthread_mutex_lock(&q->lock);
+    name = q->locked.lanes[e->header.lane].name;
+    lii_pg_leave_locked(q, &e->header);
+    e->change = LII_PG_SET_ASIDE;
+    lii_pg_changed_locked(q, e);
+    pthread_mutex_unlock(&q->lock);
+    lii_pg_note(q, LI_QUEUE_NOTE_QUARANTINED, &id, name, "its sum is wrong");
+}
+
+/* All rows of a take, in order; events has room for them. LI_E_NOMEM: none. */
+static li_status read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events, size_t *n)
+{
+    int i, rows = PQntuples(result);
+    lii_pg_event *e;
+    size_t k;
+
+    *n = 0;
+    for (i = 0; i < rows; i++) {
+        events[i] = read_event(q, result, i, lane, lease);
+        if (!events[i]) {
+            while (i > 0)
+                lii_free(&q->allocator, events[--i]);
+            return LI_E_NOMEM;
+        }
+        events[i]->slot = is_whole(q, result, i, events[i]) ? 1 : 0;
+    }
+    for (i = 0, k = 0; i < rows; i++) {
+        e = events[i];
+        if (e->slot)
+            events[k++] = e;
+        else
+            set_aside(q, e);
+    }
+    qsort(events, k, sizeof(lii_pg_event *), by_due);
+    *n = k;
+    return LI_OK;
+}
+
+/* ---- the take */
+
+/* Rows that nobody holds: hosts that are gone had them, or takes of ours whose answer never came. */
+void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2])
+{
+    size_t i;
+
+    for (i = 0; i < 2; i++) {
+        lii_buf_init(&arrays[i], &q->allocator);
+        lii_pg_array_begin(&arrays[i], LII_PG_INT8);
+    }
+    pthread_mutex_lock(&q->lock);
+    for (i = 0; i < q->locked.n_lost_takes; i++)
+        lii_pg_array_add_number(&arrays[0], q->locked.lost_takes[i]);
+    for (i = 0; i < q->locked.n_gone; i++)
+        lii_pg_array_add_number(&arrays[1], q->locked.gone[i]);
+    pthread_mutex_unlock(&q->lock);
+    lii_pg_add_array(call, &arrays[0]);
+    lii_pg_add_array(call, &arrays[1]);
+}
+
+void lii_pg_end_free(lii_buf arrays[2])
+{
+    lii_buf_fini(&arrays[0]);
+    lii_buf_fini(&arrays[1]);
+}
+
+/* Who may have been taken for dead takes nothing until it knows better. */
+static uint64_t new_lease_locked(lii_pg *q)
+{
+    if (q->locked.id == 0 || (atomic_load(&q->is_threaded) && lii_pg_clock_ms() - q->locked.alive_ms > q->ttl_ms / 2))
+        return 0;
+    return (uint64_t)q->locked.id << LII_PG_HOST_SHIFT | ++q->locked.next_lease;
+}
+
+/* What it took is free for the next one. */
+static void lose_take(lii_pg *q, uint64_t lease)
+{
+    pthread_mutex_lock(&q->lock);
+    if (q->locked.n_lost_takes == LII_PG_LOST_TAKES)
+        q->locked.id = 0;        /* so many: this host gives itself up, and all that it has with it */
+    else
+        q->locked.lost_takes[q->locked.n_lost_takes++] = lease;
+    pthread_mutex_unlock(&q->lock);
+}
+
+/* Hand them out. LI_E_NOMEM: they wait again. */
+static li_status lease_all(lii_pg *q, lii_pg_event **events, size_t n, uint64_t until_ms, li_lease *leases)
+{
+    li_status status;
+    size_t i;
+
+    pthread_mutex_lock(&q->lock);
+    status = lii_pg_slots_reserve_locked(q, n);
+    for (i = 0; i < n; i++) {
+        if (status == LI_OK) {
+            lii_pg_lease_fill(events[i], lii_pg_lease_begin_locked(q, events[i], until_ms), &leases[i]);
+        } else {
+            events[i]->change = LII_PG_DELAYED;
+            lii_pg_changed_locked(q, events[i]);
+        }
+    }
+    pthread_mutex_unlock(&q->lock);
+    return status;
+}
+
+static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases, size_t *n)
+{
+    uint64_t lease, clock_ms = lii_pg_clock_ms(), from_due = 0, from_key = 0;
+    lii_pg_event *events[MOST];
+    lii_pg_call calls[3];
+    PGresult *results[3];
+    lii_pg_lane *lane;
+    lii_buf taken[2], waits[2];
+    li_status status;
+
+    *n = 0;
+    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
+    lii_pg_call_init(&calls[1], LII_PG_TAKE);
+    lii_pg_call_init(&calls[2], LII_PG_NEXT_DUE);
+    pthread_mutex_lock(&q->lock);
+    lane = &q->locked.lanes[number];
+    /* nobody has ever put anything into it, or nothing is due; what other hosts put the keeper finds */
+    if (lane->id == 0 || (atomic_load(&q->is_threaded) && lane->is_due_known && now_ms < lane->next_due)) {
+        pthread_mutex_unlock(&q->lock);
+        return LI_OK;
+    }
+    lease = new_lease_locked(q);
+    if (lease == 0) {
+        pthread_mutex_unlock(&q->lock);
+        return LI_E_BUSY;
+    }
+    if (atomic_load(&q->is_threaded) && clock_ms - lane->from_start_ms < FROM_START_MS) {
+        from_due = lane->from_due;
+        from_key = lane->from_key;
+    } else {
+        lane->from_start_ms = clock_ms;
+    }
+    lane->from_due = from_due;
+    lane->from_key = from_key;
+    lane->is_due_known = 1;      /* what is put from now on lowers it */
+    lane->next_due = UINT64_MAX;
+    lii_pg_add_number(&calls[1], lease);
+    lii_pg_add_number(&calls[1], lane->id);
+    lii_pg_add_number(&calls[2], lane->id);
+    pthread_mutex_unlock(&q->lock);
+    lii_pg_add_number(&calls[1], lii_pg_to_db(q, now_ms));
+    lii_pg_add_number(&calls[1], from_due);
+    lii_pg_add_number(&calls[1], from_key);
+    lii_pg_add_number(&calls[1], max);
+    lii_pg_add_number(&calls[2], from_due);
+    lii_pg_add_number(&calls[2], from_key);
+    lii_pg_add_free(q, &calls[1], taken);
+    lii_pg_add_free(q, &calls[2], waits);
+    status = lii_pg_ask(q, &q->take, calls, 3, results, NULL);
+    if (status == LI_OK)
+        status = read_events(q, results[1], number, lease, events, n);
+    if (status != LI_OK)
+        lose_take(q, lease);
+    if (status == LI_OK) {
+        pthread_mutex_lock(&q->lock);
+        lane = &q->locked.lanes[number];
+        if (PQntuples(results[2]) > 0 && lii_pg_from_db(q, lii_pg_number(results[2], 0, 0)) < lane->next_due)
+            lane->next_due = lii_pg_from_db(q, lii_pg_number(results[2], 0, 0));
+        if (*n > 0 && lane->from_due == from_due && lane->from_key == from_key) {
+            lane->from_due = lii_pg_to_db(q, events[*n - 1]->header.due_ms);
+            lane->from_key = events[*n - 1]->key;
+        }
+        pthread_mutex_unlock(&q->lock);
+        status = lease_all(q, events, *n, until_ms, leases);
+    }
+    if (status != LI_OK) {
+        *n = 0;
+        pthread_mutex_lock(&q->lock);
+        q->locked.lanes[number].is_due_known = 0;
+        pthread_mutex_unlock(&q->lock);
+    }
+    lii_pg_clear(results, 3);
+    lii_pg_end_free(taken);
+    lii_pg_end_free(waits);
+    return status;
+}
+
+li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases, size_t *n)
+{
+    lii_pg *q = self;
+    li_status status = LI_OK;
+    size_t more = 0;
+
+    *n = 0;
+    if (!atomic_load(&q->is_threaded)) {
+        lii_pg_flush(q);         /* nobody else writes what was delayed */
+        lii_pg_beat(q);
+    }
+    pthread_mutex_lock(&q->lock);
+    if (number >= q->locked.n_lanes)
+        status = LI_E_NOT_FOUND;
+    else
+        *n = lii_pg_take_expired_locked(q, &q->locked.lanes[number], now_ms, until_ms, max, leases);
+    pthread_mutex_unlock(&q->lock);
+    if (status != LI_OK || *n == max)
+        return status;
+    pthread_mutex_lock(&q->take.lock);
+    status = take_rows(q, number, now_ms, until_ms, max - *n < MOST ? max - *n : MOST, leases + *n, &more);
+    pthread_mutex_unlock(&q->take.lock);
+    *n += more;
+    return *n > 0 ? LI_OK : status;
+}
+
+/* ---- one of them, and what waits */
+
+/* Ask one thing, with the rows that are free as its last arguments. The connection is the caller's until he unlocks it. */
+li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result)
+{
+    lii_pg_call calls[2];
+    PGresult *results[2];
+    lii_buf arrays[2];
+    li_status status;
+
+    lii_pg_add_free(q, call, arrays);
+    lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
+    calls[1] = *call;
+    status = lii_pg_ask(q, &q->take, calls, 2, results, NULL);
+    *result = results[1];
+    results[1] = NULL;
+    lii_pg_clear(results, 2);
+    lii_pg_end_free(arrays);
+    return status;
+}
+
+uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number)
+{
+    uint32_t id = 0;
+
+    pthread_mutex_lock(&q->lock);
+    if (number < q->locked.n_lanes)
+        id = q->locked.lanes[number].id;
+    pthread_mutex_unlock(&q->lock);
+    return id;
+}
+
+li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t until_ms, li_lease *lease)
+{
+    lii_pg *q = self;
+    uint32_t lane = lii_pg_id_of_lane(q, number);
+    lii_pg_event *event[1];
+    PGresult *result = NULL;
+    lii_pg_call call;
+    li_status status;
+    uint64_t mine;
+    size_t n = 0;
+
+    if (lane == 0)
+        return LI_E_NOT_FOUND;
+    lii_pg_flush(q);
+    pthread_mutex_lock(&q->lock);
+    mine = new_lease_locked(q);
+    pthread_mutex_unlock(&q->lock);
+    if (mine == 0)
+        return LI_E_IO;
+    lii_pg_call_init(&call, LII_PG_TAKE_ID);
+    lii_pg_add_number(&call, mine);
+    lii_pg_add_number(&call, lane);
+    lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);
+    pthread_mutex_lock(&q->take.lock);
+    status = lii_pg_ask_free(q, &call, &result);
+    if (status == LI_OK)
+        status = read_events(q, result, number, mine, event, &n);
+    if (status != LI_OK)
+        lose_take(q, mine);
+    if (status == LI_OK && n == 1)
+        status = lease_all(q, event, 1, until_ms, lease);
+    PQclear(result);
+    result = NULL;
+    if (status == LI_OK && n == 0) {
+        lii_pg_call_init(&call, LII_PG_FIND_ID);
+        lii_pg_add_number(&call, lane);
+        lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);
+        status = lii_pg_ask(q, &q->take, &call, 1, &result, NULL);
+        if (status == LI_OK)
+            status = PQntuples(result) > 0 ? LI_E_STATE : LI_E_NOT_FOUND;
+        PQclear(result);
+    }
+    pthread_mutex_unlock(&q->take.lock);
+    return status == LI_E_UNKNOWN ? LI_E_IO : status;
+}

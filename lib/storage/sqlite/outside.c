@@ -1,0 +1,220 @@
+/* outside.c - a file and what lies beside it, before SQLite reads them. SQLite plays any log that has the right name: here is
+ * decided whether it is the file's. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "storage/sqlite/sqlite.h"
+
+/* ---- its name */
+
+static char *text_of(const lii_sq *q, li_slice folder, li_slice name)
+{
+    char *text = lii_calloc(&q->allocator, 1, folder.len + name.len + LII_SQ_SUFFIX);
+
+    if (text && folder.len)
+        memcpy(text, folder.ptr, folder.len);
+    if (text && name.len)
+        memcpy(text + folder.len, name.ptr, name.len);
+    return text;
+}
+
+/* Links are followed, as SQLite follows them: all that is beside the file has one name then, whichever the file is called by. */
+li_status lii_sq_paths(lii_sq *q, li_slice path)
+{
+    enum { LINKS = 40 };
+    li_slice none = { NULL, 0 }, folder;
+    char link[4096], *next;
+    const char *slash;
+    ssize_t len;
+    int n;
+
+    q->path = text_of(q, none, path);
+    for (n = 0; q->path && n < LINKS && (len = readlink(q->path, link, sizeof link)) > 0 && len < (ssize_t)sizeof link; n++) {
+        slash = link[0] == '/' ? NULL : strrchr(q->path, '/');
+        folder = lii_slice(q->path, slash ? (size_t)(slash - q->path) + 1 : 0);
+        next = text_of(q, folder, lii_slice(link, (size_t)len));
+        lii_free(&q->allocator, q->path);
+        q->path = next;
+    }
+    q->side = q->path ? text_of(q, none, lii_slice(q->path, LI_Z)) : NULL;
+    return q->side ? LI_OK : LI_E_NOMEM;
+}
+
+static int is_blank(char c)
+{
+    return (unsigned char)c <= ' ';
+}
+
+/* A blank was taken along with the name, and another file would be made. One that is called so is opened. */
+li_status lii_sq_new_name_check(const char *path, li_error *err)
+{
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    size_t len = strlen(name);
+    struct stat st;
+
+    if (len == 0 || (!is_blank(name[0]) && !is_blank(name[len - 1])) || lstat(path, &st) == 0)
+        return LI_OK;
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_TEXT, path, LI_Z, "\"%s\": the name of a new file has a blank before or behind it", path);
+}
+
+/* ---- the file */
+
+static li_status read_header(const char *path, const unsigned char *h, int64_t n, lii_sq_outside *out, li_error *err)
+{
+    uint32_t schema = lii_sq_big32(h + 60);
+
+    if (n < 100 || memcmp(h, "SQLite format 3", 16) != 0 || lii_sq_big32(h + 68) != LII_SQ_APPLICATION)
+        return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, path, LI_Z,
+                        "%s is not a queue of lambdainvoke (or its first page is damaged); it was not changed. Give another "
+                        "file, or see: lambdainvoke queue check FILE", path);
+    if (schema > LII_SQ_SCHEMA)
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, path, LI_Z,
+                        "%s has schema %u, this library knows %d; it was not changed. Use the library that wrote it, or a newer one",
+                        path, schema, LII_SQ_SCHEMA);
+    out->page_bytes = (uint32_t)h[16] << 8 | h[17];
+    if (out->page_bytes == 1)
+        out->page_bytes = 65536;
+    out->number = lii_sq_big32(h + 40);
+    return LI_OK;
+}
+
+/* The first bytes, and what is to be known of the file itself. How many there are; less: why there are none. */
+static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, size_t len, struct stat *st)
+{
+    int fd = lii_io_open(io, path, O_RDONLY | O_NONBLOCK, 0);    /* a pipe in its place does not wait */
+    int64_t n;
+
+    if (fd < 0)
+        return fd;
+    n = fstat(fd, st) != 0 ? -errno : S_ISREG(st->st_mode) ? lii_io_pread(io, fd, h, len, 0) : 0;
+    lii_io_close(io, fd);
+    return n;
+}
+
+/* If a process of ours may have the file, the caller has its lock: a descriptor that closes here would end the locks of a
+ * connection of this process. */
+li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
+{
+    unsigned char h[100] = { 0 };
+    struct stat st = { 0 };
+    int64_t n = read_first(&q->io, q->path, h, sizeof h, &st);
+
+    memset(out, 0, sizeof *out);
+    if (n == -ENOENT)
+        return LI_OK;
+    if (n < 0)
+        return lii_fail(err, lii_io_status((int)n), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: %s", q->path, strerror((int)-n));
+    if (!S_ISREG(st.st_mode))
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s is %s, not a file", q->path,
+                        S_ISDIR(st.st_mode)    ? "a directory"
+                        : S_ISFIFO(st.st_mode) ? "a pipe (FIFO)"
+                                               : "a device or a socket");
+    if (n > 0)
+        return read_header(q->path, h, n, out, err);
+    out->is_empty = 1;
+    out->mode = st.st_mode & 0777;
+    return LI_OK;
+}
+
+/* ---- its log */
+
+li_status lii_sq_log_look(lii_sq *q, const lii_sq_outside *file, lii_sq_log *log, int *kind, li_error *err)
+{
+    li_error why = LI_ERROR_INIT;
+    li_status status;
+
+    strcpy(q->side + strlen(q->path), "-wal");
+    status = lii_sq_log_scan(&q->io, q->side, file->page_bytes, file->number, &q->allocator, log, &why);
+    *kind = lii_sq_log_kind(file->number, log);
+    if (status == LI_E_CORRUPT && log->is_there && *kind != LII_SQ_LOG_OWN)
+        return LI_OK;            /* not this file's damage */
+    if (status == LI_E_CORRUPT)
+        *kind = LII_SQ_LOG_OWN;
+    if (status != LI_OK)
+        lii_options_write(err, &why, sizeof why);
+    return status;
+}
+
+li_status lii_sq_log_lost(const lii_sq *q, const lii_sq_log *log, li_error *err)
+{
+    return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_WAL, q->path, LI_Z,
+                    "the log of this file is missing: %s%s. Put it there, or a copy of the file made by \"lambdainvoke queue backup\"; "
+                    "what this file has alone is read by \"lambdainvoke queue export\"", q->path,
+                    log->is_there ? "-wal is of another file, or of another time" : "-wal");
+}
+
+/* ---- what is not the file's */
+
+static int has_bytes(lii_sq *q, const char *suffix)
+{
+    struct stat st;
+
+    strcpy(q->side + strlen(q->path), suffix);
+    return stat(q->side, &st) == 0 && st.st_size > 0;
+}
+
+/* An empty file alone is new, as mktemp makes them. */
+static li_status check_empty(lii_sq *q, li_error *err)
+{
+    const char *shown = has_bytes(q, "-wal") ? "-wal" : lii_sq_lock_is_signed(q) ? "-lock" : NULL;
+
+    if (!shown) {
+        snprintf(q->notes[3], sizeof q->notes[3], "the file was there and empty: this is a new queue");
+        return LI_OK;
+    }
+    return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_DAMAGED, q->path, LI_Z,
+                    "%s is empty, and was a queue before: %s%s shows it. Put a copy in its place; or remove it, to begin anew",
+                    q->path, q->path, shown);
+}
+
+/* FILE-wal is called FILE-wal-old from now on, in place of an earlier one. */
+static li_status put_aside(lii_sq *q, li_error *err)
+{
+    char *old;
+    int got = -ENOMEM;
+
+    strcpy(q->side + strlen(q->path), "-wal-old");
+    old = lii_copy_text(&q->allocator, q->side, LI_Z);
+    strcpy(q->side + strlen(q->path), "-wal");
+    if (old)
+        got = lii_io_rename(&q->io, q->side, old);
+    lii_free(&q->allocator, old);
+    if (got < 0)
+        return lii_fail(err, lii_io_status(got), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s is not the log of %s, and cannot be moved: %s",
+                        q->side, q->path, strerror(-got));
+    snprintf(q->notes[2], sizeof q->notes[2],
+             "the log beside the file was of another one, or of another time; its name ends in -wal-old now");
+    return LI_OK;
+}
+
+li_status lii_sq_clear_way(lii_sq *q, const lii_sq_outside *file, int *has_log, li_error *err)
+{
+    li_status status = file->is_empty ? check_empty(q, err) : LI_OK;
+    lii_sq_log log;
+    int kind;
+
+    *has_log = 0;
+    if (status != LI_OK)
+        return status;
+    if (file->page_bytes == 0) {
+        if (has_bytes(q, "-journal"))
+            lii_io_unlink(&q->io, q->side);      /* as SQLite does beside an empty file */
+        return has_bytes(q, "-wal") ? put_aside(q, err) : LI_OK;
+    }
+    status = lii_sq_log_look(q, file, &log, &kind, err);
+    if (status == LI_OK && kind == LII_SQ_LOG_LOST)
+        status = lii_sq_log_lost(q, &log, err);
+    if (status != LI_OK)
+        return status;
+    *has_log = kind == LII_SQ_LOG_OWN;
+    q->torn_frames = *has_log ? log.torn : 0;
+    if (kind == LII_SQ_LOG_OTHER && log.has_more)
+        return put_aside(q, err);
+    if (kind == LII_SQ_LOG_OTHER)        /* of an opening that was cut off: nothing was accepted in it */
+        lii_io_unlink(&q->io, q->side);
+    return LI_OK;
+}

@@ -1,0 +1,128 @@
+/* tie.c - FILE and its log bear numbers that fit, so that no other log is played over FILE, and one that is lost is missed.
+ *
+ * The number is SQLite's count of changes of the schema: it stands in the first page, and any value will do. It is written by
+ * transactions, as all else, so that other programs may read, copy and recover the file. Each number follows the one before, and a
+ * log is FILE's if it has the number of FILE, or begins with the next. The last byte says what FILE is alone:
+ *
+ *   LACKING   the rest is in a log
+ *   FILLING   a log is being put into it
+ *   WHOLE     it needs none: it was closed, or another program has put the log into it
+ *
+ * The first transaction of a log makes FILE with that log WHOLE. Before the log goes into FILE, FILE is FILLING; when all of it is
+ * there FILE is LACKING, and only then does the next log begin. So whatever a copy of FILE caught, alone or with a log, is seen.
+ * Programs that change the schema, and SQLite's ways to copy a file, add 1 or begin at 1, and need no log. Files of 0.1 have no
+ * number (it is below 256), nor have their logs: SQLite plays them as ever. */
+#include <stdio.h>
+
+#include "base/random.h"
+#include "storage/sqlite/sqlite.h"
+
+enum { LACKING = 0, WHOLE = 3, FILLING = 0x80, MOST = 0x7ffffe };
+
+static uint32_t id_of(uint32_t number)
+{
+    return number >> 8;
+}
+
+static uint32_t next_id(uint32_t number)
+{
+    return id_of(number) % MOST + 1;
+}
+
+static int is_whole(uint32_t number)
+{
+    return id_of(number) == 0 || ((number & 255) != LACKING && (number & 255) != FILLING);
+}
+
+int lii_sq_log_kind(uint32_t number_of_file, const lii_sq_log *log)
+{
+    int is_numbered = id_of(number_of_file) != 0, needs_log = !is_whole(number_of_file);
+
+    if (!log->is_there)
+        return needs_log ? LII_SQ_LOG_LOST : LII_SQ_LOG_NONE;
+    if (log->is_empty || log->has_number_of_file || (is_numbered && id_of(log->number) == next_id(number_of_file)) ||
+        (id_of(log->number) == 0 && !needs_log))
+        return LII_SQ_LOG_OWN;
+    return needs_log ? LII_SQ_LOG_LOST : LII_SQ_LOG_OTHER;
+}
+
+/* ---- while the file is open. With db.lock; what SQLite says */
+
+static int set(lii_sq *q, const char *format, uint32_t state)
+{
+    uint32_t number = next_id(q->db.number) << 8 | state;
+    char sql[120];
+    int rc;
+
+    snprintf(sql, sizeof sql, format, number);
+    rc = sqlite3_exec(q->db.writer, sql, NULL, NULL, NULL);
+    if (rc == SQLITE_OK)
+        q->db.number = number;
+    return rc;
+}
+
+/* SQLite flushes the log before it copies from it: a number that is to be copied at once need not be flushed before. */
+static int set_to_copy(lii_sq *q, uint32_t state)
+{
+    int rc = set(q, "PRAGMA synchronous = NORMAL; PRAGMA schema_version = %u", state);
+
+    if (q->options.sync == LI_SYNC_FULL)
+        sqlite3_exec(q->db.writer, "PRAGMA synchronous = FULL", NULL, NULL, NULL);
+    return rc;
+}
+
+/* Copy the log into the file. *is_over: all of it is there, and the next transaction begins another. */
+static int fill(lii_sq *q, int mode, int *is_over)
+{
+    int n_log = 0, n_done = -1, rc = set_to_copy(q, FILLING);
+
+    *is_over = 0;
+    if (rc == SQLITE_OK || (rc & 0xff) == SQLITE_FULL)       /* this is how room is made */
+        rc = sqlite3_wal_checkpoint_v2(q->db.writer, NULL, mode, &n_log, &n_done);
+    *is_over = rc == SQLITE_OK && n_log == n_done;
+    return rc;
+}
+
+/* The file has all that there is: say so there, before another log begins. */
+static int end_log(lii_sq *q, int mode)
+{
+    int rc = set_to_copy(q, LACKING);
+
+    return rc == SQLITE_OK ? sqlite3_wal_checkpoint_v2(q->db.writer, NULL, mode, NULL, NULL) : rc;
+}
+
+int lii_sq_log_turn(lii_sq *q, int *is_over)
+{
+    int rc = fill(q, SQLITE_CHECKPOINT_PASSIVE, is_over);
+
+    return rc == SQLITE_OK && *is_over ? end_log(q, SQLITE_CHECKPOINT_PASSIVE) : rc;
+}
+
+int lii_sq_log_begin(lii_sq *q)
+{
+    return is_whole(q->db.number) ? SQLITE_OK : set(q, "PRAGMA schema_version = %u", WHOLE);
+}
+
+/* Nothing may be accepted before the file says that it has a log: who reads it is waited for. */
+int lii_sq_log_open(lii_sq *q, int has_log)
+{
+    lii_random random;
+    int rc = SQLITE_OK, is_over = 1;
+
+    /* it stays when SQLite closes the file, until that is WHOLE again */
+    sqlite3_db_config(q->db.writer, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
+    lii_random_seed(&random, lii_random_system_seed());
+    q->db.number = (uint32_t)(lii_random_u64(&random) % MOST + 1) << 8;
+    if (has_log)
+        rc = fill(q, SQLITE_CHECKPOINT_FULL, &is_over);
+    if (rc == SQLITE_OK)
+        rc = is_over ? end_log(q, SQLITE_CHECKPOINT_FULL) : SQLITE_BUSY;
+    return rc;
+}
+
+int lii_sq_log_close(lii_sq *q)
+{
+    int is_over, rc = fill(q, SQLITE_CHECKPOINT_PASSIVE, &is_over);
+
+    return rc == SQLITE_OK ? set_to_copy(q, WHOLE) : rc;
+}

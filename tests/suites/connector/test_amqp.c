@@ -1,0 +1,561 @@
+/* test_amqp.c - messages of RabbitMQ as functions see them. What a broker does with them is shown by `make check-brokers KIND=rabbitmq`. */
+#define TIMEOUT_MS 30000
+#include <math.h>
+
+#include <lambdainvoke/pattern.h>
+
+#include "connector/rabbitmq/rabbit.h"
+#include "base/alloc.h"
+#include "support/api_help.h"
+
+#include "support/bad_broker.h"
+#include "support/fake_rabbit.h"
+#include "support/stored.h"
+
+START_TEST(test_esm_130_a_message_has_all_properties_and_null_for_those_that_were_not_sent)
+{
+    amqp_table_entry_t header = { { 1, (void *)(uintptr_t)"h" }, { AMQP_FIELD_KIND_UTF8, { .bytes = { 2, (void *)(uintptr_t)"a\xff" } } } };
+    amqp_basic_properties_t p;
+    lii_rabbit_message m;
+
+    memset(&m, 0, sizeof m);
+    memset(&p, 0, sizeof p);
+    lii_buf_init(&m.event.text, &lii_malloc_allocator);
+    m.body_size = 3;
+    p._flags = AMQP_BASIC_HEADERS_FLAG | AMQP_BASIC_TIMESTAMP_FLAG | AMQP_BASIC_DELIVERY_MODE_FLAG | AMQP_BASIC_CONTENT_TYPE_FLAG;
+    p.headers.num_entries = 1;
+    p.headers.entries = &header;
+    p.timestamp = 2021;
+    p.delivery_mode = 2;
+    p.content_type = amqp_cstring_bytes("text/plain");
+    lii_rabbit_write(&m, &p, 1);
+    lii_buf_add(&m.event.text, "", 1);
+    ck_assert_str_eq(m.event.text.data, "{\"basicProperties\":{\"contentType\":\"text/plain\",\"contentEncoding\":null,\"headers\":{\"h\":{\"bytes\":[97,-1]}},"
+                                  "\"deliveryMode\":2,\"priority\":null,\"correlationId\":null,\"replyTo\":null,\"expiration\":null,"
+                                  "\"messageId\":null,\"timestamp\":\"Jan 1, 1970, 12:33:41 AM\",\"type\":null,\"userId\":null,\"appId\":null,"
+                                  "\"clusterId\":null,\"bodySize\":3},\"redelivered\":true");
+    lii_buf_fini(&m.event.text);
+}
+END_TEST
+
+static lii_rabbit_message written;
+
+static const char *header_of(amqp_field_value_t value)
+{
+    amqp_table_entry_t header = { amqp_cstring_bytes("h"), value };
+    amqp_basic_properties_t p = { ._flags = AMQP_BASIC_HEADERS_FLAG, .headers = { 1, &header } };
+    char *at;
+
+    lii_buf_fini(&written.event.text);
+    lii_buf_init(&written.event.text, &lii_malloc_allocator);
+    lii_rabbit_write(&written, &p, 0);
+    lii_buf_add(&written.event.text, "", 1);
+    at = strstr(written.event.text.data, "\"headers\":{\"h\":");
+    ck_assert_ptr_nonnull(at);
+    *strstr(at, "},\"deliveryMode\"") = '\0';
+    return at + 15;
+}
+
+START_TEST(test_esm_130_headers_of_each_type_reach_the_function)
+{
+    amqp_field_value_t two[] = { { AMQP_FIELD_KIND_I32, { .i32 = -1 } }, { AMQP_FIELD_KIND_UTF8, { .bytes = amqp_cstring_bytes("a") } } };
+    amqp_table_entry_t count = { amqp_cstring_bytes("count"), { AMQP_FIELD_KIND_I64, { .i64 = 3 } } };
+    amqp_field_value_t death = { AMQP_FIELD_KIND_TABLE, { .table = { 1, &count } } }, nested[40];
+    size_t i;
+
+    lii_buf_init(&written.event.text, &lii_malloc_allocator);
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_BOOLEAN, { .boolean = 1 } }), "true");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U8, { .u8 = 255 } }), "255");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U16, { .u16 = 65535 } }), "65535");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U32, { .u32 = 4000000000u } }), "4000000000");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U64, { .u64 = UINT64_MAX } }), "18446744073709551615");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F32, { .f32 = 0.1f } }), "0.1");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F64, { .f64 = 1e300 } }), "1.0E300");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F64, { .f64 = 2 } }), "2.0");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F64, { .f64 = (double)INFINITY } }), "null");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_DECIMAL, { .decimal = { 2, 125 } } }), "1.25");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_TIMESTAMP, { .u64 = 2021 } }), "\"Jan 1, 1970, 12:33:41 AM\"");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { 2, two } } }), "[-1,{\"bytes\":[97]}]");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { 1, &death } } }), "[{\"count\":3}]");
+    for (i = 0; i < 40; i++)               /* deeper than anybody reads */
+        nested[i] = (amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { i > 0, i > 0 ? &nested[i - 1] : NULL } } };
+    ck_assert_str_eq(header_of(nested[39]), "[[[[[[[[[[[[[[[[null]]]]]]]]]]]]]]]]");
+    lii_buf_fini(&written.event.text);
+}
+END_TEST
+
+START_TEST(test_esm_133_a_queue_needs_a_host_and_a_name)
+{
+    li_amqp_options options = LI_AMQP_OPTIONS_INIT;
+    li_error err = LI_ERROR_INIT;
+    li_source source;
+
+    ck_assert_int_eq(li_amqp_source_new(&options, &source, &err), LI_E_VALIDATION);
+    check_contains(err.text, "a host");
+    options.host = li_z("localhost");
+    ck_assert_int_eq(li_amqp_source_new(&options, &source, &err), LI_E_VALIDATION);
+    check_contains(err.text, "1 to 255 bytes");
+    options.queue = li_z("orders");
+    ck_assert_int_eq(li_amqp_source_new(&options, &source, &err), LI_OK);
+    source.ops->free(source.self);
+}
+END_TEST
+
+static li_source *source_at(int port)
+{
+    static li_source source;
+    li_amqp_options options = LI_AMQP_OPTIONS_INIT;
+
+    options.host = li_z("127.0.0.1");
+    options.port = (uint32_t)port;
+    options.queue = li_z("orders");
+    ck_assert_int_eq(li_amqp_source_new(&options, &source, NULL), LI_OK);
+    return &source;
+}
+
+static li_status keep(void *self, const char *data, size_t len)
+{
+    return lii_buf_add(self, data, len);
+}
+
+static void keep_settings(void *self, const char *data, size_t len)
+{
+    lii_buf_add(self, data, len);
+}
+
+START_TEST(test_esm_131_messages_stand_under_their_queue_and_its_virtual_host)
+{
+    const li_source *source = source_at(5672);
+    li_writer out = { .write = keep };
+    lii_buf event;
+
+    lii_buf_init(&event, &lii_malloc_allocator);
+    out.self = &event;
+    ck_assert_int_eq(source->ops->encode(source->self, NULL, 0, &out), LI_OK);
+    lii_buf_add(&event, "", 1);
+    check_contains(event.data, "{\"eventSource\":\"aws:rmq\",");
+    check_contains(event.data, "\"rmqMessagesByQueue\":{\"orders::/\":[]}}");
+    lii_buf_fini(&event);
+    source->ops->free(source->self);
+}
+END_TEST
+
+START_TEST(test_esm_20_a_rabbit_that_answers_wrongly_or_never_is_told_and_tried_again_later)
+{
+    check_bad_broker(_i, source_at);
+}
+END_TEST
+
+/* ---- batches of a broker */
+
+static int is_done(fake_rabbit *r)
+{
+    int i, n = 0;
+
+    pthread_mutex_lock(&r->lock);
+    for (i = 0; i < r->n_messages; i++)
+        n += r->messages[i].is_acked;
+    pthread_mutex_unlock(&r->lock);
+    return n == r->n_messages;
+}
+
+static char bodies[200];
+static uint64_t runs_ms[8];
+static int n_runs;
+static const char *filters;                                   /* of mappings that are made; NULL: they have none */
+
+static int32_t fail_first(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+    char *event = strndup(payload, len), *p = event;
+
+    (void)environment, (void)user;
+    ck_assert_int_lt(n_runs, 8);
+    runs_ms[n_runs++] = li_engine_now_ms(li_invocation_get_engine(invocation));
+    while ((p = strstr(p, "\"redelivered\":")) != NULL) {
+        const char *again = p[14] == 't' ? "!" : "";
+
+        p = strstr(p, "\"data\":\"") + 8;
+        snprintf(bodies + strlen(bodies), sizeof bodies - strlen(bodies), "%.2s%s", p, again);
+    }
+    free(event);
+    strcat(bodies, " ");
+    if (n_runs > 2)
+        return LI_DONE;
+    li_invocation_fail(invocation, "Boom", "as told");
+    return LI_FAILED;
+}
+
+/* As many batches as it takes; what the function saw is in bodies. uri NULL: the mapping has a source of its own. */
+static void read_all_at(fake_rabbit *rabbit, uint32_t batch_size, const char *uri)
+{
+    li_endpoint place = { .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(uri) };
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_error err = LI_ERROR_INIT;
+    int i;
+    world w;
+
+    world_new(&w);
+    add_function(w.engine, "see", fail_first, NULL);
+    if (uri)
+        ck_assert_msg(li_engine_connect(w.engine, li_part_amqp(), &place, 1, &err) == LI_OK, "%s", err.text);
+    else
+        spec.source = *source_at(rabbit->port);
+    spec.properties = li_z("{\"Queues\":[\"orders\"]}");
+    spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
+    spec.function = li_z("see");
+    spec.batch_size = batch_size;
+    spec.window_ms = 500;
+    spec.filters = li_z(filters);
+    spec.filtering = li_pattern_filter_ops();
+    ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
+    for (i = 0; i < 20000 && !is_done(rabbit); i++) {
+        ck_assert_int_eq(li_clock_advance(w.clock, 10 * LI_MS_NS, NULL), LI_OK);
+        poll(NULL, 0, 1);
+    }
+    world_free(&w);
+}
+
+static void read_all(fake_rabbit *rabbit, uint32_t batch_size)
+{
+    read_all_at(rabbit, batch_size, NULL);
+}
+
+START_TEST(test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first)
+{
+    fake_rabbit rabbit;
+
+    rabbit_start(&rabbit, 5);
+    read_all(&rabbit, 3);
+    rabbit_stop(&rabbit);
+    ck_assert_str_eq(bodies, "MAMQMg MA!MQ!Mg! MA!MQ!Mg! MwNA ");       /* base64 of 0, 1, 2, … */
+    ck_assert_uint_ge(runs_ms[1], runs_ms[0] + 1000);
+    ck_assert_uint_ge(runs_ms[2], runs_ms[1] + 2000);
+    ck_assert_int_eq(rabbit.n_returned, 2);
+    ck_assert_int_eq(rabbit.prefetch, 3);
+    ck_assert_int_eq(rabbit.most_out, 3);
+    ck_assert_int_eq(rabbit.heartbeat, 0);                 /* none is promised, which a function could keep us from sending */
+}
+END_TEST
+
+START_TEST(test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line)
+{
+    fake_rabbit rabbit;
+
+    rabbit_start(&rabbit, 2);
+    rabbit.n_crossing = 2;
+    read_all(&rabbit, 10);
+    rabbit_stop(&rabbit);
+    ck_assert_str_eq(bodies, "MAMQ MA!MQ!MgMw MA!MQ!Mg!Mw! ");
+    ck_assert_int_eq(rabbit.n_acks, 1);
+}
+END_TEST
+
+START_TEST(test_esm_132_esm_227_a_batch_that_failed_goes_back_though_the_last_message_was_left_out)
+{
+    fake_rabbit rabbit;
+
+    rabbit_start(&rabbit, 11);
+    filters = "[{\"basicProperties\":{\"bodySize\":[1]}}]";          /* all but "10" */
+    read_all(&rabbit, 20);
+    rabbit_stop(&rabbit);
+    filters = NULL;
+    ck_assert_int_eq(rabbit.n_wrong, 0);
+    ck_assert_int_eq(rabbit.n_returned, 2);
+}
+END_TEST
+
+static char first_of(const li_source *source, li_fetch *fetch, li_item *item)
+{
+    do {
+        memset(fetch, 0, sizeof *fetch);
+        fetch->size = sizeof *fetch;
+        fetch->items = item;
+        fetch->max = 1;
+        poll(NULL, 0, 1);
+        ck_assert_int_eq(source->ops->fetch(source->self, NULL, 0, fetch), LI_OK);
+    } while (fetch->n == 0);
+    return ((const lii_rabbit_message *)item->internal)->event.body.data[0];
+}
+
+/* Time stands still. */
+START_TEST(test_esm_302_what_was_given_back_is_not_waited_for_when_it_cannot_come)
+{
+    li_source *source;
+    const li_item *items;
+    fake_rabbit rabbit;
+    li_fetch fetch;
+    li_item item;
+    heard h;
+
+    rabbit_start(&rabbit, 2);
+    rabbit.has_rival = 1;
+    source = source_at(rabbit.port);
+    heard_new(&h);
+    items = &item;
+    ck_assert_int_eq(source->ops->open(source->self, &h.host, NULL), LI_OK);
+    ck_assert_int_eq(first_of(source, &fetch, &item), '0');
+    ck_assert_int_eq(source->ops->settle(source->self, NULL, &items, 1, LI_SETTLE_RETRY, 0), LI_OK);
+    source->ops->release(source->self, &fetch);
+    ck_assert_int_eq(first_of(source, &fetch, &item), '1');
+    source->ops->release(source->self, &fetch);
+    source->ops->close(source->self);
+    source->ops->free(source->self);
+    rabbit_stop(&rabbit);
+}
+END_TEST
+
+static void keep_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    ck_assert_int_eq(level, LI_LOG_WARN);
+    snprintf(self, 300, "%.*s", (int)len, text);
+}
+
+START_TEST(test_esm_52_a_message_that_is_too_large_for_an_event_is_dropped_and_the_log_says_so)
+{
+    static const li_logger_ops logger = { sizeof logger, 1, LI_LOGGER_NO_HANDLERS, "one line", keep_warning };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    char warning[300] = "";
+    li_logger lines = { &logger, warning };
+    fake_rabbit rabbit;
+    int i;
+    world w;
+
+    memset(&w, 0, sizeof w);
+    rabbit_start(&rabbit, 1);
+    ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &w.clock), LI_OK);
+    options.clock = w.clock;
+    options.logger = &lines;
+    ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
+    ck_assert_int_eq(li_config_set(w.engine, "limits.sync_request_bytes", 100, NULL), LI_OK);
+    add_function(w.engine, "see", fail_first, NULL);
+    spec.source = *source_at(rabbit.port);
+    spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
+    spec.function = li_z("see");
+    ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, NULL), LI_OK);
+    for (i = 0; i < 20000 && !is_done(&rabbit); i++) {
+        ck_assert_int_eq(li_clock_advance(w.clock, 10 * LI_MS_NS, NULL), LI_OK);
+        poll(NULL, 0, 1);
+    }
+    world_free(&w);
+    rabbit_stop(&rabbit);
+    ck_assert_int_eq(n_runs, 0);
+    check_contains(warning, " drops record 1 of orders, which is too large for an event");
+}
+END_TEST
+
+static int shows(li_engine *engine, const char *uuid, const char *text)
+{
+    lii_buf settings;
+    int is_there;
+
+    lii_buf_init(&settings, &lii_malloc_allocator);
+    ck_assert_int_eq(li_mapping_settings(engine, uuid, LI_Z, keep_settings, &settings), LI_OK);
+    lii_buf_add(&settings, "", 1);
+    is_there = strstr(settings.data, text) != NULL;
+    lii_buf_fini(&settings);
+    return is_there;
+}
+
+START_TEST(test_a_broker_that_stands_by_is_tried_when_the_first_is_gone)
+{
+    fake_rabbit rabbit;
+    char uri[100];
+
+    rabbit_start(&rabbit, 1);
+    snprintf(uri, sizeof uri, "amqp://127.0.0.1:1,127.0.0.1:%d/shop", rabbit.port);
+    n_runs = 2;                            /* none fails */
+    read_all_at(&rabbit, 10, uri);
+    rabbit_stop(&rabbit);
+    ck_assert_str_eq(bodies, "MA ");
+}
+END_TEST
+
+START_TEST(test_esm_148_a_mapping_shows_that_its_broker_is_not_there_until_it_is)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    const lii_broker *b;
+    int i;
+    world w;
+
+    world_new(&w);
+    add_function(w.engine, "see", fail_first, NULL);
+    spec.source = *source_at(1);
+    b = spec.source.self;
+    spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
+    spec.function = li_z("see");
+    ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, NULL), LI_OK);
+    for (i = 0; i < 20000 && !shows(w.engine, b->host->uuid, "\"result\":\"PROBLEM: Connection error. "); i++) {
+        ck_assert_int_eq(li_clock_advance(w.clock, 10 * LI_MS_NS, NULL), LI_OK);
+        poll(NULL, 0, 1);
+    }
+    ck_assert_int_lt(i, 20000);
+    b->host->state(b->host->host, LI_OK, NULL, NULL);
+    ck_assert(!shows(w.engine, b->host->uuid, "\"result\""));
+    world_free(&w);
+}
+END_TEST
+
+START_TEST(test_esm_20_a_queue_that_is_deleted_and_made_again_is_read_again)
+{
+    fake_rabbit rabbit;
+
+    rabbit_start(&rabbit, 1);
+    rabbit.n_deleted = 1;
+    n_runs = 2;                            /* none fails */
+    read_all(&rabbit, 10);
+    rabbit_stop(&rabbit);
+    ck_assert_str_eq(bodies, "MA ");
+}
+END_TEST
+
+/* ---- places */
+
+static const struct {
+    const char *uri, *said;
+} places[] = {
+    { "amqp://localhost", NULL },
+    { "amqps://user:p%40ss@broker.example.org:5671/shop?cacertfile=/etc/ca.pem", NULL },
+    { "amqp://[::1]:5672", NULL },
+    { "amqps://b-1.example.org:5671,b-2.example.org:5671", NULL },
+    { "amqps://b-1.example.org:5671,:5671", "HOST[:PORT]" },
+    { "activemq://localhost", NULL },                      /* of another part */
+    { "http://localhost:5672", "amqp://HOST or amqps://HOST" },
+    { "localhost:5672", "amqp://HOST or amqps://HOST" },
+    { "amqp://", "HOST[:PORT]" },
+    { "amqp://localhost:0", "HOST[:PORT]" },
+    { "amqp://localhost:65536", "HOST[:PORT]" },
+    { "amqp://localhost:port", "HOST[:PORT]" },
+    { "amqp://%zz", "HOST[:PORT]" },
+    { "amqp://localhost?heartbeat=5", "cacertfile=FILE" },
+};
+
+START_TEST(test_the_place_of_a_broker_is_read_whole_or_refused_with_what_is_right)
+{
+    li_endpoint e = { .size = sizeof e, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(places[_i].uri) };
+    li_error err = LI_ERROR_INIT;
+    li_engine *engine;
+
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_msg(li_engine_connect(engine, li_part_amqp(), &e, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK), "%s: %s", places[_i].uri, err.text);
+    if (places[_i].said)
+        check_contains(err.text, places[_i].said);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+}
+END_TEST
+
+static li_mapping_info live(world *w, const char *uri, const char *uuid)
+{
+    li_endpoint place = { .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(uri) };
+    li_mapping_info info = { .size = sizeof info };
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_mapping *mapping = NULL;
+
+    stored_open(w, NULL);
+    add_function(w->engine, "see", fail_first, NULL);
+    if (uri)
+        ck_assert_int_eq(li_engine_connect(w->engine, li_part_amqp(), &place, 1, NULL), LI_OK);
+    spec.properties = li_z("{\"Queues\":[\"orders\"]}");
+    spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
+    spec.function = li_z("see");
+    if (!uuid[0])
+        ck_assert_int_eq(li_mapping_create(w->engine, &spec, &mapping, NULL), LI_OK);
+    ck_assert_int_eq(li_clock_advance(w->clock, LI_SECOND_NS, NULL), LI_OK);
+    ck_assert_int_eq(li_mapping_describe(w->engine, mapping ? li_mapping_get_uuid(mapping) : uuid, LI_Z, &info), LI_OK);
+    world_free(w);
+    return info;
+}
+
+START_TEST(test_esm_20_a_mapping_of_the_store_says_that_nobody_has_told_where_its_broker_is)
+{
+    li_mapping_info first, other;
+    fake_rabbit rabbit;
+    char uri[60];
+    world w;
+
+    rabbit_start(&rabbit, 0);
+    snprintf(uri, sizeof uri, "amqp://127.0.0.1:%d", rabbit.port);
+    stored_new();
+    first = live(&w, uri, "");
+    ck_assert_str_eq(first.reason, "USER_INITIATED");
+    other = live(&w, NULL, first.uuid);
+    ck_assert_str_eq(other.reason, "ESM_CONFIG_NOT_VALID");
+    other = live(&w, uri, first.uuid);
+    ck_assert_str_eq(other.reason, "USER_INITIATED");
+    stored_end();
+    rabbit_stop(&rabbit);
+}
+END_TEST
+
+/* ---- over the API */
+
+#define MAPPINGS "/2015-03-31/event-source-mappings"
+#define BROKER "\"EventSourceArn\":\"arn:aws:mq:us-east-1:000000000000:broker:b:b-1\",\"Queues\":[\"q\"],\"FunctionName\":\"see\",\"SourceAccessConfigurations\":"
+#define FIFTY "01234567890123456789012345678901234567890123456789"
+
+static const char *const no_access[][2] = {
+    { "[]", "Required 'sourceAccessConfigurations' parameter is missing." },
+    { "[{\"Type\":\"SASL_SCRAM_512_AUTH\",\"URI\":\"s\"}]", "Invalid parameters: SASL_SCRAM_512_AUTH" },
+    { "[{\"Type\":\"BASIC_AUTH\",\"URI\":\"" FIFTY FIFTY FIFTY FIFTY "1\"}]", "Member must have length less than or equal to 200" },
+};
+
+START_TEST(test_esm_41_an_update_changes_the_access_to_a_broker_and_keeps_the_virtual_host)
+{
+    li_endpoint place = { .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:") };
+    li_api_options options = LI_API_OPTIONS_INIT;
+    char uri[60], body[600], one[100];
+    fake_rabbit rabbit;
+    size_t i;
+    world w;
+
+    rabbit_start(&rabbit, 0);
+    snprintf(uri, sizeof uri, "amqp://127.0.0.1:%d", rabbit.port);
+    place.uri = li_z(uri);
+    world_new(&w);
+    add_function(w.engine, "see", fail_first, NULL);
+    ck_assert_int_eq(li_engine_connect(w.engine, li_part_amqp(), &place, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
+    ASK("POST", MAPPINGS, "{" BROKER "[{\"Type\":\"BASIC_AUTH\",\"URI\":\"old\"},{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}", 202, "\"UUID\":\"");
+    snprintf(one, sizeof one, MAPPINGS "/%.36s", strstr(got.body, "\"UUID\":\"") + 8);
+    ASK("PUT", one, "{\"SourceAccessConfigurations\":[{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}", 400, "Invalid parameters: VIRTUAL_HOST");
+    for (i = 0; i < sizeof no_access / sizeof no_access[0]; i++) {
+        snprintf(body, sizeof body, "{\"SourceAccessConfigurations\":%s}", no_access[i][0]);
+        ASK("PUT", one, body, 400, no_access[i][1]);
+        snprintf(body, sizeof body, "{" BROKER "%s}", no_access[i][0]);
+        ASK("POST", MAPPINGS, body, 400, no_access[i][1]);
+    }
+    ASK("PUT", one, "{\"SourceAccessConfigurations\":[{\"Type\":\"BASIC_AUTH\",\"URI\":\"new\"}]}", 202,
+        "\"SourceAccessConfigurations\":[{\"Type\":\"BASIC_AUTH\",\"URI\":\"new\"},{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]");
+    ck_assert_int_eq(li_api_free(api), LI_OK);
+    world_free(&w);
+    rabbit_stop(&rabbit);
+}
+END_TEST
+
+Suite *suite_amqp(void);
+Suite *suite_amqp(void)
+{
+    Suite *s = suite_create("amqp");
+    TCase *t = tcase_create("messages");
+
+    tcase_add_test(t, test_esm_130_a_message_has_all_properties_and_null_for_those_that_were_not_sent);
+    tcase_add_test(t, test_esm_133_a_queue_needs_a_host_and_a_name);
+    tcase_add_test(t, test_esm_131_messages_stand_under_their_queue_and_its_virtual_host);
+    tcase_add_loop_test(t, test_esm_20_a_rabbit_that_answers_wrongly_or_never_is_told_and_tried_again_later, 0, N_BAD_BROKERS);
+    tcase_add_test(t, test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first);
+    tcase_add_test(t, test_esm_130_headers_of_each_type_reach_the_function);
+    tcase_add_test(t, test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line);
+    tcase_add_test(t, test_esm_132_esm_227_a_batch_that_failed_goes_back_though_the_last_message_was_left_out);
+    tcase_add_test(t, test_esm_302_what_was_given_back_is_not_waited_for_when_it_cannot_come);
+    tcase_add_test(t, test_esm_52_a_message_that_is_too_large_for_an_event_is_dropped_and_the_log_says_so);
+    tcase_add_test(t, test_esm_20_a_mapping_of_the_store_says_that_nobody_has_told_where_its_broker_is);
+    tcase_add_test(t, test_esm_41_an_update_changes_the_access_to_a_broker_and_keeps_the_virtual_host);
+    tcase_add_test(t, test_a_broker_that_stands_by_is_tried_when_the_first_is_gone);
+    tcase_add_test(t, test_esm_148_a_mapping_shows_that_its_broker_is_not_there_until_it_is);
+    tcase_add_test(t, test_esm_20_a_queue_that_is_deleted_and_made_again_is_read_again);
+    tcase_add_loop_test(t, test_the_place_of_a_broker_is_read_whole_or_refused_with_what_is_right, 0, sizeof places / sizeof places[0]);
+    suite_add_tcase(s, t);
+    return s;
+}

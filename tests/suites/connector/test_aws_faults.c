@@ -1,0 +1,634 @@
+/* test_aws_faults.c - the AWS connectors against a loopback mock that does what real AWS does and stand-in servers do not: it throttles, lags,
+ * pages, names other regions, omits optional members, and rejects requests with its own codes and messages.
+ *
+ * The engine has a virtual clock. The connectors wait in real time, so their clock runs SPEED times as fast here. */
+#define TIMEOUT_MS 30000
+#include "connector/aws/aws.h"
+#include "support/fixture.h"
+
+#include "support/fake_aws.h"
+
+enum { SPEED = 200 };
+
+/* JSON without escaped quotes. */
+#define J(...) #__VA_ARGS__
+#define ORDERS "arn:aws:sqs:eu-west-1:000000000000:orders"
+#define CLICKS "arn:aws:kinesis:eu-west-1:000000000000:stream/clicks"
+#define THEIRS "arn:aws:kinesis:eu-west-1:111122223333:stream/clicks"
+#define PEOPLE "arn:aws:dynamodb:eu-west-1:000000000000:table/people/stream/1"
+#define ERROR(code, message) "{\"__type\":\"com.amazonaws#" code "\",\"message\":\"" message "\"}"
+#define CREATED(seconds) "{\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":" #seconds "}}"
+/* Both services find their own members in these. */
+#define SHARDS(...) "{\"Shards\":[" #__VA_ARGS__ "],\"StreamDescription\":{\"Shards\":[" #__VA_ARGS__ "]}}"
+#define RECORD(n) "{\"PartitionKey\":\"k\",\"SequenceNumber\":\"" #n "\",\"Data\":\"eA==\",\"dynamodb\":{\"SequenceNumber\":\"" #n "\"}}"
+#define PAGE(records) "{\"Records\":[" records "],\"NextShardIterator\":\"i\"}"
+#define MESSAGE J({"Messages":[{"MessageId":"m","ReceiptHandle":"r","Body":"b"}]})
+
+static const struct {
+    const char *arn, *list;
+} streams[] = { { CLICKS, "ListShards" }, { PEOPLE, "DescribeStream" } };
+
+static li_clock *virtual_clock;
+static li_engine *engine;
+static fake_aws fake;
+static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct {
+    int runs, is_failing;
+    char event[4096], uuid[40], result[2000], log[20000];
+} f;
+
+static int32_t keep_event(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+
+    (void)environment, (void)user;
+    snprintf(f.event, sizeof f.event, "%.*s", (int)len, payload);
+    f.runs++;
+    if (f.is_failing)
+        li_invocation_fail(invocation, "Boom", "as told");
+    return f.is_failing ? LI_FAILED : LI_DONE;
+}
+
+static void keep_line(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self, (void)level;
+    pthread_mutex_lock(&log_lock);
+    snprintf(f.log + strlen(f.log), sizeof f.log - strlen(f.log), "%.*s\n", (int)len, text);
+    pthread_mutex_unlock(&log_lock);
+}
+
+static int count_logged(const char *part)
+{
+    const char *at = f.log;
+    int n = 0;
+
+    pthread_mutex_lock(&log_lock);
+    for (; (at = strstr(at, part)) != NULL; at++)
+        n++;
+    pthread_mutex_unlock(&log_lock);
+    return n;
+}
+
+static void setup(void)
+{
+    static const char *const services[] = { "sqs", "kinesis", "dynamodb", "s3", "sns", "events" };
+    static const li_logger_ops ops = { sizeof ops, 1, 0, "test", keep_line };
+    static const li_logger logger = { &ops, NULL };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_error err = LI_ERROR_INIT;
+    li_endpoint endpoints[6];
+    char uri[60], targets[6][40];
+    int i;
+
+    memset(&f, 0, sizeof f);
+    lii_aws_clock_speed = SPEED;
+    fake_start(&fake);
+    ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &virtual_clock), LI_OK);
+    options.clock = virtual_clock;
+    options.region = li_z("eu-west-1");
+    options.logger = &logger;
+    ck_assert_msg(li_engine_new(&engine, &options, &err) == LI_OK, "%s", err.text);
+    add_function(engine, "keep", keep_event, NULL);
+    snprintf(uri, sizeof uri, "http://127.0.0.1:%d", fake.port);
+    for (i = 0; i < 6; i++) {
+        snprintf(targets[i], sizeof targets[i], "arn:aws:%s:", services[i]);
+        endpoints[i] = (li_endpoint){ sizeof endpoints[i], li_z(services[i]), li_z(targets[i]), li_z(uri), li_z("madeup"), li_z("madeup"), { NULL, 0 } };
+    }
+    ck_assert_msg(li_engine_connect(engine, li_part_aws(), endpoints, 6, &err) == LI_OK, "%s", err.text);
+    fake_always(&fake, "GetQueueUrl", J({"QueueUrl":"http://q/orders"}));
+    fake_always(&fake, "GetQueueAttributes", J({"Attributes":{"VisibilityTimeout":"43200"}}));
+    fake_always(&fake, "Kinesis_20131202.DescribeStreamSummary", CREATED(1000));
+    fake_always(&fake, "GetShardIterator", J({"ShardIterator":"i"}));
+    fake_always(&fake, "GetRecords", PAGE(""));
+}
+
+static void step(void)
+{
+    ck_assert_int_eq(li_clock_advance(virtual_clock, SPEED * LI_MS_NS, NULL), LI_OK);
+    li_engine_run_until_idle(engine, NULL);
+    poll(NULL, 0, 1);
+}
+
+static void teardown(void)
+{
+    while (li_engine_free(engine) == LI_E_BUSY)        /* a delivery is still in progress */
+        step();
+    li_clock_free(virtual_clock);
+    fake_stop(&fake);
+    lii_aws_clock_speed = 1;
+}
+
+static void once(const char *action, int status, const char *body)
+{
+    fake_say(&fake, action, status, FAKE_WHOLE, body);
+}
+
+/* The last of these for an action replaces the earlier ones. */
+static void always(const char *action, int status, const char *body)
+{
+    pthread_mutex_lock(&fake.lock);
+    ck_assert_int_lt(fake.n_answers, FAKE_ANSWERS);
+    fake.answers[fake.n_answers] = (fake_answer){ .status = status, .is_always = 1, .body = body };
+    snprintf(fake.answers[fake.n_answers++].action, sizeof fake.answers[0].action, "%s", action);
+    pthread_mutex_unlock(&fake.lock);
+}
+
+static int asked(const char *action, const char *part)
+{
+    return fake_count(&fake, action, part, NULL);
+}
+
+static void keep_settings(void *user, const char *data, size_t len)
+{
+    (void)user;
+    snprintf(f.result, sizeof f.result, "%.*s", (int)len, data);
+}
+
+static int shows(const char *part)
+{
+    li_mapping_settings(engine, f.uuid, LI_Z, keep_settings, NULL);
+    return strstr(f.result, part) != NULL;
+}
+
+#define UNTIL(condition)                                                                  \
+    do {                                                                                  \
+        int steps = 0;                                                                    \
+        for (; !(condition); step())                                                      \
+            if (++steps > 10000)                                                          \
+                ck_abort_msg("never %s: %.700s\n%.700s", #condition, f.result, f.log);    \
+    } while (0)
+
+static void map(const char *arn, int32_t position, const char *on_failure)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_error err = LI_ERROR_INIT;
+    li_mapping *mapping = NULL;
+
+    spec.source_arn = li_z(arn);
+    spec.function = li_z("keep");
+    spec.position = position;
+    if (on_failure) {
+        spec.on_failure = li_z(on_failure);
+        spec.max_attempts = 1;
+    }
+    if (f.uuid[0])
+        spec.replaces = li_z(f.uuid);
+    ck_assert_msg(li_mapping_create(engine, &spec, &mapping, &err) == LI_OK, "%s", err.text);
+    snprintf(f.uuid, sizeof f.uuid, "%s", li_mapping_get_uuid(mapping));
+}
+
+static void map_stream(const char *arn)
+{
+    map(arn, LI_POSITION_TRIM_HORIZON, NULL);
+}
+
+/* The index of the nth request of an action, from 0. */
+static int nth(const char *action, int n)
+{
+    int i;
+
+    pthread_mutex_lock(&fake.lock);
+    for (i = 0; i < fake.n_asked && !(strstr(fake.asked[i], action) && n-- == 0);)
+        i++;
+    ck_assert_int_lt(i, fake.n_asked);
+    pthread_mutex_unlock(&fake.lock);
+    return i;
+}
+
+/* By the connectors' clock, which advances in steps of SPEED ms. A slow machine only makes this longer. */
+static double least_ms_between(const char *action, int from, int to)
+{
+    return (fake.times_ms[nth(action, to)] - fake.times_ms[nth(action, from)] + 1) * lii_aws_clock_speed;
+}
+
+/* ---- listing shards */
+
+/* The list after the end of the parent is throttled, fails, or does not have the child yet. */
+START_TEST(test_esm_272_a_list_that_fails_or_lags_is_retried_with_backoff)
+{
+    static const struct {
+        int status;
+        const char *body;
+    } faults[] = { { 400, ERROR("LimitExceededException", "Rate exceeded") }, { 500, "down" }, { 200, SHARDS({"ShardId":"a"}) } };
+    const char *list = streams[_i % 2].list;
+    int i;
+
+    lii_aws_clock_speed = 40;          /* the first refresh must not come before the parent has ended */
+    once(list, 200, SHARDS({"ShardId":"a"}));
+    for (i = 0; i < 5; i++)
+        once(list, faults[_i / 2].status, faults[_i / 2].body);
+    always(list, 200, SHARDS({"ShardId":"a"},{"ShardId":"b","ParentShardId":"a"}));
+    once("GetRecords", 200, "{\"Records\":[" RECORD(1) "]}");
+    once("GetRecords", 200, PAGE(RECORD(2)));
+    map_stream(streams[_i % 2].arn);
+    UNTIL(f.runs == 2);
+    ck_assert(least_ms_between(list, 5, 6) >= 3900);
+    ck_assert_int_eq(count_logged("failed (HTTP"), _i / 2 < 2);
+    ck_assert(shows("\"result\":\"OK\""));
+}
+END_TEST
+
+START_TEST(test_esm_272_a_page_that_names_itself_as_the_next_one_is_an_error)
+{
+    always(streams[_i].list, 200, J({"Shards":[{"ShardId":"a"}],"NextToken":"a",
+                                     "StreamDescription":{"Shards":[{"ShardId":"a"}],"LastEvaluatedShardId":"a"}}));
+    map_stream(streams[_i].arn);
+    UNTIL(shows("does not have the format"));
+}
+END_TEST
+
+START_TEST(test_esm_272_shards_are_listed_every_minute)
+{
+    const char *list = streams[_i].list;
+
+    once(list, 200, SHARDS({"ShardId":"a"}));
+    always(list, 200, SHARDS({"ShardId":"a"},{"ShardId":"b"}));
+    map_stream(streams[_i].arn);
+    UNTIL(asked("GetShardIterator", "\"b\"") > 0);
+    ck_assert(least_ms_between(list, 0, 1) >= 60000);
+}
+END_TEST
+
+START_TEST(test_esm_272_a_paged_list_survives_throttling_and_restarts_when_its_token_has_expired)
+{
+    always("ListShards", 200, J({"Shards":[{"ShardId":"a"}],"NextToken":"fresh"}));
+    once("ListShards {\"Stream", 200, J({"Shards":[{"ShardId":"a"}],"NextToken":"stale"}));
+    once("ListShards {\"NextToken\":\"stale\"}", 400, ERROR("LimitExceededException", ""));
+    always("ListShards {\"NextToken\":\"stale\"}", 400, ERROR("ExpiredNextTokenException", ""));
+    always("ListShards {\"NextToken\":\"fresh\"}", 200, SHARDS({"ShardId":"b"}));
+    map_stream(CLICKS);
+    UNTIL(asked("GetShardIterator", "\"a\"") > 0 && asked("GetShardIterator", "\"b\"") > 0);
+    ck_assert_int_eq(asked("ListShards", "stale"), 2);
+}
+END_TEST
+
+/* ---- addressing */
+
+START_TEST(test_kinesis_is_addressed_by_the_stream_s_arn)
+{
+    static const char *const actions[] = { "DescribeStreamSummary", "ListShards", "GetShardIterator", "GetRecords" };
+    size_t i;
+
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    map_stream(_i ? THEIRS "/consumer/c:1" : THEIRS);
+    UNTIL(asked("GetRecords", "") > 0);
+    for (i = 0; i < 4; i++)
+        check_contains(fake.asked[nth(actions[i], 0)], "\"StreamARN\":\"" THEIRS "\"");
+    ck_assert_int_eq(asked("Kinesis", "StreamName"), 0);
+}
+END_TEST
+
+static void fail_a_batch(const char *on_failure)
+{
+    f.is_failing = 1;
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    once("GetRecords", 200, PAGE(RECORD(1)));
+    map(CLICKS, LI_POSITION_TRIM_HORIZON, on_failure);
+}
+
+START_TEST(test_rel_82_s3_is_signed_for_the_engine_s_region_and_then_for_the_one_that_s3_names)
+{
+    once("PUT /failures", _i ? 301 : 400,
+         _i ? "<Error><Code>PermanentRedirect</Code></Error>" : "<Error><Code>AuthorizationHeaderMalformed</Code><Region>ap-south-1</Region></Error>");
+    fake.answers[fake.n_answers - 1].header = _i ? "x-amz-bucket-region: ap-south-1\r\n" : NULL;
+    fail_a_batch("arn:aws:s3:::failures");
+    UNTIL(asked("PUT /failures", "") == 2);
+    ck_assert_str_eq(fake.regions[nth("PUT /failures", 0)], "eu-west-1");
+    ck_assert_str_eq(fake.regions[nth("PUT /failures", 1)], "ap-south-1");
+    ck_assert_int_eq(asked("elsewhere", ""), 0);
+    ck_assert_int_eq(count_logged("PutObject failed"), 0);
+}
+END_TEST
+
+/* ---- positions */
+
+START_TEST(test_esm_109_no_error_of_get_shard_iterator_discards_the_position)
+{
+    static const struct {
+        int status;
+        const char *body;
+    } faults[] = { { 408, "late" }, { 400, ERROR("RequestTimeout", "") }, { 400, ERROR("SomethingNew", "") }, { 404, "<html>" },
+                   { 400, ERROR("InvalidArgumentException", "") }, { 400, ERROR("ResourceNotFoundException", "") } };
+
+    always(streams[_i % 2].list, 200, SHARDS({"ShardId":"a"}));
+    always("Kinesis_20131202.DescribeStreamSummary", 200, CREATED(1000));
+    once("GetShardIterator", 200, J({"ShardIterator":"i"}));
+    once("GetShardIterator", faults[_i / 2].status, faults[_i / 2].body);
+    once("GetShardIterator", faults[_i / 2].status, faults[_i / 2].body);
+    once("GetRecords", 200, PAGE(RECORD(7)));
+    once("GetRecords", 400, ERROR("ExpiredIteratorException", ""));
+    map_stream(streams[_i % 2].arn);
+    UNTIL(asked("GetShardIterator", "") >= 4);
+    ck_assert_int_eq(asked("GetShardIterator", "SequenceNumber\":\"7\""), 3);
+}
+END_TEST
+
+/* A changed mapping has a new source, which knows only the stored position. 1: the stream was created again in between. */
+START_TEST(test_a_stored_position_is_discarded_only_if_the_creation_time_has_changed)
+{
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    once("GetRecords", 200, PAGE(RECORD(7)));
+    map_stream(CLICKS);
+    UNTIL(f.runs == 1 && shows("\"OK\""));
+    always("DescribeStreamSummary", 200, _i ? CREATED(2000) : CREATED(1000));
+    map_stream(CLICKS);
+    UNTIL(asked("GetShardIterator", "") >= 2);
+    check_contains(fake.asked[nth("GetShardIterator", 1)], _i ? "TRIM_HORIZON" : "\"StartingSequenceNumber\":\"7\",");
+}
+END_TEST
+
+START_TEST(test_a_shard_that_had_ended_is_read_again_in_a_new_stream_of_the_same_name)
+{
+    always("ListShards", 200, SHARDS({"ShardId":"a"},{"ShardId":"b","ParentShardId":"a"}));
+    once("GetRecords", 200, "{\"Records\":[" RECORD(7) "]}");
+    map_stream(CLICKS);
+    UNTIL(asked("GetShardIterator", "\"b\"") > 0);
+    always("DescribeStreamSummary", 200, CREATED(2000));
+    UNTIL(asked("GetShardIterator", "\"a\",\"ShardIteratorType\":\"TRIM_HORIZON") == 2);
+}
+END_TEST
+
+START_TEST(test_esm_105_a_table_at_latest_skips_old_records_after_its_first_iterator_has_expired)
+{
+    always("DescribeStream", 200, SHARDS({"ShardId":"a"}));
+    once("GetRecords", 400, ERROR("ExpiredIteratorException", ""));
+    once("GetRecords", 200, PAGE(J({"dynamodb":{"SequenceNumber":"1","ApproximateCreationDateTime":1.7e9}},
+                                   {"dynamodb":{"SequenceNumber":"2","ApproximateCreationDateTime":9e9}})));
+    map(PEOPLE, LI_POSITION_LATEST, NULL);
+    UNTIL(f.runs == 1);
+    check_lacks(f.event, "\"SequenceNumber\":\"1\"");
+    check_contains(f.event, "\"SequenceNumber\":\"2\"");
+}
+END_TEST
+
+START_TEST(test_esm_105_a_retry_at_latest_starts_at_the_time_of_the_first_attempt)
+{
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    once("GetShardIterator", 400, ERROR("ProvisionedThroughputExceededException", ""));
+    map(CLICKS, LI_POSITION_LATEST, NULL);
+    UNTIL(asked("GetShardIterator", "") == 2);
+    ck_assert_int_eq(asked("GetShardIterator", "AT_TIMESTAMP"), 1);
+}
+END_TEST
+
+/* Records that arrive while the first list fails are newer than the mapping. */
+START_TEST(test_esm_105_latest_is_the_time_of_the_mapping_s_creation_if_the_first_list_fails)
+{
+    always(streams[_i].list, 400, ERROR("LimitExceededException", "Rate exceeded"));
+    map(streams[_i].arn, LI_POSITION_LATEST, NULL);
+    always(streams[_i].list, 200, SHARDS({"ShardId":"a"}));
+    UNTIL(asked("GetShardIterator", "") > 0);
+    check_contains(fake.asked[nth("GetShardIterator", 0)], _i ? "TRIM_HORIZON" : "AT_TIMESTAMP");
+}
+END_TEST
+
+START_TEST(test_esm_105_records_from_earlier_in_the_starting_second_are_skipped_if_their_time_is_exact)
+{
+    static char page[400];
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (now.tv_nsec < 5000000)
+        poll(NULL, 0, 5);
+    snprintf(page, sizeof page, PAGE(J({"dynamodb":{"SequenceNumber":"1","ApproximateCreationDateTime":%lld.001}},
+                                       {"dynamodb":{"SequenceNumber":"2","ApproximateCreationDateTime":9e9}})), (long long)now.tv_sec);
+    always("DescribeStream", 200, SHARDS({"ShardId":"a"}));
+    once("GetRecords", 400, ERROR("ExpiredIteratorException", ""));
+    once("GetRecords", 200, page);
+    map(PEOPLE, LI_POSITION_LATEST, NULL);
+    UNTIL(f.runs == 1);
+    check_lacks(f.event, "\"SequenceNumber\":\"1\"");
+}
+END_TEST
+
+/* The new stream might accept the old sequence number, and its first records would be skipped. The clock is too slow for a regular refresh. */
+START_TEST(test_the_creation_time_is_checked_when_get_records_does_not_find_the_stream)
+{
+    lii_aws_clock_speed = 4;
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    once("Kinesis_20131202.DescribeStreamSummary", 200, CREATED(1000));
+    always("DescribeStreamSummary", 200, CREATED(2000));
+    once("GetRecords", 200, PAGE(RECORD(7)));
+    once("GetRecords", 400, ERROR("ResourceNotFoundException", ""));
+    map_stream(CLICKS);
+    UNTIL(asked("GetShardIterator", "TRIM_HORIZON") == 2);
+}
+END_TEST
+
+/* Positions that are stored without the creation time could never be told from those of a new stream. */
+START_TEST(test_a_throttled_request_for_the_creation_time_is_retried_before_the_next_refresh)
+{
+    lii_aws_clock_speed = 4;
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    once("DescribeStreamSummary", 400, ERROR("LimitExceededException", ""));
+    map_stream(CLICKS);
+    UNTIL(asked("DescribeStreamSummary", "") == 2);
+}
+END_TEST
+
+static li_status keep_record(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
+{
+    (void)self, (void)err;
+    snprintf(f.result, sizeof f.result, "%.*s", (int)record->body.len, record->body.ptr);
+    done(user, LI_OK);
+    return LI_OK;
+}
+
+START_TEST(test_esm_208_the_offset_in_a_failure_record_is_the_sequence_number_alone)
+{
+    static const li_destination_ops ops = { sizeof ops, 1, 0, "test", keep_record, NULL };
+    static const li_destination destination = { &ops, NULL };
+
+    ck_assert_int_eq(li_destination_add(engine, "kafka://failures", LI_Z, &destination, NULL), LI_OK);
+    fail_a_batch("kafka://failures");
+    UNTIL(f.result[0]);
+    check_contains(f.result, "\"offset\":\"1\"");
+}
+END_TEST
+
+/* ---- polling */
+
+START_TEST(test_esm_102_esm_271_a_shard_is_polled_once_a_second_or_five_times_when_behind)
+{
+    static const struct {
+        int stream, least_ms;
+        const char *body;
+    } cases[] = { { 0, 1000, "{\"MillisBehindLatest\":0,\"NextShardIterator\":\"i\",\"Records\":[" RECORD(1) "]}" },
+                  { 0, 200, "{\"MillisBehindLatest\":9000,\"NextShardIterator\":\"i\",\"Records\":[" RECORD(1) "]}" },
+                  { 0, 200, J({"MillisBehindLatest":9000,"NextShardIterator":"i","Records":[]}) },
+                  { 1, 1000, PAGE(RECORD(1)) } };
+
+    lii_aws_clock_speed = 40;
+    always(streams[cases[_i].stream].list, 200, SHARDS({"ShardId":"a"}));
+    always("GetRecords", 200, cases[_i].body);
+    map_stream(streams[cases[_i].stream].arn);
+    UNTIL(asked("GetRecords", "") > 3);
+    ck_assert(least_ms_between("GetRecords", 0, 3) >= 3 * cases[_i].least_ms);
+}
+END_TEST
+
+START_TEST(test_members_that_the_service_models_call_optional_may_be_missing)
+{
+    static const struct {
+        const char *arn, *action, *body, *event;
+    } cases[] = { { CLICKS, "GetRecords", PAGE(J({"SequenceNumber":"1","Data":""})), "\"partitionKey\":\"\",\"sequenceNumber\":\"1\"" },
+                  { PEOPLE, "GetRecords", PAGE(J({"eventID":"e"})), "\"eventID\":\"e\",\"dynamodb\":{}" },
+                  { PEOPLE, "GetRecords", PAGE(J({"dynamodb":{"SizeBytes":1}})), "\"dynamodb\":{\"SizeBytes\":1}" },
+                  { ORDERS, "ReceiveMessage", J({"Messages":[{"MessageId":"m","ReceiptHandle":"r"}]}), "\"body\":\"\"" },
+                  { ORDERS, "ReceiveMessage", J({"Messages":[{"Body":"b"}]}), "\"body\":\"b\"" } };
+
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("0.DescribeStream", 200, SHARDS({},{"ShardId":"a"}));
+    always("DeleteMessageBatch", 200, J({"Successful":[{"Id":"0"}]}));
+    if (strcmp(cases[_i].arn, PEOPLE) == 0)
+        once("GetRecords", 200, J({"NextShardIterator":"i"}));
+    once(cases[_i].action, 200, cases[_i].body);
+    map(cases[_i].arn, strcmp(cases[_i].arn, ORDERS) == 0 ? 0 : LI_POSITION_TRIM_HORIZON, NULL);
+    UNTIL(f.runs == 1);
+    check_contains(f.event, cases[_i].event);
+    check_lacks(f.event, "Timestamp\":0.000");
+    ck_assert_int_eq(count_logged("failed"), 0);
+    ck_assert_int_eq(asked("GetShardIterator", "\"ShardId\":\"\""), 0);
+}
+END_TEST
+
+/* ---- errors */
+
+static const struct {
+    const char *arn, *action;
+    int status;
+    const char *body, *text;
+} errors[] = {
+    { CLICKS, "ListShards", 400, ERROR("ExpiredTokenException", "The token is expired"), "ListShards failed (HTTP 400): ExpiredTokenException: The token is expired" },
+    { CLICKS, "ListShards", 400, ERROR("LimitExceededException", "Rate exceeded"), "LimitExceededException: Rate exceeded" },
+    { CLICKS, "GetShardIterator", 400, ERROR("InvalidSignatureException", "Signature expired\\nx-amz-security-token:x"), "InvalidSignatureException: Signature expired" },
+    { CLICKS, "GetRecords", 400, ERROR("KMSNotFoundException", "No key"), "GetRecords failed (HTTP 400): KMSNotFoundException: No key" },
+    { CLICKS, "GetRecords", 400, ERROR("ProvisionedThroughputExceededException", "Rate exceeded"), "ProvisionedThroughputExceededException: Rate exceeded" },
+    { CLICKS, "GetRecords", 400, ERROR("ExpiredIteratorException", "Too old"), "ExpiredIteratorException: Too old" },
+    { PEOPLE, "GetRecords", 400, ERROR("TrimmedDataAccessException", "Gone"), "TrimmedDataAccessException: Gone" },
+    { PEOPLE, "GetRecords", 400, J({"__type":"AccessDeniedException","Message":"Not authorized"}), "AccessDeniedException: Not authorized" },
+    { ORDERS, "GetQueueUrl", 403, ERROR("InvalidClientTokenId", "Bad token"), "GetQueueUrl failed (HTTP 403): InvalidClientTokenId: Bad token" },
+    { ORDERS, "ReceiveMessage", 403, ERROR("AccessDenied", "No"), "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
+    { ORDERS ".fifo", "ReceiveMessage", 403, ERROR("AccessDenied", "No"), "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
+    { ORDERS, "DeleteMessageBatch", 403, ERROR("AccessDenied", "No"), "DeleteMessageBatch failed (HTTP 403): AccessDenied: No" },
+    { ORDERS, "DeleteMessageBatch", 200, J({"Failed":[{"Id":"0","SenderFault":true,"Code":"ReceiptHandleIsInvalid","Message":"Old"}]}),
+      "DeleteMessageBatch failed: ReceiptHandleIsInvalid: Old" },
+    { ORDERS ".fifo", "ChangeMessageVisibilityBatch", 403, ERROR("AccessDenied", "No"), "ChangeMessageVisibilityBatch failed (HTTP 403): AccessDenied: No" },
+};
+
+START_TEST(test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_by_the_mapping)
+{
+    int is_queue = strstr(errors[_i].arn, ":sqs:") != NULL, is_change = errors[_i].action[0] == 'C';
+
+    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("0.DescribeStream", 200, SHARDS({"ShardId":"a"}));
+    if (is_change)
+        fake_say(&fake, "ReceiveMessage", 200, FAKE_LATE, MESSAGE);
+    else if (errors[_i].action[0] == 'D')
+        once("ReceiveMessage", 200, MESSAGE);
+    always(errors[_i].action, errors[_i].status, errors[_i].body);
+    map(errors[_i].arn, is_queue ? 0 : LI_POSITION_TRIM_HORIZON, NULL);
+    if (is_change) {                   /* a disabled mapping returns what its long poll still receives */
+        UNTIL(asked("ReceiveMessage", "") > 0);
+        ck_assert_int_eq(li_mapping_set_enabled(engine, f.uuid, LI_Z, 0, NULL), LI_OK);
+        step();
+        atomic_store(&fake.is_let, 1);
+    }
+    UNTIL(count_logged(errors[_i].text) > 0 && asked(errors[_i].action, "") >= (errors[_i].status == 200 ? 1 : 4));
+    ck_assert_msg(shows(errors[_i].text) && shows("\"result\":\"PROBLEM: "), "%s", f.result);
+    ck_assert_int_eq(count_logged(errors[_i].text), 1);
+    ck_assert_int_eq(count_logged("x-amz-security-token"), 0);
+}
+END_TEST
+
+START_TEST(test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result)
+{
+    once("ReceiveMessage", 400, ERROR("ExpiredToken", "first"));
+    once("ReceiveMessage", 400, ERROR("RequestExpired", "second"));
+    once("ReceiveMessage", 200, MESSAGE);
+    once("DeleteMessageBatch", 408, "late");
+    always("DeleteMessageBatch", 200, J({"Successful":[{"Id":"0"}]}));
+    map(ORDERS, 0, NULL);
+    UNTIL(asked("DeleteMessageBatch", "") == 2 && shows("\"result\":\"OK\""));
+    ck_assert_int_eq(count_logged("ExpiredToken: first") + count_logged("RequestExpired: second"), 2);
+}
+END_TEST
+
+/* Kinesis has one code for clock skew and for a wrong secret key. */
+START_TEST(test_esm_20_another_message_with_the_same_code_is_a_new_cause_but_another_time_is_not)
+{
+    once("ListShards", 400, ERROR("InvalidSignatureException", "Signature expired: 20260101T000000Z is now earlier"));
+    once("ListShards", 400, ERROR("InvalidSignatureException", "Signature expired: 20260101T000001Z is now earlier"));
+    always("ListShards", 400, ERROR("InvalidSignatureException", "The request signature we calculated does not match"));
+    map_stream(CLICKS);
+    UNTIL(shows("does not match") && count_logged("does not match") == 1);
+    ck_assert_int_eq(count_logged("Signature expired"), 1);
+}
+END_TEST
+
+START_TEST(test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by_the_mapping)
+{
+    static const struct {
+        const char *arn, *action;
+        int status;
+        const char *body, *text;
+    } cases[] = { { "arn:aws:s3:::b", "PUT /b", 403, "<Error><Code>RequestTimeTooSkewed</Code><Message>Late</Message></Error>",
+                    "PutObject failed (HTTP 403): RequestTimeTooSkewed: Late" },
+                  { "arn:aws:sns:eu-west-1:111122223333:t", "POST /", 403, "<Error><Code>AuthorizationError</Code><Message>No</Message></Error>",
+                    "Publish failed (HTTP 403): AuthorizationError: No" },
+                  { ORDERS, "SendMessage", 400, ERROR("KmsDisabled", "Off"), "SendMessage failed (HTTP 400): KmsDisabled: Off" } };
+
+    always(cases[_i].action, cases[_i].status, cases[_i].body);
+    fail_a_batch(cases[_i].arn);
+    UNTIL(count_logged("gave up") > 0);
+    ck_assert_msg(shows(cases[_i].text), "%s", f.result);
+    ck_assert_int_eq(count_logged(cases[_i].text), 1);
+}
+END_TEST
+
+START_TEST(test_an_entry_that_eventbridge_rejects_is_logged)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+
+    always("PutEvents", 200, J({"FailedEntryCount":1,"Entries":[{"ErrorCode":"AccessDeniedException","ErrorMessage":"No"}]}));
+    config.on_success = li_z("arn:aws:events:eu-west-1:111122223333:event-bus/b");
+    ck_assert_int_eq(li_event_config_put(engine, "keep", LI_Z, NULL, 0, &config, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_invoke_event(engine, "keep", LI_Z, "{}", 2, NULL, NULL, NULL), LI_OK);
+    UNTIL(count_logged("event-bus/b: PutEvents failed: AccessDeniedException: No") > 0);
+}
+END_TEST
+
+Suite *suite_aws_faults(void)
+{
+    Suite *suite = suite_create("aws_faults");
+    TCase *c = tcase_create("mock");
+
+    tcase_add_checked_fixture(c, setup, teardown);
+    tcase_set_timeout(c, 60);
+    tcase_add_loop_test(c, test_esm_272_a_list_that_fails_or_lags_is_retried_with_backoff, 0, 6);
+    tcase_add_loop_test(c, test_esm_272_a_page_that_names_itself_as_the_next_one_is_an_error, 0, 2);
+    tcase_add_loop_test(c, test_esm_272_shards_are_listed_every_minute, 0, 2);
+    tcase_add_test(c, test_esm_272_a_paged_list_survives_throttling_and_restarts_when_its_token_has_expired);
+    tcase_add_loop_test(c, test_kinesis_is_addressed_by_the_stream_s_arn, 0, 2);
+    tcase_add_loop_test(c, test_rel_82_s3_is_signed_for_the_engine_s_region_and_then_for_the_one_that_s3_names, 0, 2);
+    tcase_add_loop_test(c, test_esm_109_no_error_of_get_shard_iterator_discards_the_position, 0, 12);
+    tcase_add_loop_test(c, test_a_stored_position_is_discarded_only_if_the_creation_time_has_changed, 0, 2);
+    tcase_add_test(c, test_a_shard_that_had_ended_is_read_again_in_a_new_stream_of_the_same_name);
+    tcase_add_test(c, test_esm_105_a_table_at_latest_skips_old_records_after_its_first_iterator_has_expired);
+    tcase_add_test(c, test_esm_105_a_retry_at_latest_starts_at_the_time_of_the_first_attempt);
+    tcase_add_loop_test(c, test_esm_105_latest_is_the_time_of_the_mapping_s_creation_if_the_first_list_fails, 0, 2);
+    tcase_add_test(c, test_esm_105_records_from_earlier_in_the_starting_second_are_skipped_if_their_time_is_exact);
+    tcase_add_test(c, test_the_creation_time_is_checked_when_get_records_does_not_find_the_stream);
+    tcase_add_test(c, test_a_throttled_request_for_the_creation_time_is_retried_before_the_next_refresh);
+    tcase_add_test(c, test_esm_208_the_offset_in_a_failure_record_is_the_sequence_number_alone);
+    tcase_add_loop_test(c, test_esm_102_esm_271_a_shard_is_polled_once_a_second_or_five_times_when_behind, 0, 4);
+    tcase_add_loop_test(c, test_members_that_the_service_models_call_optional_may_be_missing, 0, 5);
+    tcase_add_loop_test(c, test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_by_the_mapping, 0, sizeof errors / sizeof errors[0]);
+    tcase_add_test(c, test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result);
+    tcase_add_test(c, test_esm_20_another_message_with_the_same_code_is_a_new_cause_but_another_time_is_not);
+    tcase_add_loop_test(c, test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by_the_mapping, 0, 3);
+    tcase_add_test(c, test_an_entry_that_eventbridge_rejects_is_logged);
+    suite_add_tcase(suite, c);
+    return suite;
+}
