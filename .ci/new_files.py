@@ -16,7 +16,7 @@ MOVED = 0.25  # of the lines of a file
 
 def commits(base: str, suffixes: list[str]) -> list[str]:
     """The changes of each commit since base, the oldest first."""
-    log = ["git", "log", "--reverse", "--format=%x00", "-p", "-U0", "--no-renames", "--no-ext-diff", "--no-color"]
+    log = ["git", "log", "--reverse", "--format=%x00", "-p", "-U0", "--find-renames=70%", "-l0", "--no-ext-diff", "--no-color"]
     log += [f"{base}..HEAD", "--", *(f"*{suffix}" for suffix in suffixes)]
     return subprocess.run(log, check=True, capture_output=True).stdout.decode(errors="replace").split("\0")
 
@@ -25,7 +25,7 @@ def follow(commit: str, new: set[str]) -> None:
     """Brings the set of new files up to a commit."""
     added: dict[str, list[str]] = {}
     removed: set[str] = set()
-    left = set()
+    left, renamed = set(), set()
     for part in commit.split("\ndiff --git ")[1:]:
         head, _, body = part.partition("\n@@ ")
         name = head.split("\n", 1)[0].rsplit(" b/", 1)[1]
@@ -33,13 +33,20 @@ def follow(commit: str, new: set[str]) -> None:
         for line in body.split("\n"):
             if len(line.strip()) > 8:  # braces and blank lines say nothing
                 lines[line[0]].append(line[1:].strip())
-        if "\nnew file mode" in head:
+        if "\nrename from " in head:
+            before = head.split("\nrename from ", 1)[1].split("\n", 1)[0]
+            if before in new:
+                left.add(before)
+                renamed.add(name)
+                continue
+        elif "\nnew file mode" in head:
             added[name] = lines["+"]
         elif "\ndeleted file mode" in head and name in new:
             left.add(name)
         if name not in new:
             removed.update(lines["-"])
     new -= left
+    new |= renamed
     for name, lines_added in added.items():
         moved = sum(line in removed for line in lines_added)
         if moved <= MOVED * len(lines_added):
