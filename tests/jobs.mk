@@ -5,7 +5,8 @@
 
 scripts = $(patsubst tests/%.sh,%,$(sort $(wildcard tests/$(1)/*.sh)))
 SUITE_JOBS := $(addprefix suite/,$(SUITES))
-PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(EXAMPLE_PROGS))
+# examples/host serves until it is stopped, so integration/example_host runs it.
+PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/host,$(EXAMPLE_PROGS)))
 SCRIPT_JOBS := $(foreach folder,house compat integration packages,$(call scripts,$(folder)))
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
 
