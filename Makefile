@@ -173,6 +173,7 @@ include examples/examples.mk
 missing = ~($(subst $(space),~,$(strip $(1)))~is~missing)
 LEFT_OUT := $(strip $(foreach p,$(PARTS),$(if $(call part_lacks,$(p)),liblambdainvoke-$(p)$(call missing,$(call part_lacks,$(p))))) \
 	$(if $(HAVE_MHD),,lambdainvoked$(call missing,libmicrohttpd)) \
+	$(if $(HAVE_CURL),,the~commands~of~lambdainvoke~that~talk~to~a~server$(call missing,libcurl)) \
 	$(if $(HAVE_WSLAY),,WebSocket~APIs$(call missing,libwslay~nettle~or~gnutls)) \
 	$(if $(HAVE_CODE),,code~over~the~api$(call missing,nettle~or~minizip)) \
 	$(foreach e,$(EXAMPLES),$(if $(call example_lacks,$(e)),example~$(e)$(call missing,$(call example_lacks,$(e))))))

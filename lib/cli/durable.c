@@ -14,7 +14,8 @@
 
 #define EXECUTION "/2025-12-01/durable-executions/"
 typedef struct request {
-    const char *endpoint, *payload, *error;
+    cli_server server;
+    const char *payload, *error;
     int is_heartbeat;
     char **words;
     int n_words;
@@ -23,7 +24,7 @@ typedef struct request {
 
 static int read_options(request *r, int argc, char **argv)
 {
-    const cli_option options[] = { { "endpoint", &r->endpoint, NULL }, { "payload", &r->payload, NULL }, { "error", &r->error, NULL },
+    const cli_option options[] = { CLI_SERVER_OPTIONS(r->server), { "payload", &r->payload, NULL }, { "error", &r->error, NULL },
                                    { "heartbeat", NULL, &r->is_heartbeat }, { NULL, NULL, NULL } };
     int first, c;
 
@@ -48,7 +49,7 @@ static int read_options(request *r, int argc, char **argv)
 static int ask(const request *r, const char *method, char *path, const char *body, size_t len, cli_reply *reply)
 {
     char message[400];
-    int status = path ? cli_http("durable", r->endpoint, method, path, "Content-Type: application/json\r\n", body, len, reply) : CLI_FAILED;
+    int status = path ? cli_http("durable", &r->server, method, path, NULL, body, len, reply) : CLI_FAILED;
 
     free(path);
     if (status != CLI_OK || reply->status < 300)
@@ -127,8 +128,8 @@ static int read_history(const request *r, lii_buf *out)
 
     cli_history_begin(out);
     do {
-        status = ask(r, "GET", cli_path("durable", EXECUTION, r->words[1], "/history?IncludeExecutionData=true&MaxItems=1000&Marker=", marker, NULL),
-                     NULL, 0, &reply);
+        status = ask(r, "GET", cli_path("durable", EXECUTION, r->words[1], "/history?IncludeExecutionData=true&Marker=", marker,
+                                        "&MaxItems=1000", NULL), NULL, 0, &reply);
         if (status == CLI_OK) {
             status = add_page(out, &reply, marker);
             free(reply.text);
@@ -275,7 +276,7 @@ const cli_command cli_durable = {
     "  replay FILE FUNCTION  try such a history, ours or one of AWS, on the function of today; no step runs. It is one in C,\n"
     "                        or in Python or Node with AWS's SDK\n"
     "\n"
-    "  --endpoint URL        http://HOST:PORT (LAMBDAINVOKE_ENDPOINT, else http://127.0.0.1:9001)\n"
+    CLI_SERVER_HELP
     "\n"
     "`list` and `replay` need a host with --admin. Exit status: 0; 1 the host refuses, or the function makes other calls than\n"
     "the history has: the first difference is named; 2 usage.\n",

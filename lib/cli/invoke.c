@@ -9,14 +9,15 @@
 #include "json/scan.h"
 
 typedef struct request {
-    const char *function, *endpoint, *payload, *file, *type, *qualifier;
+    cli_server server;
+    const char *function, *payload, *file, *type, *qualifier;
     int log;
 } request;
 
 /* 0: go on; 1: *exit_status is the program's. */
 static int read_options(request *r, int argc, char **argv, int *exit_status)
 {
-    const cli_option options[] = { { "endpoint", &r->endpoint, NULL }, { "payload", &r->payload, NULL }, { "payload-file", &r->file, NULL },
+    const cli_option options[] = { CLI_SERVER_OPTIONS(r->server), { "payload", &r->payload, NULL }, { "payload-file", &r->file, NULL },
                                    { "type", &r->type, NULL }, { "qualifier", &r->qualifier, NULL }, { "log", NULL, &r->log },
                                    { NULL, NULL, NULL } };
     int first;
@@ -102,7 +103,8 @@ static int show(const request *r, cli_reply *reply)
 
 static int run(int argc, char **argv)
 {
-    char headers[200], *path, *body = NULL;
+    char type[80], *path, *body = NULL;
+    const char *headers[3] = { type };
     cli_reply reply;
     size_t len = 0;
     request r;
@@ -114,9 +116,11 @@ static int run(int argc, char **argv)
                     r.qualifier, NULL);
     if (path)
         body = read_payload(&r, &len);
-    snprintf(headers, sizeof headers, "Content-Type: application/json\r\nX-Amz-Invocation-Type: %.40s\r\n%s",
-             r.type ? r.type : "RequestResponse", r.log ? "X-Amz-Log-Type: Tail\r\n" : "");
-    status = body ? cli_http("invoke", r.endpoint, "POST", path, headers, body, len, &reply) : CLI_FAILED;
+    snprintf(type, sizeof type, "X-Amz-Invocation-Type: %.40s", r.type ? r.type : "RequestResponse");
+    if (r.type && !r.type[strspn(r.type, " \t")])
+        headers[0] = "X-Amz-Invocation-Type;";   /* libcurl's form of an empty header, which it would otherwise leave out */
+    headers[1] = r.log ? "X-Amz-Log-Type: Tail" : NULL;
+    status = body ? cli_http("invoke", &r.server, "POST", path, headers, body, len, &reply) : CLI_FAILED;
     free(path);
     free(body);
     if (status != CLI_OK)
@@ -135,7 +139,8 @@ const cli_command cli_invoke = {
     "  --type T             RequestResponse, Event or DryRun\n"
     "  --qualifier Q        version or alias\n"
     "  --log                the end of its log on standard error\n"
-    "  --endpoint URL       http://HOST:PORT (LAMBDAINVOKE_ENDPOINT, else http://127.0.0.1:9001)\n"
+    "\n"
+    CLI_SERVER_HELP
     "\n"
     "The exit status is 1 when the host refuses or the function fails.\n",
     run

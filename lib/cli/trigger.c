@@ -12,7 +12,8 @@
 #include "json/write.h"
 
 typedef struct request {
-    const char *endpoint, *function, *id, *options, *sample;
+    cli_server server;
+    const char *function, *id, *options, *sample;
     int is_disabled, is_form;
     char **words;
     int n_words;
@@ -20,7 +21,7 @@ typedef struct request {
 
 static int read_options(request *r, int argc, char **argv, int *exit_status)
 {
-    const cli_option options[] = { { "endpoint", &r->endpoint, NULL }, { "function", &r->function, NULL }, { "id", &r->id, NULL },
+    const cli_option options[] = { CLI_SERVER_OPTIONS(r->server), { "function", &r->function, NULL }, { "id", &r->id, NULL },
                                    { "options", &r->options, NULL }, { "disabled", NULL, &r->is_disabled }, { "form", NULL, &r->is_form },
                                    { "sample", &r->sample, NULL }, { NULL, NULL, NULL } };
     int first, c;
@@ -88,7 +89,7 @@ static int refused(const cli_reply *reply)
 
 static int ask(const request *r, const char *method, const char *path, const char *body, size_t len, cli_reply *reply)
 {
-    int status = cli_http("trigger", r->endpoint, method, path, "Content-Type: application/json\r\n", body, len, reply);
+    int status = cli_http("trigger", &r->server, method, path, NULL, body, len, reply);
 
     if (status == CLI_OK && reply->status >= 300) {
         status = refused(reply);
@@ -230,9 +231,9 @@ static int kinds(const request *r, const char *kind)
     li_engine *engine = NULL;
     li_status status;
 
-    if (r->endpoint && kind)
+    if (r->server.endpoint && kind)
         return ask_kind(r, "GET", "/_lambdainvoke/trigger-kinds/", NULL);
-    if (r->endpoint)
+    if (r->server.endpoint)
         return print_document(r, "GET", "/_lambdainvoke/trigger-kinds", NULL, 0);
     status = li_engine_new(&engine, NULL, &err);
     if (status == LI_OK)
@@ -293,7 +294,7 @@ const cli_command cli_trigger = {
     "  kinds [KIND]                      the forms: which options a kind has; asks a host only with --endpoint\n"
     "  occur KIND JSON                   something happened at the source\n"
     "\n"
-    "  --endpoint URL                    http://HOST:PORT (LAMBDAINVOKE_ENDPOINT, else http://127.0.0.1:9001)\n"
+    CLI_SERVER_HELP
     "\n"
     "The host needs --admin. lambdainvoke-triggers(7) has the options of all kinds.\n",
     run

@@ -2,6 +2,7 @@
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
+case ${LEFT_OUT:-} in *libcurl*) echo 'lambdainvoke is built without libcurl'; exit 77 ;; esac
 tmp=$(mktemp -d)
 ${CC:-cc} -shared -fPIC -I "$root/include" -o "$tmp/orders.so" "$root/tests/integration/orders_of_today.c" || exit 1
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --handlers "$tmp/orders.so" --admin --allow-code --clock virtual >"$tmp/log" 2>&1 &

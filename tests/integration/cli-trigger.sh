@@ -1,6 +1,7 @@
 # cli-trigger.sh - lambdainvoke invoke and trigger, and the front doors, against lambdainvoked
 set -u
 [ -x "$BUILD/lambdainvoked" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
+case ${LEFT_OUT:-} in *libcurl*) echo 'lambdainvoke is built without libcurl'; exit 77 ;; esac
 tmp=$(mktemp -d)
 "$BUILD/lambdainvoked" --listen 127.0.0.1:0 --port-file "$tmp/port" --handlers "$BUILD/examples/handlers.so" --admin >"$tmp/log" 2>&1 &
 host=$!
