@@ -30,6 +30,8 @@ static int read_options(request *r, int argc, char **argv, int *exit_status)
         return *exit_status = cli_usage("invoke", first == argc ? "which function?" : "one function only", NULL);
     if (r->type && strpbrk(r->type, "\r\n"))
         return *exit_status = cli_usage("invoke", "--type is RequestResponse, Event or DryRun", NULL);
+    if (r->type && !r->type[strspn(r->type, " \t")])     /* libcurl leaves out an empty header, so the server would not refuse it */
+        return *exit_status = cli_fail("invoke", "--type must be RequestResponse, Event or DryRun, but is empty");
     if (r->payload && r->file)
         return *exit_status = cli_usage("invoke", "--payload or --payload-file, not both", NULL);
     r->function = argv[first];
@@ -117,8 +119,6 @@ static int run(int argc, char **argv)
     if (path)
         body = read_payload(&r, &len);
     snprintf(type, sizeof type, "X-Amz-Invocation-Type: %.40s", r.type ? r.type : "RequestResponse");
-    if (r.type && !r.type[strspn(r.type, " \t")])
-        headers[0] = "X-Amz-Invocation-Type;";   /* libcurl's form of an empty header, which it would otherwise leave out */
     headers[1] = r.log ? "X-Amz-Log-Type: Tail" : NULL;
     status = body ? cli_http("invoke", &r.server, "POST", path, headers, body, len, &reply) : CLI_FAILED;
     free(path);

@@ -41,7 +41,7 @@ def check_invoke(cli):
     assert cli("invoke", "echo", "--payload-file", "-", data=large.encode()) == large
     cli.fails("413", "invoke", "echo", "--payload-file", "-", data=large.encode() * 2)
     cli.fails("the function failed", "invoke", "fail")
-    cli.fails("invocationType", "invoke", "echo", "--type", "")
+    cli.fails("but is empty", "invoke", "echo", "--type", "")
     cli.fails("400", "invoke", "a b+%/é~")
     cli.fails("400", "invoke", "echo", "--payload-file", "-", data=b"{\0}")
 
