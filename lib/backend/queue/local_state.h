@@ -53,7 +53,7 @@ static inline uint64_t lii_local_now(const li_local_queue *queue)
     return queue->host.now_ms(queue->host.owner);
 }
 
-/* ---- local_places.c: with the queue's lock */
+/* ---- local_index.c: with the queue's lock */
 lii_local_message *lii_local_message_of(lii_heap_node *node);
 li_status lii_local_room_locked(li_local_queue *queue);                               /* for one more message */
 int lii_local_fits_locked(const li_local_queue *queue, const lii_local_message *message); /* within the queue's limits */

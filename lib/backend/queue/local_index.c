@@ -1,4 +1,4 @@
-/* local_places.c - where the messages of a local queue are: in the list, in one of the heaps, in the table of receipts. */
+/* local_index.c - where the messages of a local queue are: in the list, in one of the heaps, in the table of receipts. */
 #include "backend/queue/local_state.h"
 
 typedef lii_local_message message;
