@@ -1,9 +1,14 @@
-/* local_queue.h - use a message queue that behaves like an SQS standard queue, with visibility time-out, receive count and redrive.
- * It can be a destination, a dead-letter queue and an event source; a test reads its records from it.
+/* local_queue.h - use a message queue that behaves like an SQS standard or FIFO queue, with visibility timeouts, receive counts and redrive.
+ * A standard queue can be a destination, a dead-letter queue and an event source, and a test can read its records from it.
  *
- * An engine with a store that takes messages (li_store_ops.submit, as the one in SQLite) keeps its local queues there: what was
- * sent, and who took or deleted what, is on the disk when the call returns. A program makes its queues at each start all the same,
- * and gets those that are there, with the options of now. Otherwise they are in memory. */
+ * A FIFO queue (li_local_queue_options.is_fifo) delivers the messages of each message group in the order in which they were sent. While
+ * a message is in flight, its group is blocked. A message whose deduplication ID was already sent in the last five minutes is accepted
+ * but not delivered, even if the first message has been deleted. A FIFO queue can be an event source, and the dead-letter queue of
+ * another FIFO queue.
+ *
+ * If the engine's store has li_store_ops.submit, as those of SQLite and PostgreSQL do, it stores the queues with their messages,
+ * receive counts and deduplication IDs. Each change is committed before its call returns. A program still creates its queues at each
+ * start: it gets the stored queues, with the new options. With any other store, queues are in memory only. */
 #ifndef LAMBDAINVOKE_LOCAL_QUEUE_H
 #define LAMBDAINVOKE_LOCAL_QUEUE_H
 
@@ -15,17 +20,19 @@ extern "C" {
 
 typedef struct li_local_queue_options {
     size_t size;
-    li_slice name;                   /* 1..80 of [a-zA-Z0-9_-]; required */
+    li_slice name;                   /* 1..80 of [a-zA-Z0-9_-], followed by ".fifo" for a FIFO queue; required */
     uint64_t visibility_timeout_ms;  /* default 30000 */
     uint64_t max_messages;           /* send beyond: LI_E_FULL; default 1000000 */
     uint64_t max_message_bytes;      /* default 1048576 */
-    uint64_t max_receive_count;      /* 0: no redrive */
-    li_slice dead_letter_queue;      /* name of another local queue of the engine; {NULL, 0}: none */
+    uint64_t max_receive_count;      /* 0: no redrive. Beyond it, a FIFO queue without a dead-letter queue deletes a message */
+    li_slice dead_letter_queue;      /* name of another local queue of the same kind; {NULL, 0}: none */
     uint64_t delay_ms;               /* of each message without a delay of its own; up to 900000. Since 0.2 */
     uint64_t is_change;              /* 1: a queue that is there gets these options; 0: it is a LI_E_CONFLICT. Since 0.2 */
+    uint32_t is_fifo;                /* 1: a FIFO queue. Since 0.3 */
+    uint32_t is_content_based;       /* 1: in a FIFO queue, the default deduplication ID is the SHA-256 of the body. Since 0.3 */
 } li_local_queue_options;
 #define LI_LOCAL_QUEUE_OPTIONS_INIT \
-    { sizeof(li_local_queue_options), { NULL, 0 }, 30000u, 1000000u, 1048576u, 0u, { NULL, 0 }, 0u, 0u }
+    { sizeof(li_local_queue_options), { NULL, 0 }, 30000u, 1000000u, 1048576u, 0u, { NULL, 0 }, 0u, 0u, 0u, 0u }
 LI_API li_status li_local_queue_options_init(li_local_queue_options *options, size_t size);
 
 /* Make a local queue of the engine, which owns it: arn:PARTITION:sqs:REGION:ACCOUNT:NAME resolves to it from then on.
@@ -36,15 +43,22 @@ LI_API li_status li_local_queue_options_init(li_local_queue_options *options, si
 LI_API li_status li_local_queue_new(li_engine *engine, const li_local_queue_options *options, li_local_queue **queue,
                                     li_error *err);
 
-/* Look one up. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
+/* Look up a standard queue. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
 LI_API li_status li_local_queue_get(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue);
 
-/* Call each() with every local queue of the engine, in order of name. Threads: any; each() must not call the engine's
+/* Look up a standard or FIFO queue. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.3. */
+LI_API li_status li_local_queue_find(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue);
+
+/* Call each() with every standard queue of the engine, in order of name. Threads: any; each() must not call the engine's
  * local-queue functions. Since 0.1. */
 LI_API void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name),
                                 void *user);
 
-/* Send a message: it can be received at once, or after the delay of its queue.
+/* Call each() with every standard and FIFO queue, in order of name. each() may call the engine. Threads: any. Since 0.3. */
+LI_API void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name),
+                                void *user);
+
+/* Send a message to a standard queue: it can be received at once, or after the delay of its queue.
  *   body        copied; any bytes
  *   attributes  copied; may be NULL
  *   id          out, may be NULL: the message id
@@ -56,6 +70,32 @@ LI_API li_status li_local_queue_send(li_local_queue *queue, const char *body, si
 /* The same, and nobody can receive it before that time has passed, whatever the delay of its queue. Since 0.2. */
 LI_API li_status li_local_queue_send_later(li_local_queue *queue, uint64_t delay_ms, const char *body, size_t body_len,
                                            const li_record_attribute *attributes, size_t n_attributes, li_id *id);
+
+#define LI_LOCAL_QUEUE_DELAY UINT64_MAX /* as a message's delay: the delay of its queue */
+
+/* The parameters and results of SendMessage. A standard queue does not use group, deduplication_id and is_content_based. Since 0.3. */
+typedef struct li_local_send {
+    size_t size;
+    li_slice body;                           /* copied; any bytes */
+    const li_record_attribute *attributes;   /* copied; at most 10 for a FIFO queue */
+    size_t n_attributes;
+    uint64_t delay_ms;           /* default: LI_LOCAL_QUEUE_DELAY. A FIFO queue accepts only that and 0, and always applies its own delay */
+    li_slice group;              /* MessageGroupId, 1..128 bytes; required by a FIFO queue */
+    li_slice deduplication_id;   /* MessageDeduplicationId, up to 128 bytes. Without one, and without is_content_based, nothing is a duplicate */
+    uint32_t is_content_based;   /* 1: as if the queue had the option is_content_based */
+    uint32_t is_duplicate;       /* out: 1: the message is not delivered, and id and sequence are those of the first message */
+    li_id id;                    /* out: MessageId */
+    uint64_t sequence;           /* out: SequenceNumber, which increases with each message of a queue */
+} li_local_send;
+#define LI_LOCAL_SEND_INIT \
+    { sizeof(li_local_send), { NULL, 0 }, NULL, 0u, LI_LOCAL_QUEUE_DELAY, { NULL, 0 }, { NULL, 0 }, 0u, 0u, { { 0 } }, 0u }
+LI_API li_status li_local_send_init(li_local_send *send, size_t size);
+
+/* Send a message to a standard or FIFO queue.
+ * Errors: those of li_local_queue_send, and LI_E_FULL also when the deduplication IDs reach limits.local_queue_bytes;
+ *         LI_E_VALIDATION a FIFO queue refuses the group, the deduplication ID, the delay or the number of attributes.
+ * Threads: any. Since 0.3. */
+LI_API li_status li_local_queue_send_message(li_local_queue *queue, li_local_send *send);
 
 /* One message as the queue has it. Pointers belong to the queue and live until the message is deleted. */
 typedef struct li_local_message {
@@ -69,10 +109,12 @@ typedef struct li_local_message {
     uint64_t sent_ms;
     uint64_t first_received_ms;       /* 0: never */
     uint64_t receive_count;
-    size_t n_system;                  /* behind those n_attributes: the queue's own, "AWSTraceHeader" */
+    size_t n_system;                  /* system attributes, which follow those n_attributes: "AWSTraceHeader" and, in a FIFO queue,
+                                         "SequenceNumber", "MessageGroupId" and "MessageDeduplicationId" */
 } li_local_message;
 
 /* Receive up to max messages, oldest visible first: each is hidden for the visibility time-out (0: the queue's own).
+ * A FIFO queue skips blocked groups, and returns as many messages of one group as it can before it turns to the next group.
  * A message received more than max_receive_count times moves to the dead-letter queue instead.
  *   messages  out: an array; one of shorter structs than this header has says so in the size of its first
  * Returns: the number of messages. Threads: any. Since 0.1. */
@@ -89,7 +131,7 @@ LI_API li_status li_local_queue_change_visibility(li_local_queue *queue, const l
  * Errors: LI_E_NOT_FOUND no so many. Threads: any, but the pointers live only until somebody deletes it. Since 0.1. */
 LI_API li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message);
 
-/* Messages that can be received now, and all. Threads: any. Since 0.1. */
+/* The number of visible messages, including those of blocked groups, and the number of all messages. Threads: any. Since 0.1. */
 LI_API uint64_t li_local_queue_visible(li_local_queue *queue);
 LI_API uint64_t li_local_queue_count(li_local_queue *queue);
 
@@ -99,18 +141,22 @@ LI_API uint64_t li_local_queue_delayed(li_local_queue *queue);
 /* When the next hidden message becomes visible (Unix ms of the engine); UINT64_MAX: none is hidden. Since 0.1. */
 LI_API uint64_t li_local_queue_next_visible_ms(li_local_queue *queue);
 
-/* Call on_change(user) when a message becomes visible by send or change of visibility; one listener a queue and user;
+/* Call on_change(user) after a send, a change of visibility to 0, or a deletion that unblocks a group; one listener a queue and user;
  * called from the sender's thread, or one of the store; must not call the queue. NULL ends it, but for a sender that is under way.
  * Errors: LI_E_NOMEM. Since 0.1. */
 LI_API li_status li_local_queue_listen(li_local_queue *queue, void (*on_change)(void *user), void *user);
 
-/* Delete all messages. Threads: any. Since 0.1. */
+/* Delete all messages, and forget the deduplication IDs. Threads: any. Since 0.1. */
 LI_API void li_local_queue_purge(li_local_queue *queue);
 
 /* name, visibility time-out and delay (since 0.2) of the queue; text lives as long as the queue. */
 LI_API const char *li_local_queue_get_name(const li_local_queue *queue);
 LI_API uint64_t li_local_queue_get_visibility_timeout_ms(const li_local_queue *queue);
 LI_API uint64_t li_local_queue_get_delay_ms(const li_local_queue *queue);
+
+/* The options is_fifo and is_content_based of the queue. Threads: any. Since 0.3. */
+LI_API int32_t li_local_queue_is_fifo(const li_local_queue *queue);
+LI_API int32_t li_local_queue_is_content_based(const li_local_queue *queue);
 
 #ifdef __cplusplus
 }

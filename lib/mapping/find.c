@@ -5,7 +5,7 @@
 #include <lambdainvoke/local_queue.h>
 #include <lambdainvoke/pattern.h>
 
-#include "mapping/local/fifo.h"
+#include "backend/queue/local_queue.h"
 #include "mapping/local/local_queue.h"
 #include "mapping/local/stream.h"
 
@@ -78,28 +78,16 @@ static li_status make_stream(const li_mapping *m, const char *name, const lii_st
     return status == LI_E_CONFLICT && (*stream)->kind == kind ? LI_OK : status;
 }
 
-static li_status make_fifo(const li_mapping *m, const char *name, li_local_fifo **queue, li_error *err)
-{
-    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
-    li_status status;
-
-    options.name = lii_slice(name, LI_Z);
-    options.visibility_timeout_ms = visibility_ms(m);
-    status = li_local_fifo_new(m->engine, &options, queue, err);
-    return status == LI_E_CONFLICT ? LI_OK : status;
-}
-
-/* A standard queue is polled by the core. */
-static li_status make_queue(li_mapping *m, const char *name, li_error *err)
+static li_status make_queue(const li_mapping *m, const char *name, li_local_queue **queue, li_error *err)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    li_local_queue *queue = NULL;
     li_status status;
 
     options.name = lii_slice(name, LI_Z);
+    options.is_fifo = (uint32_t)lii_local_is_fifo_name(options.name);
     options.visibility_timeout_ms = visibility_ms(m);
-    status = li_local_queue_new(m->engine, &options, &queue, err);
-    return queue ? lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source) : status;
+    status = li_local_queue_new(m->engine, &options, queue, err);
+    return status == LI_E_CONFLICT ? LI_OK : status;
 }
 
 /* The name of the log that a topic of an own cluster is; NULL: it is none. */
@@ -110,15 +98,8 @@ static const char *topic_of(const li_mapping *m)
     return topic ? topic : cluster && strchr(cluster, '#') ? strchr(cluster, '#') + 1 : NULL;
 }
 
-static int is_fifo(const char *name)
-{
-    size_t len = strlen(name);
-
-    return len > 5 && strcmp(name + len - 5, ".fifo") == 0;
-}
-
 /* Those of the store were there when they were made: a standard queue still is, and others appear again. */
-static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_local_fifo **queue, li_error *err)
+static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_local_queue **queue, li_error *err)
 {
     const char *name;
     int64_t is_on = 0;
@@ -130,9 +111,8 @@ static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_
         return make_stream(m, name, &lii_kind_stream, stream, err);
     if ((name = topic_of(m)) != NULL)
         return make_stream(m, name, &lii_kind_log, stream, err);
-    if ((name = own(m, "sqs", "")) != NULL && is_fifo(name))
-        return make_fifo(m, name, queue, err);
-    return name && is_new ? make_queue(m, name, err) : not_found(m, err);
+    name = own(m, "sqs", "");
+    return name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))) ? make_queue(m, name, queue, err) : not_found(m, err);
 }
 
 /* ---- filters of a mapping of the store */
@@ -169,7 +149,7 @@ li_status lii_local_find(li_mapping *m, const li_mapping_spec *s, li_error *err)
 {
     li_status status = ask_finders(m, s, err);
     li_local_stream *stream = NULL;
-    li_local_fifo *queue = NULL;
+    li_local_queue *queue = NULL;
     const char *name;
     char arn[sizeof m->info.source_arn];
 
@@ -183,19 +163,22 @@ li_status lii_local_find(li_mapping *m, const li_mapping_spec *s, li_error *err)
     snprintf(arn, sizeof arn, "%.*s", (int)without_consumer(m->info.source_arn), m->info.source_arn);
     stream = lii_stream_by_arn(m->engine, arn);
     name = own(m, "sqs", "");
-    if (!stream && name)
-        li_local_fifo_get(m->engine, name, LI_Z, &queue);
+    if (!stream && name && lii_local_is_fifo_name(lii_slice(name, LI_Z)))
+        li_local_queue_find(m->engine, name, LI_Z, &queue);
     if (!stream && !queue) {
         status = appear(m, s != NULL, &stream, &queue, err);
-        if (status != LI_OK || m->source.ops)
+        if (status != LI_OK)
             return status;
     }
-    status = stream ? lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source) : lii_fifo_source_new(queue, &m->source);
+    status = stream ? lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source)
+                    : lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source);
     if (status != LI_OK)
         return lii_no_memory(err, "a source");
+    if (!m->source.ops->traits)
+        return LI_OK;
     m->is_local = 0;                   /* it is polled here */
-    m->is_volatile = (stream && !stream->table[0]) || (queue && !queue->table[0]);
+    m->is_volatile = (stream && !stream->table[0]) || (queue && !lii_store_is_given(m->engine));
     if (queue)
-        m->host.hides(m, queue->visibility_ms);
+        m->host.hides(m, li_local_queue_get_visibility_timeout_ms(queue));
     return LI_OK;
 }

@@ -120,12 +120,6 @@ static void log_lost_messages(void *user, li_local_queue *queue, const char *nam
     log_lost("queue", name, li_local_queue_count(queue), "messages");
 }
 
-static void log_lost_fifo_messages(void *user, li_local_fifo *queue, const char *name)
-{
-    (void)user;
-    log_lost("queue", name, li_local_fifo_count(queue), "messages");
-}
-
 static void log_lost_records(void *user, const li_local_stream_info *stream)
 {
     (void)user;
@@ -139,11 +133,9 @@ static void log_losses(const host *h, li_engine *engine)
     if (o->queue ? strncmp(o->queue, "memory", 6) == 0 : !o->data)
         li_function_each(engine, NULL, 0, SIZE_MAX, log_lost_events, engine);
     if (!h->current->store.ops || !h->current->store.ops->submit)
-        li_local_queue_each(engine, log_lost_messages, NULL);
-    if (o->data)
-        return;
-    li_local_fifo_each(engine, log_lost_fifo_messages, NULL);
-    li_local_stream_each(engine, log_lost_records, NULL);
+        li_local_queue_list(engine, log_lost_messages, NULL);
+    if (!o->data)
+        li_local_stream_each(engine, log_lost_records, NULL);
 }
 
 int stop_engines(host *h, uint64_t left_ms)

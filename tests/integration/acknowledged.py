@@ -181,7 +181,7 @@ def the_sdk_retries_a_throttle(_):
 
 def local_queues_have_a_limit_in_bytes(_):
     with serve() as host:
-        ok(post(host, "limits", {"limits.local_queue_bytes": 2500}))
+        ok(post(host, "limits", {"limits.local_queue_bytes": 2900}))
         sqs = client(host, "sqs")
         for queue, more in (("q", {}), ("q.fifo", {"MessageGroupId": "g"})):
             ok(host.call("PUT", "/_lambdainvoke/queues/" + queue, {}))

@@ -17,5 +17,5 @@ with database("-c", "fsync=off") as db, tempfile.TemporaryDirectory() as folder:
             for path in ("queues/standard", "queues/a.fifo", "streams/b", "logs/c"):
                 ok(host.call("PUT", "/_lambdainvoke/" + path, {}))
             warned = re.findall(r"(\S+) is in the memory of this process only", host.read_log())
-            assert warned == ([] if data else ["a.fifo", "b", "c"]), host.read_log()
+            assert warned == ([] if data else ["b", "c"]), host.read_log()
 print("an event that was cut off four times still runs")

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/admin/fifo.h"
 #include "api/aws/aws.h"
 #include "base/utf8.h"
 
@@ -23,66 +22,75 @@ static void list_queues(lii_request *request)
     lii_json_writer w;
 
     lii_reply_list(request, &w, "Queues");
-    li_local_queue_each(request->engine, add_queue, &w);
-    lii_fifo_list(request, &w);
+    li_local_queue_list(request->engine, add_queue, &w);
     lii_json_close(&w, ']');
     lii_json_close(&w, '}');
     lii_reply(request, 200);
 }
 
-/* Make one, or find that it is there already. What it was made with stays: another time-out is a conflict. */
+/* The options of the queue that the path names. */
+static li_local_queue_options default_options(const lii_request *request)
+{
+    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
+
+    options.name = request->parts[0];
+    options.is_fifo = options.name.len > 5 && memcmp(options.name.ptr + options.name.len - 5, ".fifo", 5) == 0;
+    return options;
+}
+
+/* Create a queue, or find the existing one. That one keeps its options, so asking for others is a conflict. */
 static void put_queue(lii_request *request)
 {
     enum { TWELVE_HOURS = 43200 };
-    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    cJSON *body = lii_body_of(request, "VisibilityTimeout:w");
+    li_local_queue_options options = default_options(request);
+    cJSON *body = lii_body_of(request, "VisibilityTimeout:w ContentBasedDeduplication:b");
+    const cJSON *content = cJSON_GetObjectItemCaseSensitive(body, "ContentBasedDeduplication");
+    int has_content = cJSON_IsBool(content), has_timeout;
+    li_status status = LI_E_CONFLICT;
     li_error err = LI_ERROR_INIT;
     li_local_queue *queue = NULL;
-    li_status status;
     lii_json_writer w;
     int64_t seconds;
-    int is_given;
 
     if (!body)
         return;
-    is_given = lii_body_number(request, body, "VisibilityTimeout", 0, TWELVE_HOURS, &seconds);
+    options.is_content_based = cJSON_IsTrue(content) != 0;
+    has_timeout = lii_body_number(request, body, "VisibilityTimeout", 0, TWELVE_HOURS, &seconds);
     cJSON_Delete(body);
-    if (is_given < 0)
+    if (has_timeout < 0)
         return;
-    if (lii_fifo_is_named(request)) {
-        lii_fifo_put(request, is_given ? (uint64_t)seconds * 1000 : 0);
-        return;
-    }
-    options.name = request->parts[0];
-    if (is_given)
+    if (has_timeout)
         options.visibility_timeout_ms = (uint64_t)seconds * 1000;
-    status = li_local_queue_new(request->engine, &options, &queue, &err);
+    /* Creating a stored queue again replaces its options, which a request without any does not ask for. */
+    if (has_timeout || has_content || li_local_queue_find(request->engine, options.name.ptr, options.name.len, &queue) != LI_OK)
+        status = li_local_queue_new(request->engine, &options, &queue, &err);
     if (status != LI_OK && status != LI_E_CONFLICT) {
         lii_reply_plain(request, status, &err);
-        return;
-    }
-    if (is_given && li_local_queue_get_visibility_timeout_ms(queue) != options.visibility_timeout_ms) {
+    } else if (has_timeout && li_local_queue_get_visibility_timeout_ms(queue) != options.visibility_timeout_ms) {
         lii_reply_error(request, 409, "ResourceConflictException", "User", "The queue %s exists, with a VisibilityTimeout of %llu", options.name.ptr,
                         (unsigned long long)li_local_queue_get_visibility_timeout_ms(queue) / 1000);
-        return;
+    } else if (has_content && (uint32_t)li_local_queue_is_content_based(queue) != options.is_content_based) {
+        lii_reply_error(request, 409, "ResourceConflictException", "User", "The queue %s exists, with ContentBasedDeduplication %s", options.name.ptr,
+                        options.is_content_based ? "false" : "true");
+    } else {
+        lii_json_begin(&w, &request->out);
+        add_queue(&w, queue, li_local_queue_get_name(queue));
+        lii_reply(request, status == LI_OK ? 201 : 200);
     }
-    lii_json_begin(&w, &request->out);
-    add_queue(&w, queue, li_local_queue_get_name(queue));
-    lii_reply(request, status == LI_OK ? 201 : 200);
 }
 
 static li_local_queue *find_queue(lii_request *request)
 {
     li_local_queue *queue = NULL;
 
-    if (li_local_queue_get(request->engine, request->parts[0].ptr, request->parts[0].len, &queue) != LI_OK) {
+    if (li_local_queue_find(request->engine, request->parts[0].ptr, request->parts[0].len, &queue) != LI_OK) {
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "There is no local queue %s", request->parts[0].ptr);
         return NULL;
     }
     return queue;
 }
 
-static void write_message(lii_json_writer *w, const li_local_message *m)
+static void write_message(lii_json_writer *w, const li_local_message *m, int is_fifo)
 {
     char id[LI_ID_TEXT_SIZE], number[24];
     size_t i;
@@ -91,6 +99,12 @@ static void write_message(lii_json_writer *w, const li_local_message *m)
     lii_json_open(w, '{');
     lii_json_member_string(w, "MessageId", id, LI_Z);
     lii_json_member_string(w, "Body", m->body, m->body_len);
+    for (i = m->n_attributes + m->n_system; is_fifo && i-- > m->n_attributes;)       /* since 0.2, these two are also outside Attributes */
+        if (lii_slice_is(m->attributes[i].name, "MessageGroupId")) {
+            lii_json_member_string(w, "MessageGroupId", m->attributes[i].value.ptr, m->attributes[i].value.len);
+            lii_json_member_u64(w, "ApproximateReceiveCount", m->receive_count);
+            break;
+        }
     lii_json_key(w, "Attributes");
     lii_json_open(w, '{');
     snprintf(number, sizeof number, "%llu", (unsigned long long)m->sent_ms);
@@ -119,16 +133,11 @@ enum { MESSAGES_SHOWN = 1000 };
 
 static void get_messages(lii_request *request)
 {
-    li_local_queue *queue;
+    li_local_queue *queue = find_queue(request);
     li_local_message m;
     lii_json_writer w;
     size_t i;
 
-    if (lii_fifo_is_named(request)) {
-        lii_fifo_messages(request);
-        return;
-    }
-    queue = find_queue(request);
     if (!queue)
         return;
     lii_reply_list(request, &w, "Messages");
@@ -137,35 +146,31 @@ static void get_messages(lii_request *request)
         m.size = sizeof m;
         if (li_local_queue_peek(queue, i, &m) != LI_OK)
             break;
-        write_message(&w, &m);
+        write_message(&w, &m, li_local_queue_is_fifo(queue));
     }
     lii_json_close(&w, ']');
     lii_json_close(&w, '}');
     lii_reply(request, 200);
 }
 
-/* One that is not there appears when something is sent to it. 0: answered. */
-static int find_or_make(lii_request *request, lii_aws_queue *q)
+/* With local_queues.auto, a send creates its queue. NULL: the response is an error. */
+static li_local_queue *find_or_create(lii_request *request)
 {
-    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
+    li_local_queue_options options = default_options(request);
     li_error err = LI_ERROR_INIT;
+    li_local_queue *queue = NULL;
     int64_t is_on = 0;
     li_status status;
 
-    memset(q, 0, sizeof *q);
-    options.name = request->parts[0];
-    if (li_local_queue_get(request->engine, options.name.ptr, options.name.len, &q->standard) == LI_OK ||
-        li_local_fifo_get(request->engine, options.name.ptr, options.name.len, &q->fifo) == LI_OK)
-        return 1;
+    if (li_local_queue_find(request->engine, options.name.ptr, options.name.len, &queue) == LI_OK)
+        return queue;
     li_config_get(request->engine, "local_queues.auto", &is_on);
     if (!is_on)
-        return find_queue(request) != NULL;
-    if (lii_fifo_is_named(request))
-        return (q->fifo = lii_fifo_make(request)) != NULL;
-    status = li_local_queue_new(request->engine, &options, &q->standard, &err);
-    if (!q->standard)
+        return find_queue(request);
+    status = li_local_queue_new(request->engine, &options, &queue, &err);
+    if (!queue)
         lii_reply_plain(request, status, &err);
-    return q->standard != NULL;
+    return queue;
 }
 
 static void wrong(lii_request *request, const char *why)
@@ -206,28 +211,28 @@ static int is_object(li_slice text)
 /* What SendMessage of SQS has: {"MessageBody": text} with attributes, a delay, a group; any other body is itself the message. */
 static void send_message(lii_request *request)
 {
+    li_local_queue *queue = find_or_create(request);
     li_slice text = request->given.body;
     const char *code, *why;
     lii_json_writer w;
     li_status status;
-    lii_aws_queue q;
     cJSON *body;
 
-    if (!find_or_make(request, &q))
+    if (!queue)
         return;
-    if (q.standard && !is_object(text)) {
-        send_text(request, q.standard, text);
+    if (!li_local_queue_is_fifo(queue) && !is_object(text)) {
+        send_text(request, queue, text);
         return;
     }
     body = lii_body(request);
     if (!body)
         return;
-    if (q.standard && !cJSON_IsString(cJSON_GetObjectItemCaseSensitive(body, "MessageBody"))) {
-        send_text(request, q.standard, text);
+    if (!li_local_queue_is_fifo(queue) && !cJSON_IsString(cJSON_GetObjectItemCaseSensitive(body, "MessageBody"))) {
+        send_text(request, queue, text);
     } else {
         lii_json_begin(&w, &request->out);
         lii_json_open(&w, '{');
-        status = lii_aws_message_send(&q, body, &w, &code, &why);
+        status = lii_aws_message_send(queue, 0, body, &w, &code, &why);
         lii_json_close(&w, '}');
         if (status != LI_OK)
             lii_buf_clear(&request->out);

@@ -3,7 +3,7 @@
 #ifndef LII_API_AWS_H
 #define LII_API_AWS_H
 
-#include <lambdainvoke/sources.h>
+#include <lambdainvoke/local_queue.h>
 
 #include "api/request.h"
 
@@ -28,16 +28,11 @@ extern const lii_aws_operation lii_sqs_operations[], lii_sns_operations[], lii_e
 const lii_route *lii_connections_route(li_slice target);
 
 /* ---- sqs.c, sqs_send.c */
-typedef struct lii_aws_queue {
-    const char *name;
-    li_local_queue *standard;    /* one of these */
-    li_local_fifo *fifo;
-    int32_t is_by_content;       /* messages without a deduplication id have the sum of their body */
-} lii_aws_queue;
 const char *lii_aws_text(const struct cJSON *map, const char *name);      /* "": there is none */
-/* Send what SendMessage has, and add the members of its answer. An error: its code and text; *code is NULL if the message is valid
- * and could not be stored. */
-li_status lii_aws_message_send(const lii_aws_queue *q, const struct cJSON *message, lii_json_writer *w, const char **code, const char **why);
+/* Send a message that has the members of SendMessage, and write the members of the response. is_content_based is as in li_local_send.
+ * After an error, *code and *why describe it; *code is NULL if the message is valid and could not be stored. */
+li_status lii_aws_message_send(li_local_queue *queue, int is_content_based, const struct cJSON *message, lii_json_writer *w, const char **code,
+                               const char **why);
 
 /* Answer with what is in out, JSON. */
 void lii_aws_reply(const lii_aws_call *call);

@@ -1,12 +1,15 @@
-/* sqs.c - what functions send to the queues of this engine: SendMessage, its batch, and the two questions that come before. */
+/* sqs.c - the operations of the SQS API that functions can call on the engine's local queues: SendMessage, SendMessageBatch, GetQueueUrl
+ * and GetQueueAttributes. service.c routes requests here. */
 #include <cjson/cJSON.h>
-#include <lambdainvoke/sources.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "api/aws/aws.h"
 
 enum { BATCH_MAX = 10 };
+/* SQS refuses a FIFO message without a deduplication ID unless its queue has ContentBasedDeduplication, so a program that sends such a
+ * message expects that attribute. */
+enum { CONTENT_BASED = 1 };
 
 /* ---- which queue */
 
@@ -17,23 +20,21 @@ const char *lii_aws_text(const cJSON *map, const char *name)
     return text ? text : "";
 }
 
-/* By its name, or the last part of its URL or ARN. 0: there is none, which is answered. SQS refuses a message without a deduplication id unless its
- * queue has ContentBasedDeduplication: a program that sends such messages has one. */
-static int find(const lii_aws_call *call, const cJSON *body, lii_aws_queue *q)
+/* Find the queue by its name, or by the last part of its URL or ARN. If there is none, respond with an error and return NULL. */
+static li_local_queue *find(const lii_aws_call *call, const cJSON *body)
 {
-    const char *text = lii_aws_text(body, "QueueUrl"), *end;
+    const char *name = lii_aws_text(body, "QueueUrl"), *end;
+    li_local_queue *queue;
 
-    memset(q, 0, sizeof *q);
-    q->is_by_content = 1;
-    text = text[0] ? text : lii_aws_text(body, "QueueName");
-    end = strrchr(text, strncmp(text, "arn:", 4) == 0 ? ':' : '/');
-    q->name = end ? end + 1 : text;
-    if (li_local_queue_get(call->request->engine, q->name, LI_Z, &q->standard) == LI_OK || li_local_fifo_get(call->request->engine, q->name, LI_Z, &q->fifo) == LI_OK)
-        return 1;
+    name = name[0] ? name : lii_aws_text(body, "QueueName");
+    end = strrchr(name, strncmp(name, "arn:", 4) == 0 ? ':' : '/');
+    name = end ? end + 1 : name;
+    if (li_local_queue_find(call->request->engine, name, LI_Z, &queue) == LI_OK)
+        return queue;
     lii_reply_header(call->request, "x-amzn-query-error", "AWS.SimpleQueueService.NonExistentQueue;Sender", 46);
     lii_aws_refuse(call, 400, call->protocol == LII_AWS_QUERY ? "AWS.SimpleQueueService.NonExistentQueue" : "com.amazonaws.sqs#QueueDoesNotExist",
-                   "The specified queue does not exist: %.80s", q->name);
-    return 0;
+                   "The specified queue does not exist: %.80s", name);
+    return NULL;
 }
 
 static cJSON *read_body(const lii_aws_call *call)
@@ -57,12 +58,12 @@ static void send_message(const lii_aws_call *call)
     const char *code, *why;
     lii_json_writer w;
     li_status status;
-    lii_aws_queue q;
+    li_local_queue *q = body ? find(call, body) : NULL;
 
-    if (body && find(call, body, &q)) {
+    if (q) {
         lii_json_begin(&w, &call->request->out);
         lii_json_open(&w, '{');
-        status = lii_aws_message_send(&q, body, &w, &code, &why);
+        status = lii_aws_message_send(q, CONTENT_BASED, body, &w, &code, &why);
         lii_json_close(&w, '}');
         if (status == LI_OK)
             lii_aws_reply(call);
@@ -74,7 +75,7 @@ static void send_message(const lii_aws_call *call)
     cJSON_Delete(body);
 }
 
-static void send_each(const lii_aws_call *call, const lii_aws_queue *q, const cJSON *entries)
+static void send_each(const lii_aws_call *call, li_local_queue *q, const cJSON *entries)
 {
     const char *codes[BATCH_MAX], *whys[BATCH_MAX];
     li_status results[BATCH_MAX];
@@ -93,7 +94,7 @@ static void send_each(const lii_aws_call *call, const lii_aws_queue *q, const cJ
 
         lii_json_open(&w, '{');
         lii_json_member_string(&w, "Id", lii_aws_text(each, "Id"), LI_Z);
-        results[i] = lii_aws_message_send(q, each, &w, &codes[i], &whys[i]);
+        results[i] = lii_aws_message_send(q, CONTENT_BASED, each, &w, &codes[i], &whys[i]);
         lii_json_close(&w, '}');
         n_unstored += results[i] != LI_OK && !codes[i];
         if (results[i++] != LI_OK) {             /* it stands among the others */
@@ -129,14 +130,14 @@ static void send_batch(const lii_aws_call *call)
     cJSON *body = read_body(call);
     const cJSON *entries = cJSON_GetObjectItemCaseSensitive(body, "Entries");
     int n = cJSON_GetArraySize(entries);
-    lii_aws_queue q;
+    li_local_queue *q = body ? find(call, body) : NULL;
 
-    if (body && find(call, body, &q)) {
+    if (q) {
         if (n < 1 || n > BATCH_MAX)
             lii_aws_refuse(call, 400, n < 1 ? "com.amazonaws.sqs#EmptyBatchRequest" : "com.amazonaws.sqs#TooManyEntriesInBatchRequest",
                            "A batch has 1 to %d entries, and not %d", BATCH_MAX, n);
         else
-            send_each(call, &q, entries);
+            send_each(call, q, entries);
     }
     cJSON_Delete(body);
 }
@@ -148,11 +149,11 @@ static void get_url(const lii_aws_call *call)
 {
     lii_request *request = call->request;
     cJSON *body = read_body(call);
-    lii_aws_queue q;
+    li_local_queue *q = body ? find(call, body) : NULL;
 
-    if (body && find(call, body, &q)) {
+    if (q) {
         lii_buf_addf(&request->out, "{\"QueueUrl\":\"%s://%.*s/%s/%s\"}", lii_request_scheme(request), LII_TEXT_OF(request->host),
-                     li_engine_get_account(request->engine), q.name);
+                     li_engine_get_account(request->engine), li_local_queue_get_name(q));
         lii_aws_reply(call);
     }
     cJSON_Delete(body);
@@ -185,26 +186,28 @@ static void get_attributes(const lii_aws_call *call)
     uint64_t n_all, n_visible, n_delayed;
     lii_json_writer w;
     char text[300];
-    lii_aws_queue q;
+    li_local_queue *q = body ? find(call, body) : NULL;
 
-    if (body && find(call, body, &q)) {
-        n_all = q.standard ? li_local_queue_count(q.standard) : li_local_fifo_count(q.fifo);
-        n_visible = q.standard ? li_local_queue_visible(q.standard) : n_all;
-        n_delayed = q.standard ? li_local_queue_delayed(q.standard) : 0;
+    if (q) {
+        n_all = li_local_queue_count(q);
+        n_visible = li_local_queue_visible(q);
+        n_delayed = li_local_queue_delayed(q);
         lii_json_begin(&w, &call->request->out);
         lii_json_open(&w, '{');
         lii_json_key(&w, "Attributes");
         lii_json_open(&w, '{');
-        snprintf(text, sizeof text, "arn:%s:sqs:%s:%s:%.80s", li_engine_get_partition(engine), li_engine_get_region(engine), li_engine_get_account(engine), q.name);
+        snprintf(text, sizeof text, "arn:%s:sqs:%s:%s:%s", li_engine_get_partition(engine), li_engine_get_region(engine), li_engine_get_account(engine),
+                 li_local_queue_get_name(q));
         write_attribute(&w, names, "QueueArn", text);
         write_number(&w, names, "ApproximateNumberOfMessages", n_visible);
         write_number(&w, names, "ApproximateNumberOfMessagesNotVisible", n_all > n_visible + n_delayed ? n_all - n_visible - n_delayed : 0);
         write_number(&w, names, "ApproximateNumberOfMessagesDelayed", n_delayed);
-        write_number(&w, names, "VisibilityTimeout",
-                     (q.standard ? li_local_queue_get_visibility_timeout_ms(q.standard) : li_local_fifo_get_visibility_timeout_ms(q.fifo)) / 1000);
-        write_number(&w, names, "DelaySeconds", (q.standard ? li_local_queue_get_delay_ms(q.standard) : li_local_fifo_get_delay_ms(q.fifo)) / 1000);
-        if (q.fifo)
+        write_number(&w, names, "VisibilityTimeout", li_local_queue_get_visibility_timeout_ms(q) / 1000);
+        write_number(&w, names, "DelaySeconds", li_local_queue_get_delay_ms(q) / 1000);
+        if (li_local_queue_is_fifo(q)) {
             write_attribute(&w, names, "FifoQueue", "true");
+            write_attribute(&w, names, "ContentBasedDeduplication", li_local_queue_is_content_based(q) ? "true" : "false");
+        }
         lii_json_close(&w, '}');
         lii_json_close(&w, '}');
         lii_aws_reply(call);

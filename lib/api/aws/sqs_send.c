@@ -1,6 +1,6 @@
-/* sqs_send.c - a message as SendMessage has it goes into a queue of this engine, with its attributes and its delay. */
+/* sqs_send.c - sends a message that has the members of SendMessage to a local queue, and writes the members of the response.
+ * The SQS API (sqs.c) and the admin route of queues (admin/queue.c) call it. */
 #include <cjson/cJSON.h>
-#include <lambdainvoke/sources.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,12 +10,11 @@
 
 #ifdef LII_HAVE_CODE
 #include <nettle/md5.h>
-#include <nettle/sha2.h>
 
 #include "api/digest.h"
 #endif
 
-enum { ATTRIBUTES_MAX = 10, DELAY_MAX_S = 900, CONTENT_SUM = 65 };
+enum { ATTRIBUTES_MAX = 10, DELAY_MAX_S = 900 };
 
 /* ---- sums: clients compare them with their own */
 
@@ -44,18 +43,6 @@ static void write_sum(lii_json_writer *w, const char *name, struct md5_ctx *sum)
     LII_DIGEST(nettle_md5_digest, sum, sizeof digest, digest);
     write_hex(digest, sizeof digest, hex);
     lii_json_member_string(w, name, hex, 32);
-}
-
-/* What ContentBasedDeduplication knows a body by. */
-static void sum_content(const char *text, char out[CONTENT_SUM])
-{
-    uint8_t digest[SHA256_DIGEST_SIZE];
-    struct sha256_ctx sum;
-
-    nettle_sha256_init(&sum);
-    nettle_sha256_update(&sum, strlen(text), (const uint8_t *)text);
-    LII_DIGEST(nettle_sha256_digest, &sum, sizeof digest, digest);
-    write_hex(digest, sizeof digest, out);
 }
 
 static int by_name(const void *a, const void *b)
@@ -90,12 +77,6 @@ static void write_sums(lii_json_writer *w, li_slice body, li_record_attribute *a
 {
     (void)w, (void)body, (void)attributes, (void)n;
 }
-
-static void sum_content(const char *text, char out[CONTENT_SUM])
-{
-    (void)text;
-    out[0] = '\0';
-}
 #endif
 
 /* ---- messages */
@@ -125,68 +106,58 @@ static size_t read_attributes(const cJSON *message, li_record_attribute *out)
     return n;
 }
 
-/* DelaySeconds, or the queue's own; a form has it as text. 0: it is wrong, and why says so. */
-static int read_delay(const lii_aws_queue *q, const cJSON *message, double *seconds, const char **why)
+/* A form has DelaySeconds as text. Returns what is wrong with it, or NULL. */
+static const char *read_delay(const li_local_queue *queue, const cJSON *message, uint64_t *delay_ms)
 {
     const cJSON *given = cJSON_GetObjectItemCaseSensitive(message, "DelaySeconds");
-    double own = q->standard ? (double)li_local_queue_get_delay_ms(q->standard) / 1000 : 0;
+    double seconds;
 
-    *seconds = cJSON_IsString(given) ? strtod(given->valuestring, NULL) : cJSON_IsNumber(given) ? given->valuedouble : own;
-    *why = !(*seconds >= 0 && *seconds <= DELAY_MAX_S) ? "DelaySeconds must be >= 0 and <= 900."
-           : *seconds > 0 && q->fifo              ? "DelaySeconds of a message is not valid for a FIFO queue."
-                                                  : NULL;
-    return *why == NULL;
+    if (!cJSON_IsString(given) && !cJSON_IsNumber(given))
+        return NULL;
+    seconds = cJSON_IsString(given) ? strtod(given->valuestring, NULL) : given->valuedouble;
+    if (!(seconds >= 0 && seconds <= DELAY_MAX_S))
+        return "DelaySeconds must be >= 0 and <= 900.";
+    *delay_ms = (uint64_t)(seconds * 1000 + 0.5);
+    return seconds > 0 && li_local_queue_is_fifo(queue) ? "DelaySeconds of a message is not valid for a FIFO queue." : NULL;
 }
 
-/* What is sent, and the members of its answer. An error: its code and text. */
-li_status lii_aws_message_send(const lii_aws_queue *q, const cJSON *message, lii_json_writer *w, const char **code, const char **why)
+li_status lii_aws_message_send(li_local_queue *queue, int is_content_based, const cJSON *message, lii_json_writer *w, const char **code,
+                               const char **why)
 {
-    static const char invalid[] = "com.amazon.coral.service#InvalidParameterValue";
     li_record_attribute attributes[ATTRIBUTES_MAX];
-    const char *text = lii_aws_text(message, "MessageBody"), *group = lii_aws_text(message, "MessageGroupId"), *duplicate = lii_aws_text(message, "MessageDeduplicationId");
-    size_t n = read_attributes(message, attributes);
-    char id_text[LI_ID_TEXT_SIZE], content[CONTENT_SUM];
-    li_status status = LI_E_VALIDATION;
-    li_local_fifo_message sent;
-    double seconds;
-    li_id id;
+    li_local_send send = LI_LOCAL_SEND_INIT;
+    char text[LI_ID_TEXT_SIZE];
+    li_status status;
 
-    *code = invalid;
-    *why = "A message has 10 attributes at most.";
-    if (cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(message, "MessageAttributes")) > ATTRIBUTES_MAX || !read_delay(q, message, &seconds, why))
+    send.body = lii_slice(lii_aws_text(message, "MessageBody"), LI_Z);
+    send.group = lii_slice(lii_aws_text(message, "MessageGroupId"), LI_Z);
+    send.deduplication_id = li_z(lii_aws_text(message, "MessageDeduplicationId"));
+    send.is_content_based = is_content_based != 0;
+    send.attributes = attributes;
+    send.n_attributes = read_attributes(message, attributes);
+    *code = "com.amazon.coral.service#InvalidParameterValue";
+    *why = cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(message, "MessageAttributes")) > ATTRIBUTES_MAX
+               ? "A message has 10 attributes at most."
+               : read_delay(queue, message, &send.delay_ms);
+    if (!*why && (send.body.len == 0 || (send.group.len == 0 && li_local_queue_is_fifo(queue)))) {
+        *code = "com.amazon.coral.service#MissingParameter";
+        *why = send.body.len > 0 ? "The request must contain the parameter MessageGroupId." : "The request must contain the parameter MessageBody.";
+    }
+    if (*why)
         return LI_E_VALIDATION;
-    *code = "com.amazon.coral.service#MissingParameter";
-    *why = text[0] ? "The request must contain the parameter MessageGroupId." : "The request must contain the parameter MessageBody.";
-    if (text[0] && q->standard)
-        status = li_local_queue_send_later(q->standard, (uint64_t)(seconds * 1000 + 0.5), text, strlen(text), attributes, n, &id);
-    else if (text[0] && group[0]) {
-        if (q->is_by_content && !duplicate[0]) {
-            sum_content(text, content);
-            duplicate = content;
-        }
-        memset(&sent, 0, sizeof sent);
-        sent.size = sizeof sent;
-        sent.group = li_z(group);
-        sent.duplicate = lii_slice(duplicate, strlen(duplicate));
-        sent.body = li_z(text);
-        sent.attributes = attributes;
-        sent.n_attributes = n;
-        status = li_local_fifo_put(q->fifo, &sent, &id);
-        if (status == LI_E_VALIDATION) {
-            *code = invalid;
-            *why = "MessageGroupId and MessageDeduplicationId have 128 characters at most.";
-        }
+    status = li_local_queue_send_message(queue, &send);
+    if (status == LI_E_VALIDATION) {
+        *why = "MessageGroupId and MessageDeduplicationId have 128 characters at most.";
+    } else if (status != LI_OK) {
+        *code = status == LI_E_TOO_LARGE ? "com.amazonaws.sqs#InvalidMessageContents" : NULL;
+        *why = lii_aws_unstored_text(status);
     }
-    if (status != LI_OK) {
-        if (status != LI_E_VALIDATION) {
-            *code = status == LI_E_TOO_LARGE ? "com.amazonaws.sqs#InvalidMessageContents" : NULL;
-            *why = lii_aws_unstored_text(status);
-        }
+    if (status != LI_OK)
         return status;
-    }
-    li_id_format(&id, id_text);
-    lii_json_member_string(w, "MessageId", id_text, LI_Z);
-    write_sums(w, lii_slice(text, strlen(text)), attributes, n);
+    li_id_format(&send.id, text);
+    lii_json_member_string(w, "MessageId", text, LI_Z);
+    write_sums(w, send.body, attributes, send.n_attributes);
+    if (li_local_queue_is_fifo(queue))
+        lii_json_member_string(w, "SequenceNumber", text, (size_t)snprintf(text, sizeof text, "%020llu", (unsigned long long)send.sequence));
     return LI_OK;
 }
-

@@ -1,5 +1,10 @@
-/* local_index.c - where the messages of a local queue are: in the list, in one of the heaps, in the table of receipts. */
+/* local_index.c - keeps the list, the heaps, the message groups and the receipt table of a local queue consistent (see local_state.h).
+ * The other local_*.c files call it with the queue's lock held. The engine calls it to restore stored rows. */
 #include "backend/queue/local_state.h"
+
+#include <string.h>
+
+#include "base/slice.h"
 
 typedef lii_local_message message;
 
@@ -8,29 +13,88 @@ message *lii_local_message_of(lii_heap_node *node)
     return (message *)(void *)((char *)node - offsetof(message, node));
 }
 
-li_status lii_local_room_locked(li_local_queue *q)
+/* ---- message groups */
+
+static li_status find_group_locked(li_local_queue *q, const message *m, lii_local_group **group)
 {
-    return lii_heap_reserve(&q->locked.ready, (size_t)q->locked.count + 1 - q->locked.ready.count);
+    li_slice id = lii_local_system_attribute(&m->shown, LII_S(LII_GROUP_ID));
+    lii_local_group *g = lii_table_get(&q->locked.groups, id.ptr, id.len);
+
+    if (!g) {
+        g = lii_zalloc(q->host.allocator, sizeof *g + id.len);
+        if (!g)
+            return LI_E_NOMEM;
+        g->id_len = id.len;
+        memcpy(g->id, id.ptr, id.len);
+        if (lii_table_put(&q->locked.groups, g->id, g->id_len, g, NULL) != LI_OK) {
+            lii_free(q->host.allocator, g);
+            return LI_E_NOMEM;
+        }
+    }
+    *group = g;
+    return LI_OK;
 }
 
-int lii_local_fits_locked(const li_local_queue *q, const message *m)
+/* The first message of a group is ready if it is visible and no message of the group is in flight (ESM-91, ESM-264). */
+static void update_group_locked(li_local_queue *q, const lii_local_group *g)
 {
-    return q->locked.count < q->locked.max_messages &&
-           (!q->host.max_bytes || q->locked.bytes + m->row.len <= (uint64_t)atomic_load_explicit(q->host.max_bytes, memory_order_relaxed));
+    message *first = g->first;
+
+    if (!lii_local_is_visible(first))
+        return;
+    if (g->n_in_flight > 0)
+        lii_heap_remove(&q->locked.ready, &first->node);
+    else if (first->node.place == 0)
+        lii_heap_set(&q->locked.ready, &first->node, first->sequence, 0);
 }
 
-void lii_local_add_locked(li_local_queue *q, message *m)
+static void leave_group_locked(li_local_queue *q, const message *m)
 {
-    m->sequence = ++q->locked.sequence;
+    lii_local_group *g = m->group;
+
+    *(m->group_prev ? &m->group_prev->group_next : &g->first) = m->group_next;
+    *(m->group_next ? &m->group_next->group_prev : &g->last) = m->group_prev;
+    g->n_in_flight -= m->state == LII_LOCAL_IN_FLIGHT;
+    if (g->first)
+        update_group_locked(q, g);
+    else
+        lii_free(q->host.allocator, lii_table_remove(&q->locked.groups, g->id, g->id_len));
+}
+
+/* ---- adding and removing */
+
+static li_status allocate_locked(li_local_queue *q, const message *m, lii_local_group **group)
+{
+    *group = NULL;
+    if (lii_heap_reserve(&q->locked.ready, (size_t)q->locked.count + 1 - q->locked.ready.count) != LI_OK)
+        return LI_E_NOMEM;
+    return q->is_fifo ? find_group_locked(q, m, group) : LI_OK;
+}
+
+li_status lii_local_reserve_locked(li_local_queue *q, const message *m, lii_local_group **group)
+{
+    if (q->locked.count >= q->locked.max_messages || !lii_local_is_within_limit(q, q->locked.bytes + m->row.len))
+        return LI_E_FULL;
+    return allocate_locked(q, m, group);
+}
+
+void lii_local_add_locked(li_local_queue *q, message *m, lii_local_group *g, uint64_t sequence)
+{
+    m->sequence = sequence;
     m->next = NULL;
     m->prev = q->locked.last;
-    if (m->prev)
-        m->prev->next = m;
-    else
-        q->locked.first = m;
+    *(m->prev ? &m->prev->next : &q->locked.first) = m;
     q->locked.last = m;
     q->locked.count++;
     q->locked.bytes += m->row.len;
+    m->group = g;
+    if (!g)
+        return;
+    lii_local_message_number(m);
+    m->group_next = NULL;
+    m->group_prev = g->last;
+    *(m->group_prev ? &m->group_prev->group_next : &g->first) = m;
+    g->last = m;
 }
 
 void lii_local_forget_receipt_locked(li_local_queue *q, message *m)
@@ -43,72 +107,98 @@ void lii_local_forget_receipt_locked(li_local_queue *q, message *m)
 void lii_local_remove_locked(li_local_queue *q, message *m)
 {
     lii_local_forget_receipt_locked(q, m);
-    lii_heap_remove(m->is_hidden ? &q->locked.hidden : &q->locked.ready, &m->node);
-    if (m->prev)
-        m->prev->next = m->next;
-    else
-        q->locked.first = m->next;
-    if (m->next)
-        m->next->prev = m->prev;
-    else
-        q->locked.last = m->prev;
+    lii_local_detach_locked(q, m);
+    *(m->prev ? &m->prev->next : &q->locked.first) = m->next;
+    *(m->next ? &m->next->prev : &q->locked.last) = m->prev;
     q->locked.count--;
     q->locked.bytes -= m->row.len;
-    q->locked.looked_at = NULL;
+    q->locked.peeked = NULL;
+    if (m->group)
+        leave_group_locked(q, m);
 }
 
-void lii_local_show_locked(li_local_queue *q, message *m, uint64_t now_ms)
+void lii_local_discard_locked(li_local_queue *q, message *m, lii_local_rows *rows)
 {
-    if (!m->is_hidden)
+    lii_local_rows_remove(rows, q->name, m);
+    lii_local_remove_locked(q, m);
+    lii_free(q->host.allocator, m);
+}
+
+/* ---- states */
+
+void lii_local_detach_locked(li_local_queue *q, message *m)
+{
+    if (!m->is_attached)
         return;
-    m->visible_ms = now_ms;
-    lii_heap_remove(&q->locked.hidden, &m->node);
-    m->is_hidden = 0;
-    lii_heap_set(&q->locked.ready, &m->node, m->sequence, 0);
+    m->is_attached = 0;
+    q->locked.n_attached[m->state]--;
+    lii_heap_remove(m->state == LII_LOCAL_VISIBLE ? &q->locked.ready : &q->locked.hidden, &m->node);
 }
 
-li_status lii_local_hide_locked(li_local_queue *q, message *m, uint64_t until_ms)
+li_status lii_local_set_state_locked(li_local_queue *q, message *m, int state, uint64_t visible_ms)
 {
-    if (!m->is_hidden) {
-        if (lii_heap_reserve(&q->locked.hidden, 1) != LI_OK)
-            return LI_E_NOMEM;
-        lii_heap_remove(&q->locked.ready, &m->node);
-        m->is_hidden = 1;
+    int is_in_hidden = m->is_attached && m->state != LII_LOCAL_VISIBLE;
+
+    if (state != LII_LOCAL_VISIBLE && !is_in_hidden && lii_heap_reserve(&q->locked.hidden, 1) != LI_OK)
+        return LI_E_NOMEM;
+    lii_local_detach_locked(q, m);
+    if (m->group) {
+        m->group->n_in_flight -= m->state == LII_LOCAL_IN_FLIGHT;
+        m->group->n_in_flight += state == LII_LOCAL_IN_FLIGHT;
     }
-    m->visible_ms = until_ms;
-    lii_heap_set(&q->locked.hidden, &m->node, until_ms, m->sequence);
+    m->state = (uint8_t)state;
+    m->visible_ms = visible_ms;
+    m->is_attached = 1;
+    q->locked.n_attached[state]++;
+    if (state != LII_LOCAL_VISIBLE)
+        lii_heap_set(&q->locked.hidden, &m->node, visible_ms, m->sequence);
+    else if (!m->group)
+        lii_heap_set(&q->locked.ready, &m->node, m->sequence, 0);
+    if (m->group)
+        update_group_locked(q, m->group);
     return LI_OK;
 }
 
 void lii_local_show_due_locked(li_local_queue *q, uint64_t now_ms)
 {
     while (q->locked.hidden.count > 0 && lii_heap_first(&q->locked.hidden)->due <= now_ms)
-        lii_local_show_locked(q, lii_local_message_of(lii_heap_first(&q->locked.hidden)->node), now_ms);
+        lii_local_set_state_locked(q, lii_local_message_of(lii_heap_first(&q->locked.hidden)->node), LII_LOCAL_VISIBLE, now_ms);
+}
+
+/* ---- restoring: no other thread knows the engine yet */
+
+static li_status restore_message(li_local_queue *q, uint64_t sequence, li_slice row)
+{
+    lii_local_group *group;
+    message *m;
+    li_status status = lii_local_message_read(q->host.allocator, row, q->is_fifo, &m);
+
+    if (status != LI_OK)
+        return status;
+    if (allocate_locked(q, m, &group) != LI_OK) {
+        lii_free(q->host.allocator, m);
+        return LI_E_NOMEM;
+    }
+    lii_local_add_locked(q, m, group, sequence);
+    return lii_local_set_state_locked(q, m, LII_LOCAL_VISIBLE, 0);
 }
 
 li_status lii_local_queue_restore(li_local_queue *q, li_slice key, li_slice value)
 {
-    uint64_t now_ms = lii_local_now(q), place;
+    char kind;
+    uint64_t now_ms = lii_local_now(q), sequence = lii_local_key_read(key, &kind);
     message *m = q->locked.last;
-    li_status status;
-    int is_change;
 
-    place = lii_local_place_read(key, &is_change);
-    if (!is_change) {
-        status = lii_local_room_locked(q);
-        if (status == LI_OK)
-            status = lii_local_message_read(q->host.allocator, value, &m);
-        if (status != LI_OK)
-            return status;
-        q->locked.sequence = place - 1;
-        lii_local_add_locked(q, m);
-        lii_heap_set(&q->locked.ready, &m->node, place, 0);
-    } else if (m && m->sequence == place) {
-        lii_local_change_read(value, now_ms, m);
-        if (m->visible_ms > now_ms)
-            return lii_local_hide_locked(q, m, m->visible_ms);
-    } else if (place > q->locked.sequence) {
-        q->locked.sequence = place;      /* of one that was purged as it was received: nobody else gets its row */
-    }
-    return LI_OK;
+    if (sequence > q->locked.sequence)
+        q->locked.sequence = sequence;
+    if (kind == LII_ROW_MESSAGE)
+        return restore_message(q, sequence, value);
+    if (kind == LII_ROW_DEDUP)
+        return lii_local_dedup_restore(q, sequence, value);
+    if (!m || m->sequence != sequence)   /* the message was purged while a receive wrote this row */
+        return LI_OK;
+    lii_local_state_read(value, now_ms, m);
+    if (m->visible_ms <= now_ms)
+        return LI_OK;
+    return lii_local_set_state_locked(q, m, m->shown.receive_count > 0 ? LII_LOCAL_IN_FLIGHT : LII_LOCAL_DELAYED, m->visible_ms);
 }

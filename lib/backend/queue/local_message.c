@@ -1,7 +1,8 @@
-/* local_message.c - messages of local queues, and how they stand in a store.
+/* local_message.c - creates the messages of local queues, and encodes the rows in which they are stored. The other local_*.c files call it.
  *
- * All are rows of the table "message". A message's key is its queue's name, a colon and its place in 16 digits, so that rows come in
- * order; behind it, with a dot, stands what changes with each receive. Numbers have eight bytes, the lowest first. */
+ * All rows are in the table "message". A key is the queue's name, a colon, and a sequence number in 16 hexadecimal digits, so that rows
+ * are read in order. That key holds the message. With "." appended, it holds the state that a receive changes. With "#" appended, it
+ * holds a deduplication ID (local_dedup.c). Numbers in values have eight bytes, little-endian. */
 #include "backend/queue/local_message.h"
 
 #include <stdio.h>
@@ -11,11 +12,11 @@
 #include "base/alloc.h"
 #include "base/slice.h"
 
-enum { PLACE = 16, NUMBER = 8 };
+enum { KEY_DIGITS = 16, NUMBER = 8 };
 
 typedef struct text {
-    char key[LII_LOCAL_NAME + 1 + PLACE + 2];
-    char changed[4 * NUMBER];    /* receives, the first one, and from when until when it is hidden */
+    char key[LII_LOCAL_NAME + 1 + KEY_DIGITS + 2];
+    char state[4 * NUMBER];      /* the receive count, the time of the first receive, the time of writing, and visible_ms */
 } text;
 
 static void put_number(char **at, uint64_t number)
@@ -69,7 +70,7 @@ static lii_local_message *block_new(const li_allocator *allocator, size_t n_attr
     return m;
 }
 
-/* What is shown, from its row. An attribute is three texts. */
+/* Fill in m->shown from the row. An attribute is three texts: name, type and value. */
 static void show(lii_local_message *m, size_t n)
 {
     li_record_attribute *attributes = (li_record_attribute *)(void *)(m + 1);
@@ -94,7 +95,7 @@ static void show(lii_local_message *m, size_t n)
 lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice body, const li_record_attribute *attributes, size_t n)
 {
     const li_slice *texts = (const li_slice *)(const void *)attributes;
-    size_t size = sizeof(li_id) + NUMBER + NUMBER + body.len + 1, i;
+    size_t size = LII_ROW_HEAD + NUMBER + body.len + 1, i;
     lii_local_message *m;
     int is_system;
     char *at;
@@ -104,11 +105,11 @@ lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice bo
     m = block_new(host->allocator, n, size, &at);
     if (!m)
         return NULL;
-    host->new_id(host->owner, (li_id *)(void *)at);      /* bytes: anywhere */
+    host->new_id(host->owner, (li_id *)(void *)at);      /* an ID needs no alignment */
     at += sizeof(li_id);
     put_number(&at, host->now_ms(host->owner));
     put_text(&at, body);
-    for (is_system = 0; is_system < 2; is_system++)      /* the queue's own come last */
+    for (is_system = 0; is_system < 2; is_system++)      /* system attributes come last */
         for (i = 0; i < 3 * n; i++)
             if (lii_slice_is(lii_measured(attributes[i / 3].type), LI_ATTRIBUTE_SYSTEM) == is_system)
                 put_text(&at, lii_measured(texts[i]));
@@ -116,15 +117,35 @@ lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice bo
     return m;
 }
 
-li_status lii_local_message_read(const li_allocator *allocator, li_slice row, lii_local_message **message)
+/* The queue appends its own attributes, so a search from the end finds them before a sender's of the same name. */
+li_slice lii_local_system_attribute(const li_local_message *m, li_slice name)
+{
+    size_t i = m->n_attributes + m->n_system;
+
+    while (i-- > m->n_attributes)
+        if (lii_slice_equal(m->attributes[i].name, name))
+            return m->attributes[i].value;
+    return lii_piece(NULL, 0);
+}
+
+void lii_local_message_number(lii_local_message *m)
+{
+    li_slice digits = lii_local_system_attribute(&m->shown, LII_S(LII_SEQUENCE_NUMBER));
+    uint64_t left = m->sequence;
+
+    for (; digits.len-- > 0; left /= 10)
+        ((char *)(uintptr_t)digits.ptr)[digits.len] = (char)('0' + left % 10);
+}
+
+li_status lii_local_message_read(const li_allocator *allocator, li_slice row, int is_fifo, lii_local_message **message)
 {
     size_t left = row.len, n = 0;
-    const char *at = row.ptr + sizeof(li_id) + NUMBER;
+    const char *at = row.ptr + LII_ROW_HEAD;
     char *copy;
 
-    if (left < sizeof(li_id) + NUMBER)
+    if (left < LII_ROW_HEAD)
         return LI_E_CORRUPT;
-    for (left -= sizeof(li_id) + NUMBER; left > NUMBER; n++) {
+    for (left -= LII_ROW_HEAD; left > NUMBER; n++) {
         uint64_t len = get_number(&at);
 
         left -= NUMBER + 1;
@@ -140,7 +161,10 @@ li_status lii_local_message_read(const li_allocator *allocator, li_slice row, li
         return LI_E_NOMEM;
     memcpy(copy, row.ptr, row.len);
     show(*message, n / 3);
-    return LI_OK;
+    if (!is_fifo || lii_local_system_attribute(&(*message)->shown, LII_S(LII_GROUP_ID)).len > 0)
+        return LI_OK;
+    lii_free(allocator, *message);
+    return LI_E_CORRUPT;
 }
 
 /* ---- rows */
@@ -157,49 +181,52 @@ static li_status status_of(const lii_local_rows *rows)
     return rows->changes.status != LI_OK ? rows->changes.status : rows->texts.status;
 }
 
-/* value: empty, the row goes; without ptr, it is in the text. */
-static void add(lii_local_rows *rows, const char *queue, const lii_local_message *m, const char *behind, li_slice value, text *t)
+/* A value that has a length and no pointer is t->state. */
+static void add(lii_local_rows *rows, const char *queue, uint64_t sequence, char kind, li_slice value, text *t)
 {
+    const char suffix[2] = { kind, '\0' };
     li_store_change change;
 
-    if (!rows->host->store)
-        return;
     memset(&change, 0, sizeof change);
-    change.key.len = (size_t)snprintf(t->key, sizeof t->key, "%s:%016llx%s", queue, (unsigned long long)m->sequence, behind);
+    change.key.len = (size_t)snprintf(t->key, sizeof t->key, "%s:%016llx%s", queue, (unsigned long long)sequence, suffix);
     change.value = value;
     change.is_removal = value.len == 0;
     lii_buf_add(&rows->texts, t, sizeof *t);
     lii_buf_add(&rows->changes, &change, sizeof change);
 }
 
-void lii_local_rows_add(lii_local_rows *rows, const char *queue, const lii_local_message *m)
+void lii_local_rows_set(lii_local_rows *rows, const char *queue, uint64_t sequence, char kind, li_slice value)
 {
     text t;
 
-    add(rows, queue, m, "", m->row, &t);
+    if (rows->host->store)
+        add(rows, queue, sequence, kind, value, &t);
 }
 
-void lii_local_rows_change(lii_local_rows *rows, const char *queue, const lii_local_message *m, uint64_t now_ms)
+void lii_local_rows_add(lii_local_rows *rows, const char *queue, const lii_local_message *m)
 {
-    li_slice value = { NULL, sizeof ((text *)0)->changed };
-    text t;
-    char *at = t.changed;
+    lii_local_rows_set(rows, queue, m->sequence, LII_ROW_MESSAGE, m->row);
+}
 
+void lii_local_rows_state(lii_local_rows *rows, const char *queue, const lii_local_message *m, uint64_t now_ms)
+{
+    text t;
+    char *at = t.state;
+
+    if (!rows->host->store)
+        return;
     put_number(&at, m->shown.receive_count);
     put_number(&at, m->shown.first_received_ms);
     put_number(&at, now_ms);
     put_number(&at, m->visible_ms);
-    add(rows, queue, m, ".", value, &t);
+    add(rows, queue, m->sequence, LII_ROW_STATE, lii_piece(NULL, sizeof t.state), &t);
 }
 
 void lii_local_rows_remove(lii_local_rows *rows, const char *queue, const lii_local_message *m)
 {
-    li_slice none = { NULL, 0 };
-    text t;
-
-    add(rows, queue, m, "", none, &t);
-    if (m->visible_ms > 0)       /* it was received, or sent for later */
-        add(rows, queue, m, ".", none, &t);
+    lii_local_rows_set(rows, queue, m->sequence, LII_ROW_MESSAGE, lii_piece(NULL, 0));
+    if (m->visible_ms > 0)       /* only a message that was received or delayed has a state row */
+        lii_local_rows_set(rows, queue, m->sequence, LII_ROW_STATE, lii_piece(NULL, 0));
 }
 
 void lii_local_rows_end(lii_local_rows *rows)
@@ -216,11 +243,11 @@ li_status lii_local_rows_write(lii_local_rows *rows, li_destination_done done, v
     const lii_local_host *host = rows->host;
     li_status status = status_of(rows);
 
-    for (i = 0; i < n && status == LI_OK; i++) {         /* texts have stopped moving */
+    for (i = 0; i < n && status == LI_OK; i++) {         /* the buffer of texts no longer moves */
         changes[i].table = LII_S("message");
         changes[i].key.ptr = texts[i].key;
         if (!changes[i].value.ptr)
-            changes[i].value.ptr = texts[i].changed;
+            changes[i].value.ptr = texts[i].state;
     }
     if (done) {
         if (status == LI_OK)
@@ -235,26 +262,33 @@ li_status lii_local_rows_write(lii_local_rows *rows, li_destination_done done, v
     return status;
 }
 
-uint64_t lii_local_place_read(li_slice key, int *is_change)
+uint64_t lii_local_key_read(li_slice key, char *kind)
 {
-    char place[PLACE + 1] = "";
+    char digits[KEY_DIGITS + 1] = "";
 
-    *is_change = key.len > PLACE;
-    memcpy(place, key.ptr, *is_change ? PLACE : key.len);
-    return strtoull(place, NULL, 16);
+    memcpy(digits, key.ptr, key.len < sizeof digits ? key.len : sizeof digits);
+    *kind = digits[KEY_DIGITS];
+    digits[KEY_DIGITS] = '\0';
+    return strtoull(digits, NULL, 16);
 }
 
-void lii_local_change_read(li_slice value, uint64_t now_ms, lii_local_message *m)
+uint64_t lii_local_row_sent_ms(const char *head)
+{
+    head += sizeof(li_id);
+    return get_number(&head);
+}
+
+void lii_local_state_read(li_slice value, uint64_t now_ms, lii_local_message *m)
 {
     const char *at = value.ptr;
     uint64_t from_ms;
 
-    if (value.len != sizeof ((text *)0)->changed)
+    if (value.len != sizeof ((text *)0)->state)
         return;
     m->shown.receive_count = get_number(&at);
     m->shown.first_received_ms = get_number(&at);
     from_ms = get_number(&at);
     m->visible_ms = get_number(&at);
-    if (from_ms > now_ms)        /* a clock that was set back prolongs nothing */
+    if (from_ms > now_ms)        /* a clock that was set back does not prolong the timeout */
         m->visible_ms -= from_ms - now_ms;
 }

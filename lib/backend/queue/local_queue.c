@@ -1,4 +1,5 @@
-/* local_queue.c - a message queue that behaves as an SQS standard queue: made, looked at, purged, and who is told of changes. */
+/* local_queue.c - creates, inspects and purges local queues, and notifies their listeners. A local queue behaves like an SQS standard
+ * queue or, in FIFO mode, like an SQS FIFO queue. The engine creates queues; programs, the API and mappings call the rest. */
 #include "backend/queue/local_state.h"
 
 #include <string.h>
@@ -8,11 +9,11 @@
 #include "base/options.h"
 #include "base/slice.h"
 
-enum { VISIBILITY_MOST_MS = 43200000, DELAY_MOST_MS = 900000, PURGED_AT_ONCE = 4096 };
+enum { VISIBILITY_MAX_MS = 43200000, DELAY_MAX_MS = 900000, SUFFIX_LEN = sizeof ".fifo" - 1, SEQUENCES_PER_MS = 1000 };
 
 typedef lii_local_message message;
 
-/* ---- making one */
+/* ---- creating */
 
 li_status li_local_queue_options_init(li_local_queue_options *options, size_t size)
 {
@@ -21,23 +22,35 @@ li_status li_local_queue_options_init(li_local_queue_options *options, size_t si
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
+int lii_local_is_fifo_name(li_slice name)
+{
+    return name.len > SUFFIX_LEN && memcmp(name.ptr + name.len - SUFFIX_LEN, ".fifo", SUFFIX_LEN) == 0;
+}
+
+static li_status out_of_range(li_error *err, const char *member, int max, uint64_t value)
+{
+    return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, member, "%s must be between 0 and %d, but is %llu", member, max,
+                     (unsigned long long)value);
+}
+
 static li_status check_options(const li_local_queue_options *o, li_error *err)
 {
     li_slice name = lii_measured(o->name);
+    const char *zero = o->max_messages == 0 ? "max_messages" : o->max_message_bytes == 0 ? "max_message_bytes" : NULL;
 
-    if (!lii_is_plain(name, LII_LOCAL_NAME))
+    if (o->is_fifo && (!lii_local_is_fifo_name(name) || !lii_is_plain(lii_piece(name.ptr, name.len - SUFFIX_LEN), LII_LOCAL_NAME - SUFFIX_LEN)))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_TEXT, name,
-                         "a queue's name is 1 to 80 of a-z, A-Z, 0-9, - and _, not \"%.*s\"");
-    if (o->visibility_timeout_ms > VISIBILITY_MOST_MS)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, "visibility_timeout_ms",
-                         "a visibility time-out is 0 to %d ms", VISIBILITY_MOST_MS);
-    if (o->delay_ms > DELAY_MOST_MS)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, "delay_ms", "a delay is 0 to %d ms", DELAY_MOST_MS);
-    if (o->max_messages == 0 || o->max_message_bytes == 0)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE,
-                         o->max_messages == 0 ? "max_messages" : "max_message_bytes",
-                         "max_messages and max_message_bytes are 1 or more");
-    return LI_OK;
+                         "a FIFO queue's name must be 1 to 80 of a-z, A-Z, 0-9, - and _, followed by .fifo, but is \"%.*s\"");
+    if (!o->is_fifo && !lii_is_plain(name, LII_LOCAL_NAME - SUFFIX_LEN))
+        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_TEXT, name,
+                         "a standard queue's name must be 1 to 80 of a-z, A-Z, 0-9, - and _, but is \"%.*s\"");
+    if (o->is_content_based && !o->is_fifo)
+        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_NONE, name, "content-based deduplication needs a FIFO queue, but %.*s is a standard queue");
+    if (o->visibility_timeout_ms > VISIBILITY_MAX_MS && !o->is_fifo)         /* li_local_fifo_new was released without this limit */
+        return out_of_range(err, "visibility_timeout_ms", VISIBILITY_MAX_MS, o->visibility_timeout_ms);
+    if (o->delay_ms > DELAY_MAX_MS)
+        return out_of_range(err, "delay_ms", DELAY_MAX_MS, o->delay_ms);
+    return zero ? lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, zero, "%s must be at least 1", zero) : LI_OK;
 }
 
 li_status lii_local_queue_create(const lii_local_host *host, const li_local_queue_options *options,
@@ -50,16 +63,20 @@ li_status lii_local_queue_create(const lii_local_host *host, const li_local_queu
     if (status != LI_OK)
         return status;
     q = lii_zalloc(host->allocator, sizeof *q);
-    if (q == NULL || pthread_mutex_init(&q->lock, NULL) != 0) {
-        lii_free(host->allocator, q);
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, name.ptr, name.len, "no memory for a local queue");
-    }
+    if (q == NULL)
+        return lii_no_memory(err, "a local queue");
+    pthread_mutex_init(&q->lock, NULL);
+    pthread_cond_init(&q->dedup_written, NULL);
     q->host = *host;
-    atomic_init(&q->is_old, host->is_restored);
+    atomic_init(&q->is_restored, host->is_restored);
+    atomic_init(&q->is_content_based, options->is_content_based != 0);
     atomic_init(&q->visibility_timeout_ms, options->visibility_timeout_ms);
     atomic_init(&q->max_message_bytes, options->max_message_bytes);
     atomic_init(&q->delay_ms, options->delay_ms);
     q->is_change = options->is_change != 0;
+    q->is_fifo = options->is_fifo != 0;
+    if (q->is_fifo && host->store)       /* sequence numbers keep increasing after a restart, even if no row is left */
+        q->locked.sequence = lii_local_now(q) * SEQUENCES_PER_MS;
     q->locked.dead_letter = dead_letter;
     q->locked.max_messages = options->max_messages;
     q->locked.max_receive_count = options->max_receive_count;
@@ -67,13 +84,17 @@ li_status lii_local_queue_create(const lii_local_host *host, const li_local_queu
     lii_heap_init(&q->locked.ready, host->allocator, 0);
     lii_heap_init(&q->locked.hidden, host->allocator, 0);
     lii_table_init(&q->locked.receipts, host->allocator);
+    lii_table_init(&q->locked.groups, host->allocator);
+    lii_table_init(&q->locked.dedups, host->allocator);
     *queue = q;
     return LI_OK;
 }
 
 void lii_local_queue_destroy(li_local_queue *queue)
 {
+    lii_table_slot *slot;
     message *m;
+    size_t i;
 
     if (queue == NULL)
         return;
@@ -81,125 +102,164 @@ void lii_local_queue_destroy(li_local_queue *queue)
         queue->locked.first = m->next;
         lii_free(queue->host.allocator, m);
     }
+    for (i = 0; (slot = lii_table_next(&queue->locked.groups, &i)) != NULL; i++)
+        lii_free(queue->host.allocator, slot->value);
+    while (queue->locked.first_dedup)
+        lii_local_dedup_expire_locked(queue, UINT64_MAX, NULL);
     lii_heap_fini(&queue->locked.ready);
     lii_heap_fini(&queue->locked.hidden);
     lii_table_fini(&queue->locked.receipts);
+    lii_table_fini(&queue->locked.groups);
+    lii_table_fini(&queue->locked.dedups);
+    lii_free(queue->host.allocator, queue->locked.listeners);
+    pthread_cond_destroy(&queue->dedup_written);
     pthread_mutex_destroy(&queue->lock);
     lii_free(queue->host.allocator, queue);
 }
 
-li_status lii_local_queue_renew(li_local_queue *queue, li_local_queue *made, int is_trial)
+li_status lii_local_queue_renew(li_local_queue *queue, li_local_queue *created, int is_trial)
 {
-    const li_local_queue *next = made->locked.dead_letter;
+    const li_local_queue *next = created->locked.dead_letter;
 
-    if (!atomic_load(&queue->is_old) && !made->is_change)
+    if (!atomic_load(&queue->is_restored) && !created->is_change)
         return LI_E_CONFLICT;
     while (next && next != queue)
         next = next->locked.dead_letter;
     if (next || is_trial)
         return next ? LI_E_INVALID : LI_OK;
     pthread_mutex_lock(&queue->lock);
-    queue->visibility_timeout_ms = made->visibility_timeout_ms;
-    queue->max_message_bytes = made->max_message_bytes;
-    queue->delay_ms = made->delay_ms;
-    queue->locked.dead_letter = made->locked.dead_letter;
-    queue->locked.max_messages = made->locked.max_messages;
-    queue->locked.max_receive_count = made->locked.max_receive_count;
+    queue->visibility_timeout_ms = created->visibility_timeout_ms;
+    queue->max_message_bytes = created->max_message_bytes;
+    queue->delay_ms = created->delay_ms;
+    queue->is_content_based = created->is_content_based;
+    queue->locked.dead_letter = created->locked.dead_letter;
+    queue->locked.max_messages = created->locked.max_messages;
+    queue->locked.max_receive_count = created->locked.max_receive_count;
     pthread_mutex_unlock(&queue->lock);
-    atomic_store(&queue->is_old, made->host.is_restored);
-    lii_local_queue_destroy(made);
+    atomic_store(&queue->is_restored, created->host.is_restored);
+    lii_local_queue_destroy(created);
     return LI_OK;
 }
 
 /* ---- listeners */
 
-/* Without a lock. */
-void lii_local_tell(li_local_queue *q)
+void lii_local_notify(li_local_queue *q)
 {
-    lii_local_listener l;
-    size_t i;
+    size_t i = 0, n;
 
-    for (i = 0; i < LII_LOCAL_LISTENERS; i++) {
+    do {
+        lii_local_listener l = { NULL, NULL };
+
         pthread_mutex_lock(&q->lock);
-        l = q->locked.listeners[i];
+        n = q->locked.n_listeners;
+        if (i < n)
+            l = q->locked.listeners[i];
         pthread_mutex_unlock(&q->lock);
         if (l.on_change)
             l.on_change(l.user);
-    }
+    } while (++i < n);
 }
 
 li_status li_local_queue_listen(li_local_queue *queue, void (*on_change)(void *user), void *user)
 {
-    lii_local_listener *l, *free_one = NULL;
+    lii_local_listener *l, *unused = NULL;
     size_t i;
 
     if (*queue->host.mark == 0)
         return LI_E_FORKED;
     pthread_mutex_lock(&queue->lock);
-    for (i = LII_LOCAL_LISTENERS; i-- > 0;) {
+    for (i = queue->locked.n_listeners; i-- > 0;) {
         l = &queue->locked.listeners[i];
-        if (l->on_change && l->user == user)
+        if (l->user == user)
             l->on_change = NULL;
         if (!l->on_change)
-            free_one = l;
+            unused = l;
     }
-    if (on_change && free_one) {
-        free_one->on_change = on_change;
-        free_one->user = user;
+    if (on_change && !unused &&
+        (l = lii_realloc(queue->host.allocator, queue->locked.listeners, (queue->locked.n_listeners + 1) * sizeof *l)) != NULL) {
+        queue->locked.listeners = l;
+        unused = &l[queue->locked.n_listeners++];
     }
+    if (unused)
+        *unused = (lii_local_listener){ on_change, user };
     pthread_mutex_unlock(&queue->lock);
-    return on_change == NULL || free_one ? LI_OK : LI_E_NOMEM;
+    return !on_change || unused ? LI_OK : LI_E_NOMEM;
 }
 
-/* ---- looking */
+/* ---- inspecting */
 
-/* Message number index; going on from where the last look was, if that is behind it. */
-static message *look_locked(li_local_queue *q, size_t index)
+/* The search continues from the last peek, so that listing a queue takes linear time. */
+static message *message_at_locked(li_local_queue *q, size_t index)
 {
     message *m = q->locked.first;
     size_t at = 0;
 
-    if (q->locked.looked_at && q->locked.looked_at_index <= index) {
-        m = q->locked.looked_at;
-        at = q->locked.looked_at_index;
+    if (q->locked.peeked && q->locked.peeked_index <= index) {
+        m = q->locked.peeked;
+        at = q->locked.peeked_index;
     }
     for (; m && at < index; at++)
         m = m->next;
     if (m) {
-        q->locked.looked_at = m;
-        q->locked.looked_at_index = index;
+        q->locked.peeked = m;
+        q->locked.peeked_index = index;
     }
     return m;
+}
+
+li_status lii_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *found, int32_t *is_in_flight)
+{
+    uint64_t now_ms = lii_local_now(queue);
+    const message *m;
+
+    if (*queue->host.mark == 0)
+        return LI_E_FORKED;
+    pthread_mutex_lock(&queue->lock);
+    m = message_at_locked(queue, index);
+    if (m) {
+        *found = m->shown;
+        memset(&found->receipt, 0, sizeof found->receipt);
+        *is_in_flight = m->state == LII_LOCAL_IN_FLIGHT && m->visible_ms > now_ms;
+    }
+    pthread_mutex_unlock(&queue->lock);
+    return m ? LI_OK : LI_E_NOT_FOUND;
 }
 
 li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message_out)
 {
     li_local_message found;
-    message *m;
+    int32_t is_in_flight;
+    li_status status = lii_local_queue_peek(queue, index, &found, &is_in_flight);
 
-    if (*queue->host.mark == 0)
-        return LI_E_FORKED;
-    pthread_mutex_lock(&queue->lock);
-    m = look_locked(queue, index);
-    if (m) {
-        found = m->shown;
-        memset(&found.receipt, 0, sizeof found.receipt);
-    }
-    pthread_mutex_unlock(&queue->lock);
-    return m ? lii_options_write(message_out, &found, sizeof found) : LI_E_NOT_FOUND;
+    return status == LI_OK ? lii_options_write(message_out, &found, sizeof found) : status;
+}
+
+static uint64_t count_in(li_local_queue *q, int state, int needs_ready)
+{
+    uint64_t now_ms = lii_local_now(q), n;
+
+    if (*q->host.mark == 0)
+        return 0;
+    pthread_mutex_lock(&q->lock);
+    lii_local_show_due_locked(q, now_ms);
+    n = needs_ready && q->locked.ready.count == 0 ? 0 : q->locked.n_attached[state];
+    pthread_mutex_unlock(&q->lock);
+    return n;
 }
 
 uint64_t li_local_queue_visible(li_local_queue *queue)
 {
-    uint64_t now_ms = lii_local_now(queue), n;
+    return count_in(queue, LII_LOCAL_VISIBLE, 0);
+}
 
-    if (*queue->host.mark == 0)
-        return 0;
-    pthread_mutex_lock(&queue->lock);
-    lii_local_show_due_locked(queue, now_ms);
-    n = queue->locked.ready.count;
-    pthread_mutex_unlock(&queue->lock);
-    return n;
+uint64_t lii_local_queue_receivable(li_local_queue *queue)
+{
+    return count_in(queue, LII_LOCAL_VISIBLE, 1);
+}
+
+uint64_t li_local_queue_delayed(li_local_queue *queue)
+{
+    return count_in(queue, LII_LOCAL_DELAYED, 0);
 }
 
 uint64_t li_local_queue_count(li_local_queue *queue)
@@ -214,31 +274,29 @@ uint64_t li_local_queue_count(li_local_queue *queue)
     return n;
 }
 
-uint64_t li_local_queue_delayed(li_local_queue *queue)
+static uint64_t next_ms(li_local_queue *q, int is_now_if_ready)
 {
-    uint64_t now_ms = lii_local_now(queue), n = 0;
-    const message *m;
+    uint64_t now_ms = lii_local_now(q), next;
 
-    if (*queue->host.mark == 0)
-        return 0;
-    pthread_mutex_lock(&queue->lock);
-    for (m = queue->locked.first; m; m = m->next)
-        n += m->is_hidden && m->shown.receive_count == 0 && m->visible_ms > now_ms;
-    pthread_mutex_unlock(&queue->lock);
-    return n;
+    if (*q->host.mark == 0)
+        return UINT64_MAX;
+    pthread_mutex_lock(&q->lock);
+    lii_local_show_due_locked(q, now_ms);
+    next = q->locked.hidden.count > 0 ? lii_heap_first(&q->locked.hidden)->due : UINT64_MAX;
+    if (is_now_if_ready && q->locked.ready.count > 0)
+        next = now_ms;
+    pthread_mutex_unlock(&q->lock);
+    return next;
 }
 
 uint64_t li_local_queue_next_visible_ms(li_local_queue *queue)
 {
-    uint64_t now_ms = lii_local_now(queue), next;
+    return next_ms(queue, 0);
+}
 
-    if (*queue->host.mark == 0)
-        return UINT64_MAX;
-    pthread_mutex_lock(&queue->lock);
-    lii_local_show_due_locked(queue, now_ms);
-    next = queue->locked.hidden.count > 0 ? lii_heap_first(&queue->locked.hidden)->due : UINT64_MAX;
-    pthread_mutex_unlock(&queue->lock);
-    return next;
+uint64_t lii_local_queue_next_ready_ms(li_local_queue *queue)
+{
+    return next_ms(queue, 1);
 }
 
 void li_local_queue_purge(li_local_queue *queue)
@@ -252,18 +310,17 @@ void li_local_queue_purge(li_local_queue *queue)
     do {
         lii_local_rows_begin(&rows, &queue->host);
         pthread_mutex_lock(&queue->lock);
-        for (n = 0, m = queue->locked.first; m && n < PURGED_AT_ONCE; m = next) {
+        n = lii_local_dedup_expire_locked(queue, UINT64_MAX, &rows);
+        for (m = queue->locked.first; m && n < LII_LOCAL_ROWS_AT_ONCE; m = next) {
             next = m->next;
-            if (m->node.place == 0)
-                continue;        /* it is sent after this */
-            lii_local_rows_remove(&rows, queue->name, m);
-            lii_local_remove_locked(queue, m);
-            lii_free(queue->host.allocator, m);
+            if (!m->is_attached)         /* its send ends after this purge, or its deletion is under way */
+                continue;
+            lii_local_discard_locked(queue, m, &rows);
             n++;
         }
         pthread_mutex_unlock(&queue->lock);
         lii_local_rows_write(&rows, NULL, NULL);
-    } while (n == PURGED_AT_ONCE);
+    } while (n == LII_LOCAL_ROWS_AT_ONCE);
 }
 
 const char *li_local_queue_get_name(const li_local_queue *queue)
@@ -279,4 +336,19 @@ uint64_t li_local_queue_get_visibility_timeout_ms(const li_local_queue *queue)
 uint64_t li_local_queue_get_delay_ms(const li_local_queue *queue)
 {
     return queue->delay_ms;
+}
+
+int32_t li_local_queue_is_fifo(const li_local_queue *queue)
+{
+    return queue->is_fifo;
+}
+
+int32_t li_local_queue_is_content_based(const li_local_queue *queue)
+{
+    return queue->is_content_based;
+}
+
+uint64_t lii_local_queue_number(const li_local_queue *queue)
+{
+    return queue->host.number;
 }

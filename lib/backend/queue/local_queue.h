@@ -1,4 +1,5 @@
-/* local_queue.h - local queues as the engine makes them: the object behind <lambdainvoke/local_queue.h>, without an engine. */
+/* local_queue.h - the internal interface of local queues, which implement <lambdainvoke/local_queue.h> without knowing the engine.
+ * The engine creates and restores queues with it. Destinations and event sources use its other functions. */
 #ifndef LII_BACKEND_QUEUE_LOCAL_QUEUE_H
 #define LII_BACKEND_QUEUE_LOCAL_QUEUE_H
 
@@ -7,42 +8,58 @@
 #include <lambdainvoke/local_queue.h>
 #include <lambdainvoke/store.h>
 
-enum { LII_LOCAL_NAME = 80 };                 /* bytes of a name, at most */
+enum { LII_LOCAL_NAME = 80 + sizeof ".fifo" - 1 };       /* the longest name */
 
-/* What a local queue needs of its owner; copied. */
+/* The system attributes of a FIFO message. */
+#define LII_SEQUENCE_NUMBER  "SequenceNumber"
+#define LII_GROUP_ID         "MessageGroupId"
+#define LII_DEDUPLICATION_ID "MessageDeduplicationId"
+
+/* What a local queue needs from its owner. The queue keeps a copy. */
 typedef struct lii_local_host {
     const li_allocator *allocator;
     uint64_t (*now_ms)(void *owner);
-    void (*new_id)(void *owner, li_id *id);   /* any thread */
+    void (*new_id)(void *owner, li_id *id);   /* called from any thread */
     void *owner;
-    const volatile unsigned char *mark;       /* 0 in a forked child, base/fork.h */
-    const li_store_ops *store;                /* with submit: it keeps the messages; NULL: they end with the process */
+    const volatile unsigned char *mark;       /* 0 in a forked child (base/fork.h) */
+    const li_store_ops *store;                /* a store with submit; NULL: messages are in memory only */
     void *store_self;
-    void (*submitted)(void *owner);           /* something waits for the store */
-    int32_t is_restored;                      /* 1: queues that are made now are of an earlier life */
+    void (*submitted)(void *owner);           /* called when rows wait for the store */
+    int32_t is_restored;                      /* 1: the queue is being read from the store */
     const atomic_llong *max_bytes;            /* of all messages of one queue; NULL: no limit */
+    uint64_t number;                          /* how many queues the owner had before this one */
 } lii_local_host;
 
-/* name and ranges are checked here (LI_E_VALIDATION); dead_letter (may be NULL) is where redriven messages go. */
+/* Check the options (LI_E_VALIDATION) and create a queue. dead_letter may be NULL. */
 li_status lii_local_queue_create(const lii_local_host *host, const li_local_queue_options *options,
                                  li_local_queue *dead_letter, li_local_queue **queue, li_error *err);
 void lii_local_queue_destroy(li_local_queue *queue);
+int lii_local_is_fifo_name(li_slice name);
+uint64_t lii_local_queue_number(const li_local_queue *queue);
 
-/* A queue of an earlier life is made in this one: it gets the options of made, which ends. LI_E_CONFLICT: it is made already;
- * LI_E_INVALID: its dead letters would come back to it. A trial only says so. Callers lock each other out. */
-li_status lii_local_queue_renew(li_local_queue *queue, li_local_queue *made, int is_trial);
-/* A row of an earlier life, in order; the key is what stands behind the queue's name and its colon. LI_E_CORRUPT, LI_E_NOMEM */
+/* Give a queue the options of a newly created one of the same name, and destroy that one. A trial only checks. The caller serializes
+ * these calls. Errors: LI_E_CONFLICT the queue is neither restored nor to be changed; LI_E_INVALID dead-letter queues would form a cycle. */
+li_status lii_local_queue_renew(li_local_queue *queue, li_local_queue *created, int is_trial);
+/* Restore a stored row. Rows must come in the order of their keys; key is the part after the colon. Errors: LI_E_CORRUPT, LI_E_NOMEM. */
 li_status lii_local_queue_restore(li_local_queue *queue, li_slice key, li_slice value);
 
-/* Send a message without waiting for the disk; as li_destination_ops.put. */
+/* Send a message to a standard queue without waiting for the disk, as li_destination_ops.put does. */
 li_status lii_local_queue_put(li_local_queue *queue, li_slice body, const li_record_attribute *attributes, size_t n,
                               li_destination_done done, void *user);
 
-/* Delete received messages, or hide them for so long from now on (0: they are visible), all with one write. LI_E_NOT_FOUND: not all
- * are there, which the others do not mind; n_there, if not NULL, is how many are. After another error of a deletion none is deleted. */
-li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_there);
+/* Delete received messages, or set their visibility timeout to hide_ms, with one write. *n_found, unless NULL, is the number of valid
+ * receipts. LI_E_NOT_FOUND means that some were not valid; the others took effect. After any other error of a deletion, none did. */
+li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_found);
 /* A shutdown has kept these messages from being processed: take their last receive off their receive count, once. They stay hidden
  * in this process, where their handler may still finish, and are visible at once after a restart. */
 void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_t n);
+
+/* As li_local_queue_visible, but 0 if all visible messages are in blocked groups. */
+uint64_t lii_local_queue_receivable(li_local_queue *queue);
+/* The earliest time at which a receive can return a message without another send or deletion; UINT64_MAX: never. */
+uint64_t lii_local_queue_next_ready_ms(li_local_queue *queue);
+li_status lii_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message, int32_t *is_in_flight);
+/* The value of a message's system attribute; {NULL, 0} if it has none of that name. */
+li_slice lii_local_system_attribute(const li_local_message *message, li_slice name);
 
 #endif

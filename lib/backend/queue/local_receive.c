@@ -1,4 +1,5 @@
-/* local_receive.c - messages of a local queue are received, deleted, hidden for longer, or redriven. */
+/* local_receive.c - receives and deletes the messages of a local queue, changes their visibility, and moves them to the dead-letter
+ * queue. Programs and event source mappings call it. */
 #include "backend/queue/local_state.h"
 
 #include <string.h>
@@ -6,7 +7,7 @@
 #include "base/options.h"
 
 enum { TOGETHER = 64 };
-enum { SHORTEST_MESSAGE = offsetof(li_local_message, body) }; /* of a caller's struct: without a receipt nothing can be deleted */
+enum { SHORTEST_MESSAGE = offsetof(li_local_message, body) }; /* a caller's struct must at least hold the receipt */
 
 typedef lii_local_message message;
 
@@ -15,24 +16,29 @@ static uint64_t later(uint64_t now_ms, uint64_t by_ms)
     return by_ms > UINT64_MAX - now_ms ? UINT64_MAX : now_ms + by_ms;
 }
 
-/* A message that was received too often moves as it is, with its id and its time, and counts from 0 there. When the
- * dead-letter queue has no room it stays, and is received once more rather than lost. */
+/* Move a message that was received too often to the dead-letter queue. It keeps its ID and its time, and its receive count starts at 0.
+ * If that queue is full, the message stays and is received again. A FIFO queue that has none deletes it, to unblock its group. */
 static int redrive_locked(li_local_queue *q, message *m, lii_local_rows *rows, message **moved)
 {
     li_local_queue *to = q->locked.dead_letter;
+    lii_local_group *group;
     int is_moved;
 
-    if (to == NULL || q->locked.max_receive_count == 0 || m->shown.receive_count < q->locked.max_receive_count)
+    if (q->locked.max_receive_count == 0 || m->shown.receive_count < q->locked.max_receive_count || (!to && !q->is_fifo))
         return 0;
+    if (!to) {
+        lii_local_discard_locked(q, m, rows);
+        return 1;
+    }
     pthread_mutex_lock(&to->lock);
-    is_moved = lii_local_fits_locked(to, m) && lii_local_room_locked(to) == LI_OK;
+    is_moved = lii_local_reserve_locked(to, m, &group) == LI_OK;
     if (is_moved) {
         lii_local_rows_remove(rows, q->name, m);
         lii_local_remove_locked(q, m);
         m->shown.receive_count = 0;
         m->shown.first_received_ms = 0;
         memset(&m->shown.receipt, 0, sizeof m->shown.receipt);
-        lii_local_add_locked(to, m);
+        lii_local_add_locked(to, m, group, ++to->locked.sequence);
         lii_local_rows_add(rows, to->name, m);
         m->written = *moved;
         *moved = m;
@@ -41,23 +47,24 @@ static int redrive_locked(li_local_queue *q, message *m, lii_local_rows *rows, m
     return is_moved;
 }
 
-/* Where a search for the receipt begins. */
+/* The slot of the table at which the search for a receipt begins. */
 static const lii_table_slot *slot_locked(const li_local_queue *q, const li_id *receipt)
 {
     return &q->locked.receipts.slots[lii_hash(receipt->bytes, sizeof receipt->bytes) & (q->locked.receipts.cap - 1)];
 }
 
-/* There is room for it. */
+/* receive_locked has reserved the slot. */
 static void remember_locked(li_local_queue *q, message *m)
 {
     if (m)
         m->has_receipt = lii_table_put(&q->locked.receipts, (const char *)m->shown.receipt.bytes, sizeof m->shown.receipt.bytes, m, NULL) == LI_OK;
 }
 
-/* Hide it under a new receipt, which is to be remembered: its place in memory comes while the next message is received. LI_E_NOMEM: as before. */
+/* Put a message in flight with a new receipt. The caller remembers the receipt later, so that its slot can be prefetched meanwhile. */
 static li_status receive_locked(li_local_queue *q, message *m, uint64_t now_ms, uint64_t timeout_ms)
 {
-    if (lii_table_reserve(&q->locked.receipts, 2) != LI_OK || lii_local_hide_locked(q, m, later(now_ms, timeout_ms)) != LI_OK)
+    if (lii_table_reserve(&q->locked.receipts, 2) != LI_OK ||
+        lii_local_set_state_locked(q, m, LII_LOCAL_IN_FLIGHT, later(now_ms, timeout_ms)) != LI_OK)
         return LI_E_NOMEM;
     lii_local_forget_receipt_locked(q, m);
     q->host.new_id(q->host.owner, &m->shown.receipt);
@@ -69,8 +76,7 @@ static li_status receive_locked(li_local_queue *q, message *m, uint64_t now_ms, 
     return LI_OK;
 }
 
-/* The bytes of a message as the caller knows it. Members are never added to it, so that more than ours, or nothing that can be a
- * size, is memory that nobody filled in. */
+/* The size of the caller's li_local_message. That struct never grows, so a larger or impossible size is uninitialized memory. */
 static size_t size_of(const li_local_message *given)
 {
     size_t size = given->size;
@@ -93,7 +99,7 @@ size_t li_local_queue_receive(li_local_queue *queue, uint64_t visibility_timeout
     uint64_t now_ms = lii_local_now(queue);
     uint64_t timeout_ms = visibility_timeout_ms ? visibility_timeout_ms : queue->visibility_timeout_ms;
     li_local_queue *dead_letter;
-    message *moved = NULL, *last = NULL;
+    message *moved = NULL, *last = NULL, *next = NULL;
     lii_local_rows rows;
     size_t n = 0;
 
@@ -102,24 +108,28 @@ size_t li_local_queue_receive(li_local_queue *queue, uint64_t visibility_timeout
     lii_local_rows_begin(&rows, &queue->host);
     pthread_mutex_lock(&queue->lock);
     lii_local_show_due_locked(queue, now_ms);
-    while (n < max && queue->locked.ready.count > 0) {
-        message *m = lii_local_message_of(lii_heap_first(&queue->locked.ready)->node);
+    if (queue->locked.first_dedup)
+        lii_local_dedup_expire_locked(queue, now_ms, &rows);
+    while (n < max && (next || queue->locked.ready.count > 0)) {
+        message *m = next ? next : lii_local_message_of(lii_heap_first(&queue->locked.ready)->node);
 
+        /* As in SQS, a receive takes as many messages of one group as it can, which leaves the other groups to other consumers. */
+        next = m->group_next && lii_local_is_visible(m->group_next) ? m->group_next : NULL;
         if (redrive_locked(queue, m, &rows, &moved))
             continue;
         if (receive_locked(queue, m, now_ms, timeout_ms) != LI_OK)
             break;
         remember_locked(queue, last);
         last = m;
-        lii_local_rows_change(&rows, queue->name, m, now_ms);
+        lii_local_rows_state(&rows, queue->name, m, now_ms);
         show(m, messages, n++);
     }
     remember_locked(queue, last);
     dead_letter = queue->locked.dead_letter;
     pthread_mutex_unlock(&queue->lock);
-    lii_local_rows_write(&rows, NULL, NULL);         /* if that fails, the next process finds things as they were */
+    lii_local_rows_write(&rows, NULL, NULL);         /* if this fails, a restart finds the messages as they were */
     if (moved)
-        lii_local_settled(dead_letter, moved, 1);
+        lii_local_written(dead_letter, moved, 1);
     return n;
 }
 
@@ -128,8 +138,7 @@ static message *find_locked(const li_local_queue *q, const li_id *receipt)
     return lii_table_get(&q->locked.receipts, (const char *)receipt->bytes, sizeof receipt->bytes);
 }
 
-/* Together, since each is somewhere else in memory: of a large queue first their slots are waited for, then they themselves. Returns how many
- * of them are there. */
+/* Find the attached messages of up to TOGETHER receipts, and return their number. The prefetches overlap the cache misses of a large queue. */
 static size_t find_all_locked(const li_local_queue *q, const li_id *receipts, size_t n, message *found[TOGETHER])
 {
     size_t i, k = 0;
@@ -143,17 +152,17 @@ static size_t find_all_locked(const li_local_queue *q, const li_id *receipts, si
         __builtin_prefetch(found[i]);
     }
     for (i = 0; i < n; i++)
-        if (found[i] && found[i]->node.place != 0)
+        if (found[i] && found[i]->is_attached)
             found[k++] = found[i];
     return k;
 }
 
-li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_there)
+li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_found)
 {
     uint64_t now_ms = lii_local_now(queue);
     li_status status = LI_OK, written;
     message *gone = NULL, *found[TOGETHER];
-    size_t i, at, k, there = 0;
+    size_t i, at, k, n_valid = 0;
     lii_local_rows rows;
     int is_shown = 0;
 
@@ -166,33 +175,31 @@ li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, s
         for (i = 0; i < k; i++) {
             message *m = found[i];
 
-            if (m->node.place == 0)    /* its receipt stands here twice */
+            if (!m->is_attached)       /* its receipt was passed twice */
                 continue;
-            there++;
+            n_valid++;
             if (is_deletion) {
                 lii_local_rows_remove(&rows, queue->name, m);
-                lii_heap_remove(m->is_hidden ? &queue->locked.hidden : &queue->locked.ready, &m->node);
+                lii_local_detach_locked(queue, m);
                 m->written = gone;
                 gone = m;
                 continue;
             }
             is_shown |= hide_ms == 0;
-            if (hide_ms == 0)
-                lii_local_show_locked(queue, m, now_ms);
-            else if (lii_local_hide_locked(queue, m, later(now_ms, hide_ms)) != LI_OK)
+            if (lii_local_set_state_locked(queue, m, hide_ms ? LII_LOCAL_IN_FLIGHT : LII_LOCAL_VISIBLE, later(now_ms, hide_ms)) != LI_OK)
                 status = LI_E_NOMEM;
-            lii_local_rows_change(&rows, queue->name, m, now_ms);
+            lii_local_rows_state(&rows, queue->name, m, now_ms);
         }
     }
     pthread_mutex_unlock(&queue->lock);
-    status = status == LI_OK && there < n ? LI_E_NOT_FOUND : status;
+    status = status == LI_OK && n_valid < n ? LI_E_NOT_FOUND : status;
     written = lii_local_rows_write(&rows, NULL, NULL);
     if (gone)
-        lii_local_settled(queue, gone, written != LI_OK);
+        lii_local_written(queue, gone, written != LI_OK);
     if (is_shown)
-        lii_local_tell(queue);
-    if (n_there)
-        *n_there = there;
+        lii_local_notify(queue);
+    if (n_found)
+        *n_found = n_valid;
     return written != LI_OK && is_deletion ? written : status;
 }
 
@@ -207,14 +214,14 @@ void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_
     for (i = 0; i < n; i++) {
         message *m = find_locked(queue, &receipts[i]);
 
-        if (!m || m->node.place == 0 || m->is_uncounted || m->shown.receive_count == 0)
+        if (!m || !m->is_attached || m->is_uncounted || m->shown.receive_count == 0)
             continue;
         m->is_uncounted = 1;
         if (--m->shown.receive_count == 0)
             m->shown.first_received_ms = 0;
         visible_ms = m->visible_ms;
         m->visible_ms = now_ms;
-        lii_local_rows_change(&rows, queue->name, m, now_ms);
+        lii_local_rows_state(&rows, queue->name, m, now_ms);
         m->visible_ms = visible_ms;
     }
     pthread_mutex_unlock(&queue->lock);

@@ -1,50 +1,68 @@
-/* local_state.h - a local queue from inside: what local_queue.c makes and shows, local_send.c fills and local_receive.c empties.
+/* local_state.h - the state of a local queue, shared by the local_*.c files of this folder.
  *
- * All messages are in a list, oldest first; each is also in one of two heaps: those that can be received, by place, and
- * those that are hidden, by the time at which they come back. A table finds a message by its newest receipt.
+ * Every message is in a list, oldest first, and is visible, delayed or in flight. The heap `hidden` has the delayed and in-flight
+ * messages, by the time at which they become visible. The heap `ready` has the messages with which a receive can begin, oldest first.
+ * In a standard queue, these are all visible messages. In a FIFO queue, they are the first messages of the groups that have no message
+ * in flight, so a receive never looks at a blocked group.
  *
- * With a store, what changes is written without the lock, before the caller hears of it. A message that is being written has its
- * place in the list and is in neither heap: nobody can receive it yet. */
+ * With a store, changes are written outside the lock and before the call returns. During that write a message is detached: it keeps
+ * its position in the list and in its group, but it is in no heap and cannot be received. */
 #ifndef LII_BACKEND_QUEUE_LOCAL_STATE_H
 #define LII_BACKEND_QUEUE_LOCAL_STATE_H
 
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "backend/queue/local_message.h"
 #include "base/table.h"
-
-enum { LII_LOCAL_LISTENERS = 16 };
+#include "backend/queue/local_message.h"
 
 typedef struct lii_local_listener {
-    void (*on_change)(void *user);
+    void (*on_change)(void *user);       /* NULL: the entry is free */
     void *user;
 } lii_local_listener;
 
+/* A message group of a FIFO queue. It exists while it has messages. */
+typedef struct lii_local_group {
+    lii_local_message *first, *last;
+    size_t n_in_flight;
+    size_t id_len;
+    char id[];
+} lii_local_group;
+
+typedef struct lii_local_dedup lii_local_dedup;
+
 struct li_local_queue {
     pthread_mutex_t lock;
+    pthread_cond_t dedup_written;
     struct {
-        li_local_queue *dead_letter; /* chains of them have an end: locks are taken in that direction */
+        li_local_queue *dead_letter;     /* these links have no cycles, so a queue is locked before its dead-letter queue */
         uint64_t max_messages;
         uint64_t max_receive_count;
-        lii_local_message *first;          /* the oldest */
-        lii_local_message *last;
-        lii_heap ready;          /* has room for every lii_local_message */
+        lii_local_message *first, *last;
+        lii_heap ready;                  /* has capacity for every message */
         lii_heap hidden;
-        lii_table receipts;
+        lii_table receipts;              /* messages by their newest receipt */
+        lii_table groups;
         uint64_t count;
-        uint64_t bytes;          /* of their rows */
-        uint64_t sequence;
-        lii_local_message *looked_at;      /* where peek was last, and its number; NULL: nowhere */
-        size_t looked_at_index;
-        lii_local_listener listeners[LII_LOCAL_LISTENERS];
+        uint64_t n_attached[LII_LOCAL_STATES];
+        uint64_t bytes;                  /* of the messages' rows */
+        uint64_t sequence;               /* the highest sequence number so far */
+        lii_table dedups;                /* by deduplication ID */
+        lii_local_dedup *first_dedup, *last_dedup;
+        uint64_t dedup_bytes;
+        lii_local_message *peeked;       /* the result of the last peek, and its index; NULL: none */
+        size_t peeked_index;
+        lii_local_listener *listeners;
+        size_t n_listeners;
     } locked;
     lii_local_host host;
     atomic_ullong visibility_timeout_ms;
     atomic_ullong max_message_bytes;
     atomic_ullong delay_ms;
-    atomic_int is_old;           /* of an earlier life, and not yet made in this one */
-    int is_change;               /* made to give its options to the one that is there */
+    atomic_int is_content_based;
+    atomic_int is_restored;              /* it was read from the store, and the program has not created it again yet */
+    int is_change;                       /* it only carries new options to the existing queue of its name */
+    int is_fifo;
     char name[LII_LOCAL_NAME + 1];
 };
 
@@ -53,22 +71,41 @@ static inline uint64_t lii_local_now(const li_local_queue *queue)
     return queue->host.now_ms(queue->host.owner);
 }
 
-/* ---- local_index.c: with the queue's lock */
+static inline int lii_local_is_within_limit(const li_local_queue *queue, uint64_t bytes)
+{
+    return !queue->host.max_bytes || bytes <= (uint64_t)atomic_load_explicit(queue->host.max_bytes, memory_order_relaxed);
+}
+
+/* ---- local_index.c */
 lii_local_message *lii_local_message_of(lii_heap_node *node);
-li_status lii_local_room_locked(li_local_queue *queue);                               /* for one more message */
-int lii_local_fits_locked(const li_local_queue *queue, const lii_local_message *message); /* within the queue's limits */
-/* As the youngest, where there is room for it. It can be received when it is in its heap. */
-void lii_local_add_locked(li_local_queue *queue, lii_local_message *message);
+/* Prepare lii_local_add_locked, which must follow: check the queue's limits, and find or create the message's group.
+ * Errors: LI_E_FULL, LI_E_NOMEM. */
+li_status lii_local_reserve_locked(li_local_queue *queue, const lii_local_message *message, lii_local_group **group);
+/* Append a detached message, and give it this sequence number. */
+void lii_local_add_locked(li_local_queue *queue, lii_local_message *message, lii_local_group *group, uint64_t sequence);
 void lii_local_remove_locked(li_local_queue *queue, lii_local_message *message);
+/* Remove a message, collect the removal of its rows, and free it. */
+void lii_local_discard_locked(li_local_queue *queue, lii_local_message *message, lii_local_rows *rows);
+void lii_local_detach_locked(li_local_queue *queue, lii_local_message *message);
 void lii_local_forget_receipt_locked(li_local_queue *queue, lii_local_message *message);
-void lii_local_show_locked(li_local_queue *queue, lii_local_message *message, uint64_t now_ms);
-li_status lii_local_hide_locked(li_local_queue *queue, lii_local_message *message, uint64_t until_ms);   /* LI_E_NOMEM: as before */
-void lii_local_show_due_locked(li_local_queue *queue, uint64_t now_ms);               /* whose time has come is ready again, in its old place */
+/* Attach a message in a state, or change its state. Unless that is LII_LOCAL_VISIBLE, this can fail with LI_E_NOMEM and no change. */
+li_status lii_local_set_state_locked(li_local_queue *queue, lii_local_message *message, int state, uint64_t visible_ms);
+void lii_local_show_due_locked(li_local_queue *queue, uint64_t now_ms);
 
-/* ---- local_send.c: messages were written, and those that stay can be received, or are hidden as before; the others are gone. Without a lock */
-void lii_local_settled(li_local_queue *queue, lii_local_message *list, int stay);
+/* ---- local_dedup.c */
+/* Look up the deduplication ID of a new message. If it is known, *send gets the results of the first send. Otherwise *dedup is a new
+ * entry, for lii_local_dedup_end. This releases the lock while it waits for another send of the same ID. Errors: LI_E_FULL, LI_E_NOMEM. */
+li_status lii_local_dedup_begin_locked(li_local_queue *queue, const lii_local_message *message, li_local_send *send, lii_local_dedup **dedup);
+void lii_local_dedup_write(const li_local_queue *queue, lii_local_dedup *dedup, uint64_t sequence, lii_local_rows *rows);
+void lii_local_dedup_end(li_local_queue *queue, lii_local_dedup *dedup, int is_sent);
+/* Remove up to LII_LOCAL_ROWS_AT_ONCE entries that have expired by now_ms, and return their number. rows may be NULL. */
+size_t lii_local_dedup_expire_locked(li_local_queue *queue, uint64_t now_ms, lii_local_rows *rows);
+li_status lii_local_dedup_restore(li_local_queue *queue, uint64_t sequence, li_slice row);
 
-/* ---- local_queue.c: tell who listens. Without a lock */
-void lii_local_tell(li_local_queue *queue);
+/* ---- local_send.c: after a write, attach the detached messages of a list, or remove and free them. Call it without the lock. */
+void lii_local_written(li_local_queue *queue, lii_local_message *list, int stay);
+
+/* ---- local_queue.c: call the listeners. Call it without the lock. */
+void lii_local_notify(li_local_queue *queue);
 
 #endif

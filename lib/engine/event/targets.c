@@ -297,7 +297,7 @@ li_status li_destination_each(li_engine *engine, void (*each)(void *user, const 
 
 /* ---- local queues */
 
-li_status li_local_queue_get(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue)
+li_status li_local_queue_find(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue)
 {
     li_local_queue *found;
 
@@ -310,6 +310,11 @@ li_status li_local_queue_get(li_engine *engine, const char *name, size_t name_le
         return LI_E_NOT_FOUND;
     *queue = found;
     return LI_OK;
+}
+
+li_status li_local_queue_get(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue)
+{
+    return lii_local_is_fifo_name(lii_slice(name, name_len)) ? LI_E_NOT_FOUND : li_local_queue_find(engine, name, name_len, queue);
 }
 
 static void owner_submitted(void *owner)
@@ -337,7 +342,7 @@ static li_status write_options(const lii_local_host *host, const char *name, con
 {
     li_slice dead_letter = lii_measured(o->dead_letter_queue);
     li_store_change change;
-    char row[LII_LOCAL_NAME + 110];
+    char row[LII_LOCAL_NAME + 120];
 
     memset(&change, 0, sizeof change);
     change.table = LII_S("local-queue");
@@ -346,8 +351,8 @@ static li_status write_options(const lii_local_host *host, const char *name, con
     change.value.len = (size_t)snprintf(row, sizeof row, "%llu %llu %llu %llu %.*s", (unsigned long long)o->visibility_timeout_ms,
                                         (unsigned long long)o->max_messages, (unsigned long long)o->max_message_bytes,
                                         (unsigned long long)o->max_receive_count, LII_TEXT(dead_letter));
-    if (o->delay_ms > 0)
-        change.value.len += (size_t)sprintf(row + change.value.len, " %llu", (unsigned long long)o->delay_ms);
+    if (o->delay_ms > 0 || o->is_content_based)
+        change.value.len += (size_t)sprintf(row + change.value.len, " %llu %d", (unsigned long long)o->delay_ms, o->is_content_based != 0);
     return host->store->write(host->store_self, &change, 1, err);
 }
 
@@ -385,13 +390,18 @@ li_status li_local_queue_new(li_engine *engine, const li_local_queue_options *op
     if (status == LI_OK)
         status = lii_options_read(&o, sizeof o, options, "li_local_queue_options", err);
     if (status == LI_OK && o.dead_letter_queue.ptr &&
-        li_local_queue_get(engine, o.dead_letter_queue.ptr, o.dead_letter_queue.len, &dead_letter) != LI_OK)
+        (li_local_queue_find(engine, o.dead_letter_queue.ptr, o.dead_letter_queue.len, &dead_letter) != LI_OK ||
+         li_local_queue_is_fifo(dead_letter) != (o.is_fifo != 0)))
         status = lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, o.dead_letter_queue.ptr, o.dead_letter_queue.len,
-                          "there is no local queue of this name for dead letters");
+                          "the dead-letter queue must be an existing local %s queue, but is \"%.*s\"", o.is_fifo ? "FIFO" : "standard",
+                          LII_TEXT(lii_measured(o.dead_letter_queue)));
     if (status != LI_OK)
         return status;
     host = engine->letters;
     host.is_restored = !engine->is_open;
+    pthread_mutex_lock(&engine->lock);
+    host.number = engine->locked.targets.local_queues.count;
+    pthread_mutex_unlock(&engine->lock);
     status = lii_local_queue_create(&host, &o, dead_letter, &made, err);
     if (status != LI_OK)
         return status;
@@ -419,7 +429,7 @@ static int by_name(const void *a, const void *b)
     return strcmp(li_local_queue_get_name(*x), li_local_queue_get_name(*y));
 }
 
-void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
+static void each_queue(li_engine *engine, int with_fifo, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
 {
     li_local_queue **list;
     lii_table_slot *slot;
@@ -433,8 +443,19 @@ void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_local_qu
     if (n > 0)
         qsort(list, n, sizeof(li_local_queue *), by_name);
     for (i = 0; i < n; i++)
-        each(user, list[i], li_local_queue_get_name(list[i]));
+        if (with_fifo || !li_local_queue_is_fifo(list[i]))
+            each(user, list[i], li_local_queue_get_name(list[i]));
     lii_free(&engine->allocator, list);
+}
+
+void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
+{
+    each_queue(engine, 0, each, user);
+}
+
+void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
+{
+    each_queue(engine, 1, each, user);
 }
 
 void lii_resources_free(li_engine *engine)

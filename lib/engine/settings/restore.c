@@ -238,7 +238,8 @@ static li_local_queue *queue_of(restorer *r, li_slice name)
     li_local_queue *queue = NULL;
 
     o.name = name;
-    if (li_local_queue_get(r->engine, name.ptr, name.len, &queue) != LI_OK)
+    o.is_fifo = (uint32_t)lii_local_is_fifo_name(name);
+    if (li_local_queue_find(r->engine, name.ptr, name.len, &queue) != LI_OK)
         r->status = li_local_queue_new(r->engine, &o, &queue, r->err);
     return queue;
 }
@@ -253,15 +254,16 @@ static int32_t next_queue_row(restorer *r)
     return 0;
 }
 
-/* Four numbers, the name of the dead-letter queue, and a delay if there is one. */
+/* Four numbers, the name of the dead-letter queue, and optionally a delay and is_content_based. */
 static int32_t take_queue(void *user, li_slice key, li_slice value)
 {
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    char row[LII_LOCAL_NAME + 110], *at = row;
+    char row[LII_LOCAL_NAME + 120], *at = row;
     restorer *r = user;
 
     snprintf(row, sizeof row, "%.*s", LII_TEXT(value));
     o.name = key;
+    o.is_fifo = (uint32_t)lii_local_is_fifo_name(key);
     o.visibility_timeout_ms = strtoull(at, &at, 10);
     o.max_messages = strtoull(at, &at, 10);
     o.max_message_bytes = strtoull(at, &at, 10);
@@ -271,7 +273,8 @@ static int32_t take_queue(void *user, li_slice key, li_slice value)
 
         if (len > 0)
             o.dead_letter_queue = lii_piece(at, len);
-        o.delay_ms = strtoull(at + len, NULL, 10);
+        o.delay_ms = strtoull(at + len, &at, 10);
+        o.is_content_based = strtoull(at, NULL, 10) != 0;
     }
     if (!o.dead_letter_queue.ptr || queue_of(r, o.dead_letter_queue))
         r->status = li_local_queue_new(r->engine, &o, NULL, r->err);

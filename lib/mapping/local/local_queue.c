@@ -22,6 +22,7 @@ typedef struct local_source {
     const li_source_host *host;
     const char *sender_id;
     uint64_t hide_ms;            /* 0: the queue's own */
+    int is_fifo;
 } local_source;
 
 typedef struct record {
@@ -32,6 +33,7 @@ typedef struct record {
     size_t body_len;
     size_t trace_at;             /* before the body */
     size_t trace_len;
+    size_t group_len;            /* the group follows the trace */
     char id[LI_ID_TEXT_SIZE];
     char reserved[3];
 } record;
@@ -53,10 +55,7 @@ static li_status local_open(void *self, const li_source_host *host, li_error *er
     local_source *s = self;
 
     s->host = host;
-    if (li_local_queue_listen(s->queue, on_change, (void *)(uintptr_t)host) == LI_OK)
-        return LI_OK;
-    return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, li_local_queue_get_name(s->queue),
-                     "too many mappings listen to the local queue %s", li_local_queue_get_name(s->queue));
+    return li_local_queue_listen(s->queue, on_change, (void *)(uintptr_t)host) == LI_OK ? LI_OK : lii_no_memory(err, "a queue's listener");
 }
 
 static li_status local_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
@@ -82,20 +81,10 @@ static li_status local_start(void *self, const li_source_lane *lane, const li_so
 
 /* ---- a message that was received */
 
-/* The X-Amzn-Trace-Id that came with the message; empty: none did. */
-static li_slice trace_of(const li_local_message *m)
-{
-    size_t i;
-
-    for (i = m->n_attributes; i < m->n_attributes + m->n_system; i++)
-        if (lii_slice_is(m->attributes[i].name, "AWSTraceHeader"))
-            return m->attributes[i].value;
-    return lii_piece(NULL, 0);
-}
-
 static void write_record(const local_source *s, lii_buf *out, record *r, const li_local_message *m)
 {
-    li_slice trace = trace_of(m);
+    li_slice trace = lii_local_system_attribute(m, LII_S("AWSTraceHeader"));
+    li_slice group = s->is_fifo ? lii_local_system_attribute(m, LII_S(LII_GROUP_ID)) : lii_piece(NULL, 0);
     char receipt[LI_ID_TEXT_SIZE];
     lii_sqs_message message;
 
@@ -105,6 +94,9 @@ static void write_record(const local_source *s, lii_buf *out, record *r, const l
     r->trace_at = out->len;
     r->trace_len = trace.len;
     lii_buf_add(out, trace.ptr, trace.len);
+    r->group_len = group.len;
+    if (group.len > 0)
+        lii_buf_add(out, group.ptr, group.len);
     r->at = out->len;
     message.id = lii_slice(r->id, LI_Z);
     message.receipt = lii_slice(receipt, LI_Z);
@@ -145,15 +137,18 @@ static void give_items(local_fetch *f, li_item *items, size_t n, const li_local_
         item->data_len = r->body_len;
         item->internal = r;
         item->trace = lii_piece(f->text.data + r->trace_at, r->trace_len);
+        if (r->group_len > 0)
+            item->group = lii_piece(f->text.data + r->trace_at + r->trace_len, r->group_len);
     }
 }
 
-/* Messages are hidden for at least a second: what is visible again at once would be taken again and again. */
+/* Messages that are visible again at once would be received in a loop, so they are hidden for a second at least. A FIFO queue
+ * keeps any timeout above 0, as in 0.2. */
 static uint64_t hide_ms(const local_source *s)
 {
     uint64_t ms = s->hide_ms ? s->hide_ms : li_local_queue_get_visibility_timeout_ms(s->queue);
 
-    return ms > SHORTEST_HIDE_MS ? ms : SHORTEST_HIDE_MS;
+    return ms > (s->is_fifo ? 0 : SHORTEST_HIDE_MS) ? ms : SHORTEST_HIDE_MS;
 }
 
 static li_status local_fetch_items(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
@@ -223,7 +218,7 @@ void lii_source_local_written(li_fetch *fetch)
 
 size_t lii_source_local_waiting(const li_source *source)
 {
-    return (size_t)li_local_queue_visible(((const local_source *)source->self)->queue);
+    return (size_t)lii_local_queue_receivable(((const local_source *)source->self)->queue);
 }
 
 /* ---- settling */
@@ -255,6 +250,11 @@ static li_status local_settle(void *self, const li_source_lane *lane, const li_i
 
     (void)lane;
     return settle(self, items, n, how != LI_SETTLE_RETRY, delay_ms, &n_done);
+}
+
+static li_status local_extend(void *self, const li_item *const *items, size_t n, uint64_t for_ms)
+{
+    return local_settle(self, NULL, items, n, LI_SETTLE_RETRY, for_ms);
 }
 
 size_t lii_source_local_delete(const li_source *source, const li_item *const *items, size_t n)
@@ -302,8 +302,7 @@ static uint64_t local_next_ready_ms(void *self, const li_source_lane *lane)
     const local_source *s = self;
 
     (void)lane;
-    return li_local_queue_visible(s->queue) > 0 ? s->host->now_ms(s->host->host)
-                                                : li_local_queue_next_visible_ms(s->queue);
+    return lii_local_queue_next_ready_ms(s->queue);
 }
 
 static void local_close(void *self)
@@ -320,23 +319,15 @@ static void local_free(void *self)
     lii_free(s->allocator, s);
 }
 
-static const li_source_ops local_ops = { .size = sizeof local_ops,
-                                         .version = 1,
-                                         .caps = LI_SOURCE_LEASED,
-                                         .name = "sqs",
-                                         .open = local_open,
-                                         .lanes = local_lanes,
-                                         .start = local_start,
-                                         .fetch = local_fetch_items,
-                                         .encoded_size = lii_sqs_encoded_size,
-                                         .encode = lii_sqs_encode,
-                                         .settle = local_settle,
-                                         .release = local_release,
-                                         .next_ready_ms = local_next_ready_ms,
-                                         .close = local_close,
-                                         .free = local_free,
-                                         .data = &lii_sqs_data,
-                                         .view = lii_sqs_view };
+#define LOCAL_OPS \
+    .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = local_open, .lanes = local_lanes, .start = local_start, \
+    .fetch = local_fetch_items, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = local_settle, \
+    .extend = local_extend, .release = local_release, .next_ready_ms = local_next_ready_ms, .close = local_close, .free = local_free, \
+    .data = &lii_sqs_data, .view = lii_sqs_view
+
+static const li_source_traits fifo_traits = { .size = sizeof fifo_traits, .window_from = LI_WINDOW_FROM_RECORD };
+static const li_source_ops standard_ops = { LOCAL_OPS, .caps = LI_SOURCE_LEASED };
+static const li_source_ops fifo_ops = { LOCAL_OPS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS, .traits = &fifo_traits };
 
 li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *queue, const char *sender_id,
                                li_source *source)
@@ -348,7 +339,8 @@ li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *qu
     s->allocator = allocator;
     s->queue = queue;
     s->sender_id = sender_id;
-    source->ops = &local_ops;
+    s->is_fifo = li_local_queue_is_fifo(queue);
+    source->ops = s->is_fifo ? &fifo_ops : &standard_ops;
     source->self = s;
     return LI_OK;
 }

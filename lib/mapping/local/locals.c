@@ -1,4 +1,4 @@
-/* locals.c - what an engine has for its mappings: local streams, logs and FIFO queues, by name and by ARN, and who finds other sources. */
+/* locals.c - what an engine has for its mappings: local streams and logs, by name and by ARN, and who finds other sources. */
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -7,18 +7,15 @@
 #include "base/log.h"
 #include "base/options.h"
 #include "json/scan.h"
-#include "mapping/local/fifo.h"
 #include "mapping/local/stream.h"
 
 enum { FINDERS_MOST = 16 };
 
 typedef struct locals {
     const li_allocator *allocator;
-    li_engine *engine;
     pthread_mutex_t lock;
     li_local_stream *streams;
-    li_local_fifo *queues;
-    int64_t n_streams, n_queues;
+    int64_t n_streams;
     li_source_finder finders[FINDERS_MOST];
     size_t n_finders;
     li_schema_decoder decoder;         /* once has_decoder, it stays */
@@ -32,7 +29,6 @@ static void *locals_make(li_engine *engine)
 
     if (all) {
         all->allocator = allocator;
-        all->engine = engine;
         pthread_mutex_init(&all->lock, NULL);
     }
     return all;
@@ -42,16 +38,11 @@ static void *locals_make(li_engine *engine)
 static void locals_free(void *registry)
 {
     li_local_stream *s, *next;
-    li_local_fifo *q, *next_queue;
     locals *all = registry;
 
     for (s = all->streams; s; s = next) {
         next = s->next;
         lii_stream_release(s);
-    }
-    for (q = all->queues; q; q = next_queue) {
-        next_queue = q->next;
-        lii_fifo_release(q);
     }
     while (all->n_finders-- > 0)
         if (all->finders[all->n_finders].free)
@@ -69,9 +60,9 @@ static locals *locals_of(li_engine *engine)
 }
 
 /* Mappings of the store may have waited for what is there now. */
-static void wake_mappings(const locals *all)
+void lii_locals_wake_mappings(li_engine *engine)
 {
-    lii_mappings *mappings = lii_engine_registry(all->engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
+    lii_mappings *mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
     li_mapping *m;
 
     if (!mappings)
@@ -83,23 +74,15 @@ static void wake_mappings(const locals *all)
     pthread_mutex_unlock(&mappings->lock);
 }
 
-static li_status check_count(li_engine *engine, const char *limit, int64_t count, li_error *err)
+static li_status check_count(li_engine *engine, int64_t count, li_error *err)
 {
+    static const char limit[] = "limits.local_streams";
     int64_t most = 0;
 
     li_config_get(engine, limit, &most);
     if (count < most)
         return LI_OK;
     return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, limit, LI_Z, "the limit of %lld is reached; raise %s to create more", (long long)most, limit);
-}
-
-/* A shared database stores events and the messages of standard queues, so its users will expect the same of these. */
-static void warn_if_volatile(li_engine *engine, const char *table, const char *kind, const char *name)
-{
-    if (!table[0] && lii_engine_is_shared(engine))
-        lii_log(lii_engine_logger(engine), LI_LOG_WARN,
-                "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
-                kind, name);
 }
 
 /* ---- who finds sources */
@@ -125,7 +108,7 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
         status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "an engine has up to %d finders of sources", FINDERS_MOST);
     pthread_mutex_unlock(&all->lock);
     if (status == LI_OK)
-        wake_mappings(all);
+        lii_locals_wake_mappings(engine);
     return status;
 }
 
@@ -273,7 +256,7 @@ li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li
     if (all) {
         pthread_mutex_lock(&all->lock);
         there = find_stream_locked(all, lii_slice(s->name, LI_Z));
-        status = there ? LI_E_CONFLICT : check_count(s->engine, "limits.local_streams", all->n_streams, err);
+        status = there ? LI_E_CONFLICT : check_count(s->engine, all->n_streams, err);
         if (status == LI_OK)
             status = begin_life(s, err);
         if (status == LI_OK)
@@ -293,8 +276,11 @@ li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li
         lii_stream_release(s);
         return status;
     }
-    warn_if_volatile(s->engine, s->table, s->kind->is_log ? "Kafka topic" : "stream", s->name);
-    wake_mappings(all);
+    if (!s->table[0] && lii_engine_is_shared(s->engine))     /* that database stores events and messages, so users expect the same here */
+        lii_log(lii_engine_logger(s->engine), LI_LOG_WARN,
+                "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
+                s->kind->is_log ? "Kafka topic" : "stream", s->name);
+    lii_locals_wake_mappings(s->engine);
     return LI_OK;
 }
 
@@ -328,83 +314,4 @@ size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li
         each(user, &info);
     }
     return n;
-}
-
-/* ---- FIFO queues */
-
-static li_local_fifo *find_queue_locked(const locals *all, li_slice name)
-{
-    li_local_fifo *q = all->queues;
-
-    while (q && !lii_slice_is(name, q->name))
-        q = q->next;
-    return q;
-}
-
-li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len, li_local_fifo **queue)
-{
-    locals *all = locals_of(engine);
-    li_local_fifo *found = NULL;
-
-    if (all) {
-        pthread_mutex_lock(&all->lock);
-        found = find_queue_locked(all, lii_slice(name, name_len));
-        pthread_mutex_unlock(&all->lock);
-    }
-    if (all && !found)
-        found = lii_fifo_restore(engine, lii_slice(name, name_len));
-    if (found && queue)
-        *queue = found;
-    return found ? LI_OK : LI_E_NOT_FOUND;
-}
-
-size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name), void *user)
-{
-    locals *all = locals_of(engine);
-    li_local_fifo *q;
-    size_t n = 0;
-
-    if (!all || !each)
-        return 0;
-    lii_fifo_restore_all(engine);
-    pthread_mutex_lock(&all->lock);
-    q = all->queues;
-    pthread_mutex_unlock(&all->lock);
-    for (; q; q = q->next, n++)
-        each(user, q, q->name);
-    return n;
-}
-
-li_status lii_locals_add_queue(li_local_fifo *q, li_local_fifo **queue, li_error *err)
-{
-    locals *all = locals_of(q->engine);
-    li_local_fifo *there = NULL;
-    li_status status = LI_E_NOMEM;
-
-    if (!all) {
-        lii_no_memory(err, "a local queue");
-    } else {
-        pthread_mutex_lock(&all->lock);
-        there = find_queue_locked(all, lii_slice(q->name, LI_Z));
-        status = there ? LI_E_CONFLICT : check_count(q->engine, "limits.local_queues", all->n_queues, err);
-        if (status == LI_OK)
-            status = lii_fifo_store_open(q, err);
-        if (status == LI_OK) {
-            all->n_queues++;
-            q->next = all->queues;
-            all->queues = q;
-        }
-        pthread_mutex_unlock(&all->lock);
-    }
-    if (queue && (there || status == LI_OK))
-        *queue = there ? there : q;
-    if (there)
-        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, q->name, LI_Z, "there is a local FIFO queue %s already", q->name);
-    if (status != LI_OK) {
-        lii_fifo_release(q);
-        return status;
-    }
-    warn_if_volatile(q->engine, q->table, "FIFO queue", q->name);
-    wake_mappings(all);
-    return LI_OK;
 }

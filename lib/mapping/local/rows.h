@@ -1,4 +1,4 @@
-/* rows.h - the encoding of rows in which local FIFO queues and streams are stored (fifo_store.c, stream_store.c).
+/* rows.h - the encoding of rows in which local streams and Kafka topics are stored (stream_store.c).
  *
  * A number has eight bytes, the lowest first. A text is its length plus one, or 0 for NULL, followed by its bytes. */
 #ifndef LII_MAPPING_LOCAL_ROWS_H

@@ -123,6 +123,7 @@ li_status lii_log_store_commit(const lii_stream_reader *reader, const lii_shard 
 li_status lii_log_store_start(const lii_stream_reader *reader, const lii_shard *partition, uint64_t first);
 
 /* ---- locals.c */
+void lii_locals_wake_mappings(li_engine *engine);       /* stored mappings may be waiting for a source that exists now */
 uint32_t lii_stream_last_shards(li_engine *engine, li_slice name);  /* how many it was made with last; 1: never */
 /* The stream is the registry's from here on, or freed. */
 li_status lii_locals_add_stream(li_local_stream *stream, li_local_stream **there, li_error *err);

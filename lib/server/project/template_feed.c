@@ -44,17 +44,16 @@ static li_status send_to_server(const host_options *o, const char *name, const c
 
 static li_status send(const feed *f, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
 {
-    li_engine *engine = f->engine;
+    li_local_send message = LI_LOCAL_SEND_INIT;
     li_local_queue *queue;
-    li_local_fifo *fifo;
 
     if (endpoints_find(f->options, "sqs"))
         return send_to_server(f->options, name, group, text, attributes, n);
-    if (li_local_queue_get(engine, name, LI_Z, &queue) == LI_OK)
-        return li_local_queue_send(queue, text, strlen(text), attributes, n, NULL);
-    if (li_local_fifo_get(engine, name, LI_Z, &fifo) == LI_OK)
-        return li_local_fifo_send(fifo, group, strlen(group), NULL, 0, text, strlen(text));
-    return LI_E_NOT_FOUND;
+    message.body = li_z(text);
+    message.group = li_z(group);
+    message.attributes = attributes;
+    message.n_attributes = n;
+    return li_local_queue_find(f->engine, name, LI_Z, &queue) == LI_OK ? li_local_queue_send_message(queue, &message) : LI_E_NOT_FOUND;
 }
 
 static void rename_member(cJSON *map, const char *from, const char *to)

@@ -194,18 +194,6 @@ static double number_in(const cJSON *map, const char *name, double standard)
     return cJSON_IsNumber(number) && number->valuedouble >= 0 ? number->valuedouble : standard;
 }
 
-static li_status make_fifo(li_engine *engine, const cJSON *input, li_slice dead, uint64_t most, li_error *err)
-{
-    li_local_fifo_options o = LI_LOCAL_FIFO_OPTIONS_INIT;
-
-    o.name = li_z(template_text(input, "QueueName"));
-    o.visibility_timeout_ms = (uint64_t)(number_in(input, "VisibilityTimeout", 30) * 1000);
-    o.delay_ms = (uint64_t)(number_in(input, "DelaySeconds", 0) * 1000);
-    o.dead_letter_queue = dead;
-    o.max_receive_count = most;
-    return li_local_fifo_new(engine, &o, NULL, err);
-}
-
 static li_status make_queue(li_engine *engine, const cJSON *input, int is_changed, li_error *err)
 {
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -218,8 +206,9 @@ static li_status make_queue(li_engine *engine, const cJSON *input, int is_change
     o.delay_ms = (uint64_t)(number_in(input, "DelaySeconds", 0) * 1000);
     o.dead_letter_queue = (li_slice){ dead[0] ? dead : NULL, strlen(dead) };
     o.max_receive_count = dead[0] ? (uint64_t)number_in(redrive, "maxReceiveCount", 10) : 0;
-    if (strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0)
-        return make_fifo(engine, input, o.dead_letter_queue, o.max_receive_count, err);
+    o.is_fifo = strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0;
+    o.is_content_based = o.is_fifo && (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(input, "ContentBasedDeduplication")) ||
+                                       strcmp(template_text(input, "ContentBasedDeduplication"), "true") == 0);
     return li_local_queue_new(engine, &o, NULL, err);
 }
 

@@ -112,7 +112,7 @@ START_TEST(test_esm_361_a_log_and_a_fifo_queue_appear_when_they_are_first_used)
         "{\"a\":{\"DataType\":\"String\",\"StringValue\":\"1\"}}}", 200, "{\"MessageId\":\"");
     ck_assert_int_eq(sscanf(got.body, "{\"MessageId\":\"%39[^\"]", id), 1);
     ASK("GET", QUEUES "/in.fifo/messages", NULL, 200, "\"MessageGroupId\":\"g\"");
-    ASK("GET", QUEUES, NULL, 200, "{\"Name\":\"in.fifo\",\"Messages\":1}");
+    ASK("GET", QUEUES, NULL, 200, "{\"Name\":\"in.fifo\",\"ApproximateNumberOfMessages\":1,\"Messages\":1}");
     advance_s(&w, 1);
     ck_assert_int_eq(n_events, 3);
     check_contains(events, "\"body\":\"hello\"");

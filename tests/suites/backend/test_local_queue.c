@@ -564,12 +564,15 @@ START_TEST(test_listeners_hear_of_sends_one_by_queue_and_user_until_they_end)
     ck_assert_int_eq(o.n_told, 2);
     for (i = 0; i < 15; i++)
         ck_assert_int_eq(li_local_queue_listen(o.queue, told, &heard[i]), LI_OK);
+    o.left = 0;
     ck_assert_int_eq(li_local_queue_listen(o.queue, told, &heard[15]), LI_E_NOMEM);
     ck_assert_int_eq(li_local_queue_listen(o.queue, NULL, &heard[3]), LI_OK);
     ck_assert_int_eq(li_local_queue_listen(o.queue, NULL, &heard[16]), LI_OK);
     ck_assert_int_eq(li_local_queue_listen(o.queue, told, &heard[15]), LI_OK);
+    o.left = SIZE_MAX;
+    ck_assert_int_eq(li_local_queue_listen(o.queue, told, &heard[16]), LI_OK);
     post(&o, "c");
-    for (i = 0; i < 16; i++)
+    for (i = 0; i < 17; i++)
         ck_assert_int_eq(heard[i], i != 3);
     owner_end(&o);
 }

@@ -42,6 +42,7 @@ static void set_up(void)
 {
     n_succeeded = is_failing = 0;
     stored_new();
+    stored_now.ops.submit = stored_submit;
     open_engine();
 }
 
@@ -246,7 +247,8 @@ START_TEST(test_filling_a_fifo_queue_is_not_quadratic)
     char id[24];
 
     options.name = li_z("large.fifo");
-    ck_assert_int_eq(li_config_set(w.engine, "local_sources.store", 0, NULL), LI_OK);
+    world_free(&w);
+    world_new(&w);               /* without the store */
     ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
     for (i = 0; i < 2 * options.max_messages; i++) {
         snprintf(id, sizeof id, "%llu", (unsigned long long)(i / 2));

@@ -9,7 +9,6 @@
 #include "mapping/local/local_queue.h"      /* before the next, which call its functions by way of the library */
 #include "support/contracts.h"
 
-#include "mapping/local/fifo.h"
 #include "mapping/local/stream.h"
 
 enum { QUEUE_KIND, FIFO_KIND, STREAM_KIND, LOG_KIND };
@@ -21,25 +20,22 @@ typedef struct local {
     const char *rule;            /* that its source breaks; NULL: none */
     int kind, n;                 /* so many were made */
     li_local_queue *queue;
-    li_local_fifo *fifo;
     li_local_stream *stream;
 } local;
 
 static void make(local *l)
 {
     li_local_queue_options queue = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    li_local_fifo_options fifo = LI_LOCAL_FIFO_OPTIONS_INIT;
     li_local_stream_options stream = LI_LOCAL_STREAM_OPTIONS_INIT;
     char name[20];
 
     snprintf(name, sizeof name, "s%d%s", ++l->n, l->kind == FIFO_KIND ? ".fifo" : "");
-    queue.name = fifo.name = stream.name = li_z(name);
+    queue.name = stream.name = li_z(name);
     stream.n_shards = 2;
     stream.max_bytes = 65536;
-    if (l->kind == QUEUE_KIND)
+    queue.is_fifo = l->kind == FIFO_KIND;
+    if (l->kind <= FIFO_KIND)
         ck_assert_int_eq(li_local_queue_new(l->engine, &queue, &l->queue, NULL), LI_OK);
-    else if (l->kind == FIFO_KIND)
-        ck_assert_int_eq(li_local_fifo_new(l->engine, &fifo, &l->fifo, NULL), LI_OK);
     else if (l->kind == STREAM_KIND)
         ck_assert_int_eq(li_local_stream_new(l->engine, &stream, &l->stream, NULL), LI_OK);
     else
@@ -53,9 +49,8 @@ static li_status open_source(void *user, int32_t is_new, li_source *source)
 
     if (is_new)
         make(l);
-    status = l->kind == QUEUE_KIND ? lii_source_local_new(&l->memory.allocator, l->queue, "000000000000", source)
-             : l->kind == FIFO_KIND ? lii_fifo_source_new(l->fifo, source)
-                                    : lii_stream_source_new(l->stream, "", source);
+    status = l->kind <= FIFO_KIND ? lii_source_local_new(&l->memory.allocator, l->queue, "000000000000", source)
+                                  : lii_stream_source_new(l->stream, "", source);
     if (status == LI_OK && l->rule)
         mutate_source(l->rule, source);
     return status;
@@ -74,12 +69,13 @@ static void finish_fetched(const li_local_stream *stream)
 
 static li_status put(void *user, const char *group, const char *data)
 {
+    li_local_send send = LI_LOCAL_SEND_INIT;
     local *l = user;
 
-    if (l->kind == QUEUE_KIND)
-        return li_local_queue_send(l->queue, data, strlen(data), NULL, 0, NULL);
-    if (l->kind == FIFO_KIND)
-        return li_local_fifo_send(l->fifo, group, LI_Z, NULL, 0, data, strlen(data));
+    send.body = li_z(data);
+    send.group = li_z(group);
+    if (l->kind <= FIFO_KIND)
+        return li_local_queue_send_message(l->queue, &send);
     finish_fetched(l->stream);
     if (l->kind == STREAM_KIND)
         return li_local_stream_put(l->stream, group, LI_Z, data, strlen(data), NULL);

@@ -2,7 +2,7 @@
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/sources.h>
 
-#include "mapping/local/fifo.h"
+#include "mapping/local/local_queue.h"
 #include "support/fixture.h"
 
 static world w;
@@ -429,24 +429,34 @@ START_TEST(test_esm_24_what_waits_behind_a_batch_that_runs_is_given_back_at_once
 }
 END_TEST
 
+static uint64_t engine_now_ms(void *engine)
+{
+    return li_engine_now_ms(engine);
+}
+
 /* Time goes on while a turn looks. */
 START_TEST(test_esm_91_a_message_that_becomes_visible_behind_a_fetch_is_not_forgotten)
 {
     li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
-    li_item items[LII_FETCH_MAX];
-    li_fetch fetch = { .size = sizeof fetch, .items = items, .max = LII_FETCH_MAX };
+    li_item items[10];
+    li_fetch fetch = { .size = sizeof fetch, .items = items, .max = 10 };
+    li_source_host host = { .size = sizeof host, .now_ms = engine_now_ms, .host = w.engine };
+    li_local_queue *late;
     li_source source;
 
     options.name = li_z("late.fifo");
     options.delay_ms = 1000;
     ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
     send("a", "1");
-    ck_assert_int_eq(lii_fifo_source_new(queue, &source), LI_OK);
+    ck_assert_int_eq(li_local_queue_find(w.engine, "late.fifo", LI_Z, &late), LI_OK);
+    ck_assert_int_eq(lii_source_local_new(&lii_malloc_allocator, late, "000000000000", &source), LI_OK);
+    ck_assert_int_eq(source.ops->open(source.self, &host, NULL), LI_OK);
     ck_assert_int_eq(source.ops->fetch(source.self, NULL, 0, &fetch), LI_OK);
     ck_assert_uint_eq(fetch.n, 0);
     advance_s(&w, 1);
     ck_assert_uint_le(source.ops->next_ready_ms(source.self, NULL), li_engine_now_ms(w.engine));
     source.ops->release(source.self, &fetch);
+    source.ops->close(source.self);
     source.ops->free(source.self);
 }
 END_TEST
