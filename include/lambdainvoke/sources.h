@@ -4,8 +4,9 @@
  *
  * A local stream appears as arn:PARTITION:kinesis:REGION:ACCOUNT:stream/NAME of the engine. It is in memory and ends with the
  * engine, unless the setting local_sources.store is 1 when it is created. Then its shards and records are written to the engine's store
- * before a call returns, and a stream of the same name has them after a restart. The same applies to Kafka topics (logs) and FIFO queues;
- * calls that change them can then fail with the errors of the store. With the setting local_queues.auto a mapping makes what its ARN names and is not there: streams, logs and queues.
+ * before a call returns, and a stream of the same name has them after a restart. The same applies to Kafka topics (logs). Calls that
+ * change them can then fail with the errors of the store. With the setting local_queues.auto, a mapping creates the stream, topic or
+ * queue that its ARN names if it does not exist.
  *
  * Sources elsewhere, on servers, are found by li_source_finder_add. */
 #ifndef LAMBDAINVOKE_SOURCES_H
@@ -133,15 +134,15 @@ LI_API li_status li_local_log_assign(li_local_stream *log, uint32_t partition);
  * such partition. Threads: any. Since 0.2. */
 LI_API li_status li_local_log_get_committed(li_local_stream *log, uint32_t partition, uint64_t *offset);
 
-/* ---- local FIFO queues, as SQS has them: messages of a group are delivered in order, and while one of them is out, the others of its group
- * wait. A mapping runs as many batches at once as its max_concurrency says, or 10, each of up to 10 messages of any groups. A stored queue (local_sources.store)
- * is found again by its name after a restart; its messages are then visible, with a receive count of 0. A queue appears as arn:PARTITION:sqs:REGION:ACCOUNT:NAME. */
+/* ---- local FIFO queues. A li_local_fifo is a local queue with the option is_fifo, which local_queue.h describes, and it is stored as
+ * other local queues are. li_local_queue_find returns the same queue for the functions of that header, which can also receive, delete
+ * and purge. Its ARN is arn:PARTITION:sqs:REGION:ACCOUNT:NAME. */
 typedef struct li_local_fifo li_local_fifo;
 
 typedef struct li_local_fifo_options {
     size_t size;
-    li_slice name;                   /* up to 80 of [a-zA-Z0-9_-], and behind them ".fifo"; required */
-    uint64_t visibility_timeout_ms;  /* default 30000; at least the time-out of the functions that read it */
+    li_slice name;                   /* up to 80 of [a-zA-Z0-9_-], followed by ".fifo"; required */
+    uint64_t visibility_timeout_ms;  /* default 30000; at least the timeout of the functions that read it */
     uint64_t max_messages;           /* send beyond: LI_E_FULL; default 100000 */
     uint64_t max_receive_count;      /* 0: no redrive */
     li_slice dead_letter_queue;      /* name of another local FIFO queue; {NULL, 0}: messages received too often are deleted */
@@ -150,31 +151,32 @@ typedef struct li_local_fifo_options {
 #define LI_LOCAL_FIFO_OPTIONS_INIT { sizeof(li_local_fifo_options), { NULL, 0 }, 30000u, 100000u, 0u, { NULL, 0 }, 0u }
 LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size_t size);
 
-/* Make one, which the engine owns; queue: out, may be NULL. Errors: LI_E_CONFLICT the name is taken (*queue is the one that has it);
- * LI_E_VALIDATION name or range; LI_E_NOT_FOUND dead-letter queue; LI_E_MISUSE the kinds of this part were added to no engine yet;
- * LI_E_FULL limits.local_queues; LI_E_NOMEM. Threads: any. Since 0.2. */
+/* Create a FIFO queue, which the engine owns. A stored queue of that name gets the options.
+ *   queue  out, may be NULL
+ * Errors: LI_E_CONFLICT the name is taken (*queue is the queue that has it); LI_E_VALIDATION name or range; LI_E_NOT_FOUND dead-letter queue;
+ *         LI_E_FULL limits.local_queues; LI_E_NOMEM; the errors of the store. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **queue, li_error *err);
 
-/* Look one up. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
+/* Look up a FIFO queue. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len, li_local_fifo **queue);
 
 /* Send a message.
  *   group      1..128 bytes: messages of a group keep their order
- *   duplicate  deduplication id, up to 128 bytes: another message with the same one within 5 minutes is taken and not delivered;
+ *   duplicate  deduplication ID, up to 128 bytes: another message with the same ID within 5 minutes is accepted but not delivered;
  *              (NULL, 0): none
  * Errors: LI_E_VALIDATION group or duplicate; LI_E_TOO_LARGE over 1 MiB; LI_E_FULL the queue has reached max_messages or
- *         limits.local_queue_bytes; LI_E_NOMEM. Threads: any. Since 0.2. */
+ *         limits.local_queue_bytes; LI_E_NOMEM; the errors of the store. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_send(li_local_fifo *queue, const char *group, size_t group_len, const char *duplicate,
                                     size_t duplicate_len, const char *body, size_t body_len);
 
-/* Look at message number index, 0 is the oldest; those too that are out. It lives until it is deleted.
- * Errors: LI_E_NOT_FOUND no so many. Threads: any, while nobody deletes it. Since 0.2. */
+/* Look at message number index, where 0 is the oldest and messages in flight count too. The pointers are valid until it is deleted.
+ * Errors: LI_E_NOT_FOUND there are fewer messages. Threads: any, while nobody deletes it. Since 0.2. */
 typedef struct li_local_fifo_message {
     size_t size;
     li_id id;
     li_slice group, body;
     uint64_t sent_ms, receive_count;
-    int32_t is_out;              /* 1: somebody has received it, and it is hidden */
+    int32_t is_out;              /* 1: it is in flight */
     uint32_t reserved;
     li_slice duplicate;
     const li_record_attribute *attributes;   /* its sender's */
@@ -182,21 +184,21 @@ typedef struct li_local_fifo_message {
 } li_local_fifo_message;
 LI_API li_status li_local_fifo_peek(li_local_fifo *queue, size_t index, li_local_fifo_message *message);
 
-/* Send a message as li_local_fifo_send does, with all that its sender says of it: group, body, duplicate and attributes; the rest is not read.
- *   id  out, may be NULL: the message's; a duplicate gets one that no message has
+/* Send a message as li_local_fifo_send does, with the members group, body, duplicate and attributes. The others are not read.
+ *   id  out, may be NULL: the message ID; a duplicate gets an ID that no message has
  * Errors: as li_local_fifo_send; LI_E_VALIDATION more than 10 attributes, too. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_put(li_local_fifo *queue, const li_local_fifo_message *message, li_id *id);
 
 /* All FIFO queues, the newest first. each() may call the engine. Returns how many. Threads: any. Since 0.2. */
 LI_API size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name), void *user);
 
-/* All messages, those too that are out. Threads: any. Since 0.2. */
+/* The number of messages, including those in flight. Threads: any. Since 0.2. */
 LI_API uint64_t li_local_fifo_count(li_local_fifo *queue);
 
-/* Its delay. Threads: any. Since 0.2. */
+/* The queue's delay. Threads: any. Since 0.2. */
 LI_API uint64_t li_local_fifo_get_delay_ms(const li_local_fifo *queue);
 
-/* So long it hides what it gives. Threads: any. Since 0.2. */
+/* The queue's visibility timeout. Threads: any. Since 0.2. */
 LI_API uint64_t li_local_fifo_get_visibility_timeout_ms(const li_local_fifo *queue);
 
 #ifdef __cplusplus

@@ -19,8 +19,8 @@
     X(queued_events, "limits.queued_events", 10000000, 1, INT64_MAX, "events that wait or run; beyond: LI_E_FULL")     \
     X(queued_bytes, "limits.queued_bytes", INT64_C(4294967296), 1, INT64_MAX, "their payloads; beyond: LI_E_FULL")     \
     X(destinations, "limits.destinations", 10000, 1, 10000000, "registered destinations")                              \
-    X(local_queues, "limits.local_queues", 10000, 1, 10000000, "local standard queues; as many local FIFO queues may exist")  \
-    X(local_queue_bytes, "limits.local_queue_bytes", 1073741824, 1, INT64_MAX, "bytes of the messages of one local queue, standard or FIFO; beyond it a send fails with LI_E_FULL") \
+    X(local_queues, "limits.local_queues", 10000, 1, 10000000, "local queues, standard and FIFO together")  \
+    X(local_queue_bytes, "limits.local_queue_bytes", 1073741824, 1, INT64_MAX, "bytes of the messages of one local queue, and separately of the deduplication IDs of a FIFO queue; beyond it a send fails with LI_E_FULL") \
     X(local_streams, "limits.local_streams", 10000, 1, 10000000, "local streams and local Kafka topics together")      \
     X(local_stream_bytes, "limits.local_stream_bytes", 268435456, 1, INT64_MAX, "bytes of one local stream or Kafka topic that has the default max_bytes; at the limit the oldest records that all mappings have finished are deleted, and if there are none a put fails with LI_E_FULL") \
     X(triggers, "limits.triggers", 100000, 1, 10000000, "triggers")                                                    \
@@ -62,7 +62,7 @@
     X(destination_bytes, "limits.destination_bytes", 1048576, 1024, INT32_MAX, "record of one event; over it payloads are left out") \
     X(bus_source, "destination.bus_source", 0, 0, 1, "1: records on an event bus have the source aws.lambda, not lambda") \
     X(auto_queues, "local_queues.auto", 0, 0, 1, "1: a queue ARN of this account makes its local queue when first used") \
-    X(store_sources, "local_sources.store", 0, 0, 1, "1: local FIFO queues, streams and Kafka topics that are created from now on keep their contents in the store; each send or put waits for its commit") \
+    X(store_sources, "local_sources.store", 0, 0, 1, "1: local streams and Kafka topics that are created from now on keep their contents in the store; each put waits for its commit") \
     X(outcomes, "outcomes.events", 1024, 0, 10000000, "accepted events whose outcome is remembered")                   \
     X(outcome_payload_bytes, "outcomes.payload_bytes", 4194304, 0, INT64_MAX, "payloads of failed events, kept for a redrive") \
     X(outcome_records, "outcomes.records", 0, 0, 1, "1: make the record of every event, also without a destination")   \
