@@ -74,7 +74,7 @@ static li_status make_stream(const li_mapping *m, const char *name, const lii_st
 
     options.name = lii_slice(name, without_consumer(name));
     options.n_shards = 0;
-    status = lii_stream_make(m->engine, &options, kind, stream, err);
+    status = lii_stream_create(m->engine, &options, kind, stream, err);
     return status == LI_E_CONFLICT && (*stream)->kind == kind ? LI_OK : status;
 }
 
@@ -93,7 +93,7 @@ static li_status make_queue(const li_mapping *m, const char *name, li_local_queu
 /* The name of the log that a topic of an own cluster is; NULL: it is none. */
 static const char *topic_of(const li_mapping *m)
 {
-    const char *topic = own(m, lii_kind_log.service, lii_kind_log.arn), *cluster = own(m, lii_kind_log.service, "cluster/");
+    const char *topic = own(m, lii_kind_topic.service, lii_kind_topic.arn), *cluster = own(m, lii_kind_topic.service, "cluster/");
 
     return topic ? topic : cluster && strchr(cluster, '#') ? strchr(cluster, '#') + 1 : NULL;
 }
@@ -110,7 +110,7 @@ static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_
     if ((name = own(m, lii_kind_stream.service, lii_kind_stream.arn)) != NULL)
         return make_stream(m, name, &lii_kind_stream, stream, err);
     if ((name = topic_of(m)) != NULL)
-        return make_stream(m, name, &lii_kind_log, stream, err);
+        return make_stream(m, name, &lii_kind_topic, stream, err);
     name = own(m, "sqs", "");
     return name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))) ? make_queue(m, name, queue, err) : not_found(m, err);
 }

@@ -45,7 +45,7 @@ li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *opti
     if (fifo && queue)
         *fifo = (li_local_fifo *)queue;
     if (status == LI_OK)
-        lii_locals_wake_mappings(engine);
+        lii_wake_waiting_mappings(engine);
     return status;
 }
 

@@ -6,7 +6,7 @@
 
 #include "mapping/poller.h"
 
-static inline int lii_locals_are_stored(li_engine *engine)
+static inline int lii_streams_are_stored(li_engine *engine)
 {
     int64_t is_on = 0;
 

@@ -6,7 +6,7 @@
 #include "base/crc.h"
 #include "base/options.h"
 
-enum { KEY_MOST = 256, NAME_MOST = 128 };
+enum { KEY_MAX = 256, NAME_MAX = 128 };
 
 static const li_local_stream_options defaults = LI_LOCAL_STREAM_OPTIONS_INIT;
 
@@ -39,7 +39,7 @@ void lii_stream_drop_shards(li_local_stream *s)
 
 void lii_stream_release(li_local_stream *s)
 {
-    lii_log_group *g, *next;
+    lii_consumer_group *g, *next;
 
     if (atomic_fetch_sub(&s->refs, 1) > 1)
         return;
@@ -58,9 +58,9 @@ void lii_stream_release(li_local_stream *s)
 li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other)
 {
     lii_shard *shard = &s->shards[s->n_shards];
-    char id[NAME_MOST + 16];
+    char id[NAME_MAX + 16];
 
-    if (s->kind->is_log)
+    if (s->kind->is_topic)
         snprintf(id, sizeof id, "%s-%u", s->name, (unsigned)s->n_shards);
     else
         snprintf(id, sizeof id, "shardId-%012u", (unsigned)s->n_shards);
@@ -83,10 +83,10 @@ static li_status check(const li_local_stream_options *o, li_error *err)
         if (!((o->name.ptr[i] >= 'a' && o->name.ptr[i] <= 'z') || (o->name.ptr[i] >= 'A' && o->name.ptr[i] <= 'Z') ||
               (o->name.ptr[i] >= '0' && o->name.ptr[i] <= '9') || memchr("_.-", o->name.ptr[i], 3)))
             break;
-    if (o->name.len == 0 || o->name.len > NAME_MOST || i < o->name.len)
+    if (o->name.len == 0 || o->name.len > NAME_MAX || i < o->name.len)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
                         "the name of a stream is 1 to 128 of [a-zA-Z0-9_.-], not \"%.*s\"", LII_TEXT(o->name));
-    if (o->n_shards > LII_SHARDS_MOST || o->retention_ms == 0 || o->max_bytes == 0)
+    if (o->n_shards > LII_SHARDS_MAX || o->retention_ms == 0 || o->max_bytes == 0)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "n_shards", LI_Z,
                         "a stream has up to 1000 shards, and retention_ms and max_bytes above 0");
     return LI_OK;
@@ -100,7 +100,7 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
 
     if (!s)
         return NULL;
-    s->shards = lii_calloc(allocator, LII_SHARDS_MOST, sizeof *s->shards);
+    s->shards = lii_calloc(allocator, LII_SHARDS_MAX, sizeof *s->shards);
     if (!s->shards) {
         lii_free(allocator, s);
         return NULL;
@@ -117,7 +117,7 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
     s->name = s->arn + snprintf(s->arn, sizeof s->arn, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(engine), kind->service,
                                 li_engine_get_region(engine), li_engine_get_account(engine), kind->arn);
     snprintf(s->arn + strlen(s->arn), sizeof s->arn - strlen(s->arn), "%.*s", (int)o->name.len, o->name.ptr);
-    if (!kind->is_log)
+    if (!kind->is_topic)
         snprintf(s->end, sizeof s->end,
                  "\",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
                  "\"eventSourceARN\":\"%s\"}", li_engine_get_partition(engine), li_engine_get_account(engine), li_engine_get_region(engine), s->arn);
@@ -136,10 +136,10 @@ li_status li_local_stream_options_init(li_local_stream_options *options, size_t 
 
 li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **stream, li_error *err)
 {
-    return lii_stream_make(engine, options, &lii_kind_stream, stream, err);
+    return lii_stream_create(engine, options, &lii_kind_stream, stream, err);
 }
 
-li_status lii_stream_make(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream,
+li_status lii_stream_create(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream,
                           li_error *err)
 {
     li_local_stream_options o = LI_LOCAL_STREAM_OPTIONS_INIT;
@@ -154,7 +154,7 @@ li_status lii_stream_make(li_engine *engine, const li_local_stream_options *opti
     if (o.n_shards == 0)
         o.n_shards = lii_stream_last_shards(engine, o.name);
     s = stream_new(engine, &o, kind);
-    return s ? lii_locals_add_stream(s, stream, err) : lii_no_memory(err, "a local stream");
+    return s ? lii_stream_register(s, stream, err) : lii_no_memory(err, "a local stream");
 }
 
 /* ---- records */
@@ -185,7 +185,7 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
     head.key_len = (uint32_t)key.len;
     head.shard = (uint32_t)(shard - s->shards);
     head.data_len = data.len;
-    lii_write_digits(sequence - (s->kind->is_log != 0), head.sequence_text);
+    lii_write_digits(sequence - (s->kind->is_topic != 0), head.sequence_text);
     lii_buf_init(&json, s->allocator);
     s->kind->write(s, shard, &head, key, data, &json);
     head.json_len = json.len;
@@ -203,7 +203,7 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
     return r;
 }
 
-static size_t weight(const lii_stream_record *r)
+static size_t size_of(const lii_stream_record *r)
 {
     return sizeof *r + r->key_len + r->data_len + r->json_len;
 }
@@ -235,7 +235,7 @@ static li_status reserve(const li_local_stream *s, lii_shard *shard)
 static void append(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
 {
     shard->records[shard->first + shard->n++] = r;
-    s->bytes += weight(r);
+    s->bytes += size_of(r);
 }
 
 li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms)
@@ -245,7 +245,7 @@ li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_sli
     if (!r)
         return LI_E_NOMEM;
     append(s, shard, r);
-    if (s->kind->is_log && sequence > shard->sequence)
+    if (s->kind->is_topic && sequence > shard->sequence)
         shard->sequence = sequence;
     return LI_OK;
 }
@@ -255,7 +255,7 @@ static void trim_first(li_local_stream *s, lii_shard *shard)
     lii_stream_record *r = shard->records[shard->first++];
 
     shard->n--;
-    s->bytes -= weight(r);
+    s->bytes -= size_of(r);
     lii_stream_store_forget(s, r);
     lii_stream_record_release(s, r);
 }
@@ -279,8 +279,8 @@ static uint64_t finished_locked(const li_local_stream *s, const lii_shard *shard
     const lii_stream_reader *r;
 
     for (r = s->readers; r; r = r->next)
-        if (number < r->n_at && r->at[number].is_started && r->at[number].finished < finished)
-            finished = r->at[number].finished;
+        if (number < r->n_positions && r->positions[number].is_started && r->positions[number].finished < finished)
+            finished = r->positions[number].finished;
     return finished;
 }
 
@@ -290,7 +290,7 @@ size_t lii_stream_unread_locked(const li_local_stream *s, const lii_shard *shard
 }
 
 /* Delete the oldest finished records until so many more bytes fit. */
-static li_status make_room_locked(li_local_stream *s, size_t bytes)
+static li_status free_capacity_locked(li_local_stream *s, size_t bytes)
 {
     uint64_t max_bytes = s->setting ? (uint64_t)atomic_load_explicit(s->setting, memory_order_relaxed) : s->max_bytes;
     lii_shard *shard, *oldest;
@@ -339,12 +339,12 @@ lii_shard *lii_stream_shard_of(const li_local_stream *s, li_slice key)
 
 li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put)
 {
-    uint64_t *last = s->kind->is_log ? &shard->sequence : &s->sequence;
+    uint64_t *last = s->kind->is_topic ? &shard->sequence : &s->sequence;
     lii_stream_record *r = record_new(s, shard, key, data, *last + 1, li_engine_now_ms(s->engine));
     li_status status;
 
     lii_stream_trim_locked(s);
-    status = r ? make_room_locked(s, weight(r)) : LI_E_NOMEM;
+    status = r ? free_capacity_locked(s, size_of(r)) : LI_E_NOMEM;
     if (status == LI_OK)
         status = reserve(s, shard);
     if (status == LI_OK)
@@ -356,7 +356,7 @@ li_status lii_stream_put(li_local_stream *s, lii_shard *shard, li_slice key, li_
     append(s, shard, r);
     ++*last;
     *put = r;
-    lii_stream_tell_locked(s, LI_SOURCE_READY);
+    lii_stream_notify_locked(s, LI_SOURCE_READY);
     return LI_OK;
 }
 
@@ -366,11 +366,11 @@ li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_le
     lii_stream_record *r;
     li_status status;
 
-    if (!s || s->kind->is_log)
+    if (!s || s->kind->is_topic)
         return LI_E_INVALID;
-    if (k.len == 0 || k.len > KEY_MOST)
+    if (k.len == 0 || k.len > KEY_MAX)
         return LI_E_VALIDATION;
-    if (d.len > LII_STREAM_DATA_MOST)
+    if (d.len > LII_STREAM_DATA_MAX)
         return LI_E_TOO_LARGE;
     pthread_mutex_lock(&s->lock);
     status = lii_stream_put(s, lii_stream_shard_of(s, k), k, d, &r);
@@ -382,7 +382,7 @@ li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_le
 
 /* ---- shards */
 
-static lii_shard *open_one(const li_local_stream *s, uint32_t shard)
+static lii_shard *find_open_shard(const li_local_stream *s, uint32_t shard)
 {
     return shard < s->n_shards && !s->shards[shard].is_closed ? &s->shards[shard] : NULL;
 }
@@ -403,15 +403,15 @@ li_status li_local_stream_split(li_local_stream *s, uint32_t shard)
     lii_shard *old;
     uint32_t middle;
 
-    if (!s || s->kind->is_log)
+    if (!s || s->kind->is_topic)
         return LI_E_INVALID;
     pthread_mutex_lock(&s->lock);
-    old = open_one(s, shard);
+    old = find_open_shard(s, shard);
     if (!old)
         status = LI_E_NOT_FOUND;
     else if (old->low == old->high)
         status = LI_E_INVALID;
-    else if (s->n_shards + 2 > LII_SHARDS_MOST)
+    else if (s->n_shards + 2 > LII_SHARDS_MAX)
         status = LI_E_FULL;
     if (status == LI_OK) {
         size_t n_old = s->n_shards;
@@ -424,7 +424,7 @@ li_status li_local_stream_split(li_local_stream *s, uint32_t shard)
     }
     if (status == LI_OK) {
         old->is_closed = 1;
-        lii_stream_tell_locked(s, LI_SOURCE_LANES);
+        lii_stream_notify_locked(s, LI_SOURCE_LANES);
     }
     pthread_mutex_unlock(&s->lock);
     return status;
@@ -435,16 +435,16 @@ li_status li_local_stream_merge(li_local_stream *s, uint32_t shard, uint32_t nei
     li_status status = LI_OK;
     lii_shard *a, *b;
 
-    if (!s || s->kind->is_log)
+    if (!s || s->kind->is_topic)
         return LI_E_INVALID;
     pthread_mutex_lock(&s->lock);
-    a = open_one(s, shard);
-    b = open_one(s, neighbour);
+    a = find_open_shard(s, shard);
+    b = find_open_shard(s, neighbour);
     if (!a || !b)
         status = LI_E_NOT_FOUND;
     else if (a->high + UINT64_C(1) != b->low && b->high + UINT64_C(1) != a->low)
         status = LI_E_INVALID;
-    else if (s->n_shards + 1 > LII_SHARDS_MOST)
+    else if (s->n_shards + 1 > LII_SHARDS_MAX)
         status = LI_E_FULL;
     if (status == LI_OK)
         status = lii_stream_open_shard(s, a->low < b->low ? a->low : b->low, a->high > b->high ? a->high : b->high, a, b);
@@ -452,7 +452,7 @@ li_status li_local_stream_merge(li_local_stream *s, uint32_t shard, uint32_t nei
         status = commit_shards_locked(s, s->n_shards - 1, status);
     if (status == LI_OK) {
         a->is_closed = b->is_closed = 1;
-        lii_stream_tell_locked(s, LI_SOURCE_LANES);
+        lii_stream_notify_locked(s, LI_SOURCE_LANES);
     }
     pthread_mutex_unlock(&s->lock);
     return status;

@@ -8,9 +8,9 @@
 #include "base/time.h"
 #include "json/write.h"
 
-enum { FETCH_MOST = 1000, FETCH_BYTES = 10485760, ENVELOPE = 400 };
+enum { FETCH_MAX = 1000, FETCH_BYTES = 10485760, ENVELOPE = 400 };
 
-void lii_stream_tell_locked(li_local_stream *s, int32_t event)
+void lii_stream_notify_locked(li_local_stream *s, int32_t event)
 {
     lii_stream_reader *r;
 
@@ -23,8 +23,8 @@ li_status lii_reader_open(void *self, const li_source_host *host, li_error *err)
     lii_stream_reader *r = self;
 
     pthread_mutex_lock(&r->stream->lock);
-    r->group = r->stream->kind->is_log ? lii_log_group_of(r->stream, host->uuid) : NULL;
-    if (r->stream->kind->is_log && !r->group) {
+    r->group = r->stream->kind->is_topic ? lii_topic_join_group(r->stream, host->uuid) : NULL;
+    if (r->stream->kind->is_topic && !r->group) {
         pthread_mutex_unlock(&r->stream->lock);
         return lii_no_memory(err, "a group of readers");
     }
@@ -54,21 +54,21 @@ void lii_reader_free(void *self)
     lii_stream_reader *r = self;
     const li_allocator *allocator = r->stream->allocator;
 
-    lii_free(allocator, r->at);
+    lii_free(allocator, r->positions);
     lii_stream_release(r->stream);
     lii_free(allocator, r);
 }
 
 /* ---- lanes */
 
-li_status lii_reader_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
+li_status lii_reader_list_shards(void *self, li_source_lane *lanes, size_t max, size_t *n)
 {
     li_local_stream *s = ((lii_stream_reader *)self)->stream;
     size_t i, k, count = 0;
 
     pthread_mutex_lock(&s->lock);
     for (i = 0; i < s->n_shards; i++) {
-        if (s->shards[i].is_away)
+        if (s->shards[i].is_revoked)
             continue;
         if (count < max) {
             memset(&lanes[count], 0, sizeof lanes[0]);
@@ -106,13 +106,13 @@ static uint64_t before_time(const lii_shard *shard, uint64_t last, uint64_t time
 
 static li_status reserve(lii_stream_reader *r, size_t n)
 {
-    lii_reader_place *at = n > r->n_at ? lii_realloc(r->stream->allocator, r->at, n * sizeof *at) : r->at;
+    lii_reader_position *at = n > r->n_positions ? lii_realloc(r->stream->allocator, r->positions, n * sizeof *at) : r->positions;
 
     if (!at)
         return LI_E_NOMEM;
-    r->at = at;
-    for (; r->n_at < n; r->n_at++)
-        memset(&at[r->n_at], 0, sizeof at[0]);
+    r->positions = at;
+    for (; r->n_positions < n; r->n_positions++)
+        memset(&at[r->n_positions], 0, sizeof at[0]);
     return LI_OK;
 }
 
@@ -123,12 +123,12 @@ static uint64_t sequence_of(const li_local_stream *s, li_slice position)
 
     if (position.len > 0 && position.len < sizeof text)
         memcpy(text, position.ptr, position.len);
-    return strtoull(text, NULL, 10) + (s->kind->is_log != 0);
+    return strtoull(text, NULL, 10) + (s->kind->is_topic != 0);
 }
 
 static void finish_locked(lii_stream_reader *r, lii_shard *shard, uint64_t sequence)
 {
-    r->at[shard - r->stream->shards].finished = sequence;
+    r->positions[shard - r->stream->shards].finished = sequence;
     if (sequence > shard->finished)
         shard->finished = sequence;
 }
@@ -138,7 +138,7 @@ void lii_reader_finished(lii_stream_reader *r, const li_source_lane *lane, li_sl
     lii_shard *shard = lii_reader_shard(r->stream, lane);
 
     pthread_mutex_lock(&r->stream->lock);
-    if ((size_t)(shard - r->stream->shards) < r->n_at)
+    if ((size_t)(shard - r->stream->shards) < r->n_positions)
         finish_locked(r, shard, sequence_of(r->stream, position));
     pthread_mutex_unlock(&r->stream->lock);
 }
@@ -152,7 +152,7 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     li_status status;
 
     pthread_mutex_lock(&s->lock);
-    last = s->kind->is_log ? shard->sequence : s->sequence;
+    last = s->kind->is_topic ? shard->sequence : s->sequence;
     if (from->kind == LI_POSITION_STORED) {
         after = sequence_of(s, from->stored);
         after = after > last ? 0 : after;              /* of another life, whose records are gone: what is there is new */
@@ -163,13 +163,13 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     }
     status = reserve(r, s->n_shards);
     if (status == LI_OK && r->group)
-        status = lii_log_store_start(r, shard, after);
+        status = lii_topic_store_start(r, shard, after);
     if (status == LI_OK) {
         if (from->kind != LI_POSITION_STORED && r->group && r->group->committed[shard - s->shards] != UINT64_MAX)
             after = r->group->committed[shard - s->shards];                 /* its own place wins (ESM-143) */
-        r->at[shard - s->shards].after = after;
-        r->at[shard - s->shards].is_told = 0;
-        r->at[shard - s->shards].is_started = 1;
+        r->positions[shard - s->shards].after = after;
+        r->positions[shard - s->shards].is_start_reported = 0;
+        r->positions[shard - s->shards].is_started = 1;
         finish_locked(r, shard, after);
     }
     pthread_mutex_unlock(&s->lock);
@@ -183,7 +183,7 @@ static const lii_stream_record *record_of(const li_item *item)
     return item->internal;
 }
 
-static void give_item(li_item *item, lii_stream_record *record)
+static void fill_item(li_item *item, lii_stream_record *record)
 {
     atomic_fetch_add(&record->refs, 1);
     memset(item, 0, sizeof *item);
@@ -197,7 +197,7 @@ static void give_item(li_item *item, lii_stream_record *record)
     item->internal = record;
 }
 
-static char *place_text(const li_local_stream *s, uint64_t after)
+static char *checkpoint_text(const li_local_stream *s, uint64_t after)
 {
     char text[24];
 
@@ -210,14 +210,14 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     li_local_stream *s = r->stream;
     lii_shard *shard = lii_reader_shard(s, lane);
     size_t bytes = 0, i;
-    lii_reader_place *at;
+    lii_reader_position *at;
     uint64_t lag;
 
     (void)wait_ms;
     fetch->n = 0;
     pthread_mutex_lock(&s->lock);
-    at = &r->at[shard - s->shards];
-    if (!at->is_told && !(fetch->internal = place_text(s, at->after))) {
+    at = &r->positions[shard - s->shards];
+    if (!at->is_start_reported && !(fetch->internal = checkpoint_text(s, at->after))) {
         pthread_mutex_unlock(&s->lock);
         return LI_E_NOMEM;
     }
@@ -225,22 +225,22 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     for (i = lii_shard_find(shard, at->after); i < shard->n && fetch->n < fetch->max && bytes < FETCH_BYTES; i++) {
         lii_stream_record *record = shard->records[shard->first + i];
 
-        give_item(&fetch->items[fetch->n++], record);
+        fill_item(&fetch->items[fetch->n++], record);
         bytes += record->data_len;
         at->after = record->sequence;
     }
     fetch->is_end = fetch->max > 0 && shard->is_closed && i == shard->n;
     fetch->seen_ms = i < shard->n ? shard->records[shard->first + i]->arrival_ms : li_engine_now_ms(s->engine);
     fetch->behind_ms = i < shard->n ? li_engine_now_ms(s->engine) - shard->records[shard->first + i]->arrival_ms : 0;
-    if (fetch->n == 0 && !at->is_told && !s->kind->is_log)  /* before there is a record to say so (ESM-352) */
+    if (fetch->n == 0 && !at->is_start_reported && !s->kind->is_topic)  /* before there is a record to say so (ESM-352) */
         fetch->position = lii_slice(fetch->internal, LI_Z);
     if (fetch->is_end) {
         lii_free(s->allocator, fetch->internal);
-        fetch->internal = place_text(s, at->after);
+        fetch->internal = checkpoint_text(s, at->after);
         fetch->position = lii_slice(fetch->internal, fetch->internal ? LI_Z : 0);
     }
-    at->is_told = 1;
-    lag = s->kind->is_log ? shard->sequence - at->after : 0;
+    at->is_start_reported = 1;
+    lag = s->kind->is_topic ? shard->sequence - at->after : 0;
     pthread_mutex_unlock(&s->lock);
     if (lag > 0)
         r->host->measure(r->host->host, "OffsetLag", lag);
@@ -351,7 +351,7 @@ static const li_source_traits traits = { .size = sizeof traits,
                                          .batch_info = "KinesisBatchInfo",
                                          .features = LI_TRAIT_KEEPS | LI_TRAIT_LIMITS | LI_TRAIT_PARALLEL,
                                          .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON | 1u << LI_POSITION_TIME,
-                                         .fetch_max = FETCH_MOST,
+                                         .fetch_max = FETCH_MAX,
                                          .window_from = LI_WINDOW_FROM_ANSWER };
 
 static const li_source_ops ops = { .size = sizeof ops,
@@ -359,7 +359,7 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS,
                                    .name = "kinesis",
                                    .open = lii_reader_open,
-                                   .lanes = lii_reader_lanes,
+                                   .lanes = lii_reader_list_shards,
                                    .start = lii_reader_start,
                                    .fetch = lii_reader_fetch,
                                    .encoded_size = reader_encoded_size,

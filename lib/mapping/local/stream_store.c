@@ -83,7 +83,7 @@ static void remove_trimmed(li_local_stream *s)
         return;
     for (i = 0; i < n; i++)
         changes[i] = lii_row_change(s->table, s->trimmed.data + s->trimmed.len - (i + 1) * KEY_SIZE, NULL);
-    if ((!s->kind->is_log || lii_stream_store_shards(s) == LI_OK) && lii_store_write(s->engine, changes, n, NULL) == LI_OK)
+    if ((!s->kind->is_topic || lii_stream_store_shards(s) == LI_OK) && lii_store_write(s->engine, changes, n, NULL) == LI_OK)
         s->trimmed.len -= n * KEY_SIZE;
     lii_free(s->allocator, changes);
 }
@@ -137,7 +137,7 @@ static li_status read_shards(loading *l, li_slice row)
     while (status == LI_OK && (row.len > 0 || s->n_shards == 0)) {
         uint64_t range = lii_row_number(&row), parent = lii_row_number(&row), other = lii_row_number(&row), sequence = lii_row_number(&row);
 
-        if (!row.ptr || s->n_shards == LII_SHARDS_MOST || parent > s->n_shards || other > s->n_shards)
+        if (!row.ptr || s->n_shards == LII_SHARDS_MAX || parent > s->n_shards || other > s->n_shards)
             return LI_E_CORRUPT;
         l->n_original += parent == 0;
         s->shards[s->n_shards].sequence = sequence;
@@ -169,7 +169,7 @@ li_status lii_stream_store_open(li_local_stream *s, li_error *err)
     loading l = { s, s->n_shards, 0, LI_OK };
     li_status status;
 
-    if (!lii_locals_are_stored(s->engine))
+    if (!lii_streams_are_stored(s->engine))
         return LI_OK;
     snprintf(s->table, sizeof s->table, "%s/%s", s->kind->service, s->name);
     status = lii_store_each(s->engine, lii_slice(s->table, LI_Z), read_row, &l);
@@ -202,7 +202,7 @@ static void read_offset(void *user, const char *data, size_t len)
         *(uint64_t *)user = (uint64_t)offset;
 }
 
-li_status lii_log_store_commit(const lii_stream_reader *r, const lii_shard *partition, uint64_t offset)
+li_status lii_topic_store_commit(const lii_stream_reader *r, const lii_shard *partition, uint64_t offset)
 {
     char key[CHECKPOINT_KEY_SIZE], value[40];
     li_store_change change = { .table = LII_S("checkpoint") };
@@ -214,7 +214,7 @@ li_status lii_log_store_commit(const lii_stream_reader *r, const lii_shard *part
     return lii_store_write(r->stream->engine, &change, 1, NULL);
 }
 
-li_status lii_log_store_start(const lii_stream_reader *r, const lii_shard *partition, uint64_t first)
+li_status lii_topic_store_start(const lii_stream_reader *r, const lii_shard *partition, uint64_t first)
 {
     uint64_t *committed = &r->group->committed[partition - r->stream->shards];
     char key[CHECKPOINT_KEY_SIZE];
@@ -223,5 +223,5 @@ li_status lii_log_store_start(const lii_stream_reader *r, const lii_shard *parti
     if (!r->stream->table[0] || *committed != UINT64_MAX)
         return LI_OK;
     status = lii_store_get(r->stream->engine, LII_S("checkpoint"), lii_slice(checkpoint_key(r, partition, key), LI_Z), read_offset, committed);
-    return status == LI_E_NOT_FOUND ? lii_log_store_commit(r, partition, first) : status;
+    return status == LI_E_NOT_FOUND ? lii_topic_store_commit(r, partition, first) : status;
 }

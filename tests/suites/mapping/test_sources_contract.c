@@ -63,8 +63,8 @@ static void finish_fetched(const li_local_stream *stream)
     size_t i;
 
     for (r = stream->readers; r; r = r->next)
-        for (i = 0; i < r->n_at; i++)
-            stream->shards[i].finished = r->at[i].finished = r->at[i].after;
+        for (i = 0; i < r->n_positions; i++)
+            stream->shards[i].finished = r->positions[i].finished = r->positions[i].after;
 }
 
 static li_status put(void *user, const char *group, const char *data)

@@ -1,4 +1,4 @@
-/* log.c - local logs: streams of a fixed number of partitions, with offsets, as Kafka has them. Whoever reads one commits how far he has
+/* topic.c - local logs: streams of a fixed number of partitions, with offsets, as Kafka has them. Whoever reads one commits how far he has
  * come, and partitions can be taken away from him (ESM-140..145, 185, 358). */
 #include "mapping/local/stream.h"
 
@@ -10,7 +10,7 @@
 
 #define CLUSTER "local/00000000-0000-0000-0000-000000000000-1"
 
-enum { ENVELOPE = 400, GROUPS_KEPT = 100, ARN_MOST = 520 };
+enum { ENVELOPE = 400, GROUPS_KEPT = 100, ARN_MAX = 520 };
 
 /* ---- records: a NULL key or value is a null, an empty one "" (ESM-140) */
 
@@ -54,32 +54,32 @@ static const lii_stream_record *record_of(const li_item *item)
     return item->internal;
 }
 
-static size_t log_encoded_size(void *self, const li_item *item)
+static size_t topic_encoded_size(void *self, const li_item *item)
 {
     (void)self;
     return record_of(item)->json_len + 1;
 }
 
 /* The one that the mapping names; a topic's own ARN is of the local cluster. */
-static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MOST])
+static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MAX])
 {
     const li_engine *engine = r->stream->engine;
     const char *given = r->host->source_arn, *topic = strchr(given, '#');
 
     if (topic)
-        snprintf(arn, ARN_MOST, "%.*s", (int)(topic - given), given);
+        snprintf(arn, ARN_MAX, "%.*s", (int)(topic - given), given);
     else
-        snprintf(arn, ARN_MOST, "arn:%s:kafka:%s:%s:cluster/" CLUSTER, li_engine_get_partition(engine), li_engine_get_region(engine),
+        snprintf(arn, ARN_MAX, "arn:%s:kafka:%s:%s:cluster/" CLUSTER, li_engine_get_partition(engine), li_engine_get_region(engine),
                  li_engine_get_account(engine));
     return arn;
 }
 
 /* Records of a partition stand together. The event without records has the longest name there can be: sizes are never too small. */
-static li_status log_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
+static li_status topic_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
 {
     const li_local_stream *s = ((const lii_stream_reader *)self)->stream;
     unsigned partition = n ? (unsigned)record_of(items[0])->shard : UINT32_MAX;
-    char text[ENVELOPE + 300 + ARN_MOST], arn[ARN_MOST];
+    char text[ENVELOPE + 300 + ARN_MAX], arn[ARN_MAX];
     li_status status;
     size_t i;
     int len;
@@ -100,22 +100,22 @@ static li_status log_encode(void *self, const li_item *const *items, size_t n, c
     return status == LI_OK ? out->write(out->self, "]}}", 3) : status;
 }
 
-static li_slice given(const char *ptr, size_t len)
+static li_slice null_if_empty(const char *ptr, size_t len)
 {
     li_slice s = { len > 0 ? ptr : NULL, len };
 
     return s;
 }
 
-static li_status log_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
+static li_status topic_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
 {
     const lii_stream_record *r = record_of(item);
     const char *json = lii_stream_record_json(item);
     li_status status = out->write(out->self, json, r->data_at);
 
     (void)self;
-    data[0] = given(item->group.ptr, item->group.len);
-    data[1] = given(item->data, item->data_len);
+    data[0] = null_if_empty(item->group.ptr, item->group.len);
+    data[1] = null_if_empty(item->data, item->data_len);
     return status == LI_OK ? out->write(out->self, json + r->data_end, r->json_len - r->data_end) : status;
 }
 
@@ -124,11 +124,11 @@ static int32_t partition_of_item(const li_item *item)
     return (int32_t)record_of(item)->shard;
 }
 
-static li_status log_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+static li_status topic_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
 {
     const li_local_stream *s = ((const lii_stream_reader *)self)->stream;
     size_t i, size = ENVELOPE;
-    char arn[ARN_MOST];
+    char arn[ARN_MAX];
     lii_json_writer w;
     li_status status;
     lii_buf text;
@@ -147,9 +147,9 @@ static li_status log_describe(void *self, const li_source_lane *lane, const li_i
 }
 
 /* Groups of mappings that are gone are forgotten when there are many. */
-static void forget_groups(li_local_stream *log)
+static void forget_groups(li_local_stream *topic)
 {
-    lii_log_group **link = &log->groups, *g;
+    lii_consumer_group **link = &topic->groups, *g;
     size_t n = 0;
 
     while ((g = *link) != NULL) {
@@ -158,33 +158,33 @@ static void forget_groups(li_local_stream *log)
             continue;
         }
         *link = g->next;
-        lii_free(log->allocator, g);
+        lii_free(topic->allocator, g);
     }
 }
 
-lii_log_group *lii_log_group_of(li_local_stream *log, const char *name)
+lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *name)
 {
-    lii_log_group *g = log->groups;
+    lii_consumer_group *g = topic->groups;
     size_t i;
 
     while (g && strcmp(g->name, name) != 0)
         g = g->next;
     if (!g) {
-        g = lii_calloc(log->allocator, 1, sizeof *g + log->n_shards * sizeof g->committed[0]);
+        g = lii_calloc(topic->allocator, 1, sizeof *g + topic->n_shards * sizeof g->committed[0]);
         if (!g)
             return NULL;
         snprintf(g->name, sizeof g->name, "%s", name);
-        for (i = 0; i < log->n_shards; i++)
+        for (i = 0; i < topic->n_shards; i++)
             g->committed[i] = UINT64_MAX;
-        g->next = log->groups;
-        log->groups = g;
+        g->next = topic->groups;
+        topic->groups = g;
     }
     g->n_readers++;
-    forget_groups(log);
+    forget_groups(topic);
     return g;
 }
 
-static li_status log_commit(void *self, const li_source_lane *lane, const char *position, size_t len)
+static li_status topic_commit(void *self, const li_source_lane *lane, const char *position, size_t len)
 {
     lii_stream_reader *r = self;
     const lii_shard *partition = lii_reader_shard(r->stream, lane);
@@ -194,7 +194,7 @@ static li_status log_commit(void *self, const li_source_lane *lane, const char *
     if (!lii_log_offset(position, len, &offset))
         return LI_E_INVALID;
     pthread_mutex_lock(&r->stream->lock);
-    status = lii_log_store_commit(r, partition, offset);
+    status = lii_topic_store_commit(r, partition, offset);
     if (status == LI_OK)
         r->group->committed[partition - r->stream->shards] = offset;
     pthread_mutex_unlock(&r->stream->lock);
@@ -208,33 +208,33 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION,
                                    .name = "kafka",
                                    .open = lii_reader_open,
-                                   .lanes = lii_reader_lanes,
+                                   .lanes = lii_reader_list_shards,
                                    .start = lii_reader_start,
                                    .fetch = lii_reader_fetch,
-                                   .encoded_size = log_encoded_size,
-                                   .encode = log_encode,
+                                   .encoded_size = topic_encoded_size,
+                                   .encode = topic_encode,
                                    .settle = lii_reader_settle,
-                                   .commit = log_commit,
+                                   .commit = topic_commit,
                                    .release = lii_reader_release,
                                    .close = lii_reader_close,
                                    .free = lii_reader_free,
                                    .data = &lii_log_data,
-                                   .view = log_view,
+                                   .view = topic_view,
                                    .traits = &lii_log_traits,
-                                   .describe = log_describe };
+                                   .describe = topic_describe };
 
-const lii_stream_kind lii_kind_log = { "topic/" CLUSTER "/", "kafka", write_record, &ops, 1, 0 };
+const lii_stream_kind lii_kind_topic = { "topic/" CLUSTER "/", "kafka", write_record, &ops, 1, 0 };
 
 /* ---- for programs */
 
-li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **log, li_error *err)
+li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **topic, li_error *err)
 {
-    return lii_stream_make(engine, options, &lii_kind_log, log, err);
+    return lii_stream_create(engine, options, &lii_kind_topic, topic, err);
 }
 
 static lii_shard *partition_of(const li_local_stream *s, uint32_t partition)
 {
-    return s && s->kind->is_log && partition < s->n_shards ? &s->shards[partition] : NULL;
+    return s && s->kind->is_topic && partition < s->n_shards ? &s->shards[partition] : NULL;
 }
 
 li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *key, size_t key_len, const char *value, size_t value_len,
@@ -247,7 +247,7 @@ li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *k
 
     if (!p)
         return LI_E_NOT_FOUND;
-    if (k.len > LII_STREAM_DATA_MOST || v.len > LII_STREAM_DATA_MOST - k.len)
+    if (k.len > LII_STREAM_DATA_MAX || v.len > LII_STREAM_DATA_MAX - k.len)
         return LI_E_TOO_LARGE;
     pthread_mutex_lock(&s->lock);
     status = lii_stream_put(s, p, k, v, &r);
@@ -269,7 +269,7 @@ li_status li_local_log_revoke(li_local_stream *s, uint32_t partition, uint64_t g
     lane.size = sizeof lane;
     lane.id = lii_slice(p->id, LI_Z);
     pthread_mutex_lock(&s->lock);
-    p->is_away = 1;
+    p->is_revoked = 1;
     for (r = s->readers; r; r = r->next)
         r->host->post_event(r->host->host, LI_SOURCE_REVOKE, &lane, grace_ms ? li_engine_now_ms(s->engine) + grace_ms : 0);
     pthread_mutex_unlock(&s->lock);
@@ -283,8 +283,8 @@ li_status li_local_log_assign(li_local_stream *s, uint32_t partition)
     if (!p)
         return LI_E_NOT_FOUND;
     pthread_mutex_lock(&s->lock);
-    p->is_away = 0;
-    lii_stream_tell_locked(s, LI_SOURCE_LANES);
+    p->is_revoked = 0;
+    lii_stream_notify_locked(s, LI_SOURCE_LANES);
     pthread_mutex_unlock(&s->lock);
     return LI_OK;
 }

@@ -1,4 +1,4 @@
-/* locals.c - what an engine has for its mappings: local streams and logs, by name and by ARN, and who finds other sources. */
+/* registry.c - what an engine has for its mappings: local streams and logs, by name and by ARN, and who finds other sources. */
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -9,23 +9,23 @@
 #include "json/scan.h"
 #include "mapping/local/stream.h"
 
-enum { FINDERS_MOST = 16 };
+enum { FINDERS_MAX = 16 };
 
-typedef struct locals {
+typedef struct registry {
     const li_allocator *allocator;
     pthread_mutex_t lock;
     li_local_stream *streams;
     int64_t n_streams;
-    li_source_finder finders[FINDERS_MOST];
+    li_source_finder finders[FINDERS_MAX];
     size_t n_finders;
     li_schema_decoder decoder;         /* once has_decoder, it stays */
     atomic_int has_decoder;
-} locals;
+} registry;
 
-static void *locals_make(li_engine *engine)
+static void *registry_create(li_engine *engine)
 {
     const li_allocator *allocator = lii_engine_allocator(engine);
-    locals *all = lii_calloc(allocator, 1, sizeof *all);
+    registry *all = lii_calloc(allocator, 1, sizeof *all);
 
     if (all) {
         all->allocator = allocator;
@@ -35,10 +35,10 @@ static void *locals_make(li_engine *engine)
 }
 
 /* Mappings may hold them for a little longer. */
-static void locals_free(void *registry)
+static void registry_free(void *self)
 {
     li_local_stream *s, *next;
-    locals *all = registry;
+    registry *all = self;
 
     for (s = all->streams; s; s = next) {
         next = s->next;
@@ -54,13 +54,13 @@ static void locals_free(void *registry)
 }
 
 /* NULL: engine is NULL, or out of memory. */
-static locals *locals_of(li_engine *engine)
+static registry *registry_of(li_engine *engine)
 {
-    return engine ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, locals_make, locals_free) : NULL;
+    return engine ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, registry_create, registry_free) : NULL;
 }
 
 /* Mappings of the store may have waited for what is there now. */
-void lii_locals_wake_mappings(li_engine *engine)
+void lii_wake_waiting_mappings(li_engine *engine)
 {
     lii_mappings *mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
     li_mapping *m;
@@ -89,7 +89,7 @@ static li_status check_count(li_engine *engine, int64_t count, li_error *err)
 
 li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder, li_error *err)
 {
-    locals *all = locals_of(engine);
+    registry *all = registry_of(engine);
     li_source_finder f;
     li_status status = LI_OK;
 
@@ -102,19 +102,19 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&all->lock);
-    if (all->n_finders < FINDERS_MOST)
+    if (all->n_finders < FINDERS_MAX)
         all->finders[all->n_finders++] = f;
     else
-        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "an engine has up to %d finders of sources", FINDERS_MOST);
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "an engine has up to %d finders of sources", FINDERS_MAX);
     pthread_mutex_unlock(&all->lock);
     if (status == LI_OK)
-        lii_locals_wake_mappings(engine);
+        lii_wake_waiting_mappings(engine);
     return status;
 }
 
 li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
 {
-    locals *all = locals_of(engine);
+    registry *all = registry_of(engine);
     li_status status = LI_E_NOT_FOUND;
     size_t i, n = 0;
 
@@ -132,7 +132,7 @@ li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_
 
 li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *decoder, li_error *err)
 {
-    locals *all = locals_of(engine);
+    registry *all = registry_of(engine);
     li_schema_decoder d;
     li_status status;
 
@@ -157,14 +157,14 @@ li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *deco
 
 const li_schema_decoder *li_schema_decoder_get(li_engine *engine)
 {
-    const locals *all = locals_of(engine);
+    const registry *all = registry_of(engine);
 
     return all && atomic_load(&all->has_decoder) ? &all->decoder : NULL;
 }
 
 /* ---- streams and logs */
 
-static li_local_stream *find_stream_locked(const locals *all, li_slice name)
+static li_local_stream *find_stream_locked(const registry *all, li_slice name)
 {
     li_local_stream *s = all->streams;
 
@@ -175,7 +175,7 @@ static li_local_stream *find_stream_locked(const locals *all, li_slice name)
 
 li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_len, li_local_stream **stream)
 {
-    locals *all = locals_of(engine);
+    registry *all = registry_of(engine);
     li_local_stream *found = NULL;
 
     if (all) {
@@ -190,7 +190,7 @@ li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_l
 
 li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
 {
-    locals *all = locals_of(engine);
+    registry *all = registry_of(engine);
     li_local_stream *s = NULL;
 
     if (!all)
@@ -205,15 +205,15 @@ li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
 /* ---- lives of streams: records end with the engine, and places in checkpoints do not. The store counts how often a stream was made, and sequence
  * numbers begin with that: those of a new life are above all of the lives before. */
 
-enum { LIFE_SHIFT = 40 };
+enum { GENERATION_SHIFT = 40 };
 
-typedef struct life {
+typedef struct generation {
     int64_t number, n_shards;
-} life;
+} generation;
 
-static void read_life(void *user, const char *data, size_t len)
+static void read_generation(void *user, const char *data, size_t len)
 {
-    life *l = user;
+    generation *l = user;
 
     if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) != 0)
         return;
@@ -223,18 +223,18 @@ static void read_life(void *user, const char *data, size_t len)
 
 uint32_t lii_stream_last_shards(li_engine *engine, li_slice name)
 {
-    life l = { 0, 0 };
+    generation l = { 0, 0 };
 
-    lii_store_get(engine, LII_S("stream"), name, read_life, &l);
-    return l.n_shards > 0 && l.n_shards <= LII_SHARDS_MOST ? (uint32_t)l.n_shards : 1;
+    lii_store_get(engine, LII_S("stream"), name, read_generation, &l);
+    return l.n_shards > 0 && l.n_shards <= LII_SHARDS_MAX ? (uint32_t)l.n_shards : 1;
 }
 
-static li_status begin_life(li_local_stream *s, li_error *err)
+static li_status begin_generation(li_local_stream *s, li_error *err)
 {
     li_store_change change;
     char value[64];
-    life l = { 0, 0 };
-    li_status status = lii_store_get(s->engine, LII_S("stream"), lii_slice(s->name, LI_Z), read_life, &l);
+    generation l = { 0, 0 };
+    li_status status = lii_store_get(s->engine, LII_S("stream"), lii_slice(s->name, LI_Z), read_generation, &l);
 
     if (status != LI_OK && status != LI_E_NOT_FOUND)
         return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "the store does not give its streams: %s", li_strerror(status));
@@ -243,13 +243,13 @@ static li_status begin_life(li_local_stream *s, li_error *err)
     change.key = lii_slice(s->name, LI_Z);
     change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"life\":%lld,\"shards\":%zu}", (long long)++l.number,
                                                              s->n_shards));
-    s->sequence = (uint64_t)l.number << LIFE_SHIFT;
+    s->sequence = (uint64_t)l.number << GENERATION_SHIFT;
     return lii_store_write(s->engine, &change, 1, err);
 }
 
-li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li_error *err)
+li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_error *err)
 {
-    locals *all = locals_of(s->engine);
+    registry *all = registry_of(s->engine);
     li_local_stream *there = NULL;
     li_status status = LI_E_NOMEM;
 
@@ -258,7 +258,7 @@ li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li
         there = find_stream_locked(all, lii_slice(s->name, LI_Z));
         status = there ? LI_E_CONFLICT : check_count(s->engine, all->n_streams, err);
         if (status == LI_OK)
-            status = begin_life(s, err);
+            status = begin_generation(s, err);
         if (status == LI_OK)
             status = lii_stream_store_open(s, err);
         if (status == LI_OK) {
@@ -279,14 +279,14 @@ li_status lii_locals_add_stream(li_local_stream *s, li_local_stream **stream, li
     if (!s->table[0] && lii_engine_is_shared(s->engine))     /* that database stores events and messages, so users expect the same here */
         lii_log(lii_engine_logger(s->engine), LI_LOG_WARN,
                 "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
-                s->kind->is_log ? "Kafka topic" : "stream", s->name);
-    lii_locals_wake_mappings(s->engine);
+                s->kind->is_topic ? "Kafka topic" : "stream", s->name);
+    lii_wake_waiting_mappings(s->engine);
     return LI_OK;
 }
 
 size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li_local_stream_info *info), void *user)
 {
-    locals *all = locals_of(engine);
+    registry *all = registry_of(engine);
     li_local_stream_info info;
     li_local_stream *s = NULL;
     size_t n = 0, i;
@@ -301,7 +301,7 @@ size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li
         info.size = sizeof info;
         info.name = s->name;
         info.arn = s->arn;
-        info.is_log = s->kind->is_log;
+        info.is_log = s->kind->is_topic;
         pthread_mutex_lock(&s->lock);
         lii_stream_trim_locked(s);
         info.n_bytes = s->bytes;
