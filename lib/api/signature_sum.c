@@ -9,19 +9,18 @@
 #include <strings.h>
 
 #include "api/digest.h"
+#include "base/random.h"
 
 enum { HASH = SHA256_DIGEST_SIZE, HEX = 2 * HASH, CANONICAL_MAX = 1 << 20 };
 
 /* ---- the canonical request */
 
-static void add_hex(lii_buf *out, const unsigned char *bytes, size_t n)
+static void add_hex(lii_buf *out, const uint8_t hash[HASH])
 {
-    static const char digits[] = "0123456789abcdef";
+    char digits[2 * HASH];
 
-    for (; n > 0; n--, bytes++) {
-        lii_buf_add_byte(out, digits[*bytes >> 4]);
-        lii_buf_add_byte(out, digits[*bytes & 15]);
-    }
+    lii_id_hex(hash, HASH, digits);
+    lii_buf_add(out, digits, sizeof digits);
 }
 
 static void add_hash(lii_buf *out, const char *data, size_t len)
@@ -33,26 +32,7 @@ static void add_hash(lii_buf *out, const char *data, size_t len)
     if (len > 0)
         sha256_update(&sum, len, (const uint8_t *)data);
     LII_DIGEST(sha256_digest, &sum, HASH, hash);
-    add_hex(out, hash, HASH);
-}
-
-/* All but letters, digits, - . _ ~ is escaped. */
-static void add_escaped(lii_buf *out, li_slice text)
-{
-    static const char digits[] = "0123456789ABCDEF";
-    size_t i;
-
-    for (i = 0; i < text.len; i++) {
-        unsigned char c = (unsigned char)text.ptr[i];
-
-        if ((c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c && strchr("-._~", c))) {
-            lii_buf_add_byte(out, (char)c);
-        } else {
-            lii_buf_add_byte(out, '%');
-            lii_buf_add_byte(out, digits[c >> 4]);
-            lii_buf_add_byte(out, digits[c & 15]);
-        }
-    }
+    add_hex(out, hash);
 }
 
 static int by_text(const void *a, const void *b)
@@ -79,7 +59,7 @@ static char *canonical_pair(li_slice pair)
     for (i = 0; room && i < 2; i++) {
         long n = lii_percent_decode(halves[i], 0, room, pair.len + 1);
 
-        add_escaped(&out, n < 0 ? halves[i] : lii_slice(room, (size_t)n));
+        lii_percent_encode(&out, n < 0 ? halves[i] : lii_slice(room, (size_t)n), LII_UNRESERVED);
         lii_buf_add_byte(&out, i == 0 ? BETWEEN : '\0');
     }
     lii_free(&lii_malloc_allocator, room);
@@ -173,7 +153,7 @@ static void add_path(lii_buf *out, li_slice path)
             }
         } else if (len > 0 && !(len == 1 && *part == '.')) {
             lii_buf_add_byte(out, '/');
-            add_escaped(out, lii_slice(part, len));
+            lii_percent_encode(out, lii_slice(part, len), LII_UNRESERVED);
         }
     }
     if (out->len == from || path.ptr[path.len - 1] == '/')
@@ -228,7 +208,7 @@ static void sign(const char *secret, const char *scope, const lii_buf *text, cha
     }
     hmac(key, HASH, text->data, text->len, next);
     lii_buf_init(&out, &lii_malloc_allocator);
-    add_hex(&out, next, HASH);
+    add_hex(&out, next);
     snprintf(hex, HEX + 1, "%.*s", (int)out.len, out.data ? out.data : "");
     lii_buf_fini(&out);
     explicit_bzero(first, sizeof first);

@@ -15,6 +15,7 @@
 #include "api/lambda/function.h"
 #include "api/request.h"
 #include "base/error.h"
+#include "base/format/names.h"
 #include "base/io.h"
 
 enum { PLACE = 3000, PATH = 4096 };
@@ -231,7 +232,7 @@ li_status li_api_code_open(li_api *api, const char *sha256, size_t len, li_api_c
     if (!api || !sha256 || !out)
         return lii_is_null(err, "api, sha256 or code");
     snprintf(arn, sizeof arn, "%.*s", (int)(hash.len < sizeof arn ? hash.len : 0), hash.ptr);
-    if (strncmp(arn, "arn:", 4) == 0)
+    if (lii_looks_like_arn(arn, LI_Z))
         lii_layer_hash(api, arn, text);
     else
         snprintf(text, sizeof text, "%.47s", strlen(arn) < sizeof text ? arn : "");

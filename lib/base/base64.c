@@ -60,3 +60,16 @@ size_t lii_base64_read(const char *text, size_t len, char *out)
     }
     return n;
 }
+
+size_t lii_base64_read_lenient(char *text, size_t len)
+{
+    size_t i, n = 0;
+
+    for (i = 0; i < len && text[i] != '='; i++) {
+        char c = (char)(text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i]);
+
+        if (value(c) >= 0)
+            text[n++] = c;
+    }
+    return lii_base64_read(text, n - (n % 4 == 1), text);
+}

@@ -11,4 +11,8 @@ void lii_base64(lii_buf *out, const char *data, size_t len);
  * at all, which clients leave out; bits beyond the last byte are not looked at. SIZE_MAX: it is not base64. */
 size_t lii_base64_read(const char *text, size_t len, char *out);
 
+/* Decodes in place as Node's Buffer does, and returns the number of bytes. Both alphabets are accepted, other characters are skipped, and
+ * the first = ends the text. */
+size_t lii_base64_read_lenient(char *text, size_t len);
+
 #endif

@@ -1,4 +1,4 @@
-/* cold.h - a mark for what runs seldom in a file that is made fast: it is made small, and what calls it expects not to. */
+/* cold.h - marks a function that rarely runs, so that the compiler keeps it out of the hot path that calls it. */
 #ifndef LII_BASE_COLD_H
 #define LII_BASE_COLD_H
 

@@ -1,4 +1,4 @@
-/* crc.h - CRC sums: the CRC-32 of zlib and IEEE 802.3 in little code, and any of 32 bits for whoever has many bytes. */
+/* crc.h - the CRC-32 of zlib and IEEE 802.3, and a table-driven CRC of any 32-bit polynomial for large inputs. */
 #ifndef LII_BASE_CRC_H
 #define LII_BASE_CRC_H
 

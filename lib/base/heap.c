@@ -4,9 +4,6 @@
 
 #include <string.h>
 
-extern inline const lii_heap_entry *lii_heap_first(lii_heap *heap);
-extern inline li_status lii_heap_reserve(lii_heap *heap, size_t more);
-
 enum { WAYS = 4, FIRST_CAP = 64, LINE = 64 };
 enum { MANY = 1024, FEW = 32 };  /* from so many on the wheel is used; so few of a slot go into the heap at once */
 enum { BITS = 6, SLOTS = 1 << BITS, LEVELS = (64 + BITS - 1) / BITS };

@@ -54,12 +54,12 @@ typedef struct lii_heap_cursor {
 lii_heap_node *lii_heap_next(const lii_heap *heap, lii_heap_cursor *at);
 
 /* So that the next `more` inserts cannot fail. */
-inline li_status lii_heap_reserve(lii_heap *heap, size_t more)
+static inline li_status lii_heap_reserve(lii_heap *heap, size_t more)
 {
     return more <= heap->cap - heap->count ? LI_OK : lii_heap_grow(heap, more);
 }
 
-inline const lii_heap_entry *lii_heap_first(lii_heap *heap)      /* NULL when empty */
+static inline const lii_heap_entry *lii_heap_first(lii_heap *heap)      /* NULL when empty */
 {
     if (heap->near < heap->count)
         lii_heap_bring(heap);

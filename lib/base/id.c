@@ -4,6 +4,7 @@
 #include <lambdainvoke/types.h>
 
 #include "base/cold.h"
+#include "base/percent.h"
 #include "base/random.h"
 #include "base/slice.h"
 
@@ -51,17 +52,6 @@ void li_id_format(const li_id *id, char text[LI_ID_TEXT_SIZE])
     text[36] = '\0';
 }
 
-static LII_COLD int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
-
 LII_COLD int32_t li_id_parse(const char *text, size_t text_len, li_id *id)
 {
     li_slice s = lii_slice(text, text_len);
@@ -78,8 +68,8 @@ LII_COLD int32_t li_id_parse(const char *text, size_t text_len, li_id *id)
                 return LI_E_INVALID;
             continue;
         }
-        high = hex_digit(s.ptr[at]);
-        low = hex_digit(s.ptr[at + 1]);
+        high = lii_hex_digit(s.ptr[at]);
+        low = lii_hex_digit(s.ptr[at + 1]);
         if (high < 0 || low < 0)
             return LI_E_INVALID;
         read.bytes[n++] = (uint8_t)(high << 4 | low);

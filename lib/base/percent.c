@@ -1,36 +1,63 @@
-/* percent.c - text as it stands in URIs. */
+/* percent.c - percent-encoding; see percent.h. */
 #include "base/percent.h"
 
-static int hex(char c)
+void lii_percent_encode(lii_buf *out, li_slice text, const char *plain)
 {
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
-long lii_percent_decode(li_slice text, int plus_is_blank, char *out, size_t out_size)
-{
-    size_t i, n = 0;
+    static const char digits[] = "0123456789ABCDEF";
+    size_t i;
 
     for (i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
+        unsigned char c = (unsigned char)text.ptr[i];
 
-        if (c == '%') {
-            int high = text.len - i > 2 ? hex(text.ptr[i + 1]) : -1, low = text.len - i > 2 ? hex(text.ptr[i + 2]) : -1;
+        if ((c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c != 0 && strchr(plain, c))) {
+            lii_buf_add_byte(out, (char)(c == ' ' ? '+' : c));
+        } else {
+            const char escaped[3] = { '%', digits[c >> 4], digits[c & 15] };
 
-            if (high < 0 || low < 0 || high * 16 + low == 0)
-                return -1;
-            c = (char)(high * 16 + low);
-            i += 2;
-        } else if (c == '+' && plus_is_blank) {
-            c = ' ';
+            lii_buf_add(out, escaped, sizeof escaped);
         }
-        if (c == '\0' || n + 1 >= out_size)
+    }
+}
+
+/* The byte at *at, which is moved behind it. -1: a % that two hexadecimal digits do not follow. */
+static int next_byte(li_slice text, size_t *at, int plus_is_space)
+{
+    unsigned char c = (unsigned char)text.ptr[(*at)++];
+    int high, low;
+
+    if (c != '%')
+        return c == '+' && plus_is_space ? ' ' : c;
+    if (text.len - *at < 2 || (high = lii_hex_digit(text.ptr[*at])) < 0 || (low = lii_hex_digit(text.ptr[*at + 1])) < 0)
+        return -1;
+    *at += 2;
+    return high * 16 + low;
+}
+
+long lii_percent_decode(li_slice text, int plus_is_space, char *out, size_t out_size)
+{
+    size_t at = 0, n = 0;
+
+    while (at < text.len) {
+        int c = next_byte(text, &at, plus_is_space);
+
+        if (c <= 0 || n + 1 >= out_size)
             return -1;
-        out[n++] = c;
+        out[n++] = (char)c;
     }
     out[n] = '\0';
     return (long)n;
+}
+
+size_t lii_percent_decode_in(li_slice text, int flags, char *out)
+{
+    size_t at = 0, n = 0;
+
+    while (at < text.len) {
+        int c = next_byte(text, &at, flags & LII_PERCENT_PLUS);
+
+        if (c < 0 && flags & LII_PERCENT_STRICT)
+            return SIZE_MAX;
+        out[n++] = (char)(c < 0 ? '%' : c);
+    }
+    return n;
 }

@@ -1,5 +1,4 @@
-/* slice.h - text as pointer and length. Functions that are not static have one copy, in slice.c, for all files that are made
- * small; files that are made fast have them in place. */
+/* slice.h - text as a pointer and a length. */
 #ifndef LII_BASE_SLICE_H
 #define LII_BASE_SLICE_H
 
@@ -7,12 +6,12 @@
 
 #include <lambdainvoke/types.h>
 
-inline size_t lii_len(const char *text, size_t len)
+static inline size_t lii_len(const char *text, size_t len)
 {
     return text == NULL ? 0 : len == LI_Z ? strlen(text) : len;
 }
 
-inline li_slice lii_slice(const char *text, size_t len)
+static inline li_slice lii_slice(const char *text, size_t len)
 {
     li_slice s = { text, len };
 
@@ -32,19 +31,19 @@ static inline li_slice lii_piece(const char *text, size_t len)
 }
 
 /* A member of an options struct with its length measured. */
-inline li_slice lii_measured(li_slice s)
+static inline li_slice lii_measured(li_slice s)
 {
     return lii_slice(s.ptr, s.len);
 }
 
-inline int lii_slice_is(li_slice s, const char *text)
+static inline int lii_slice_is(li_slice s, const char *text)
 {
     size_t len = strlen(text);
 
     return s.len == len && (len == 0 || memcmp(s.ptr, text, len) == 0);
 }
 
-inline int lii_slice_equal(li_slice a, li_slice b)
+static inline int lii_slice_equal(li_slice a, li_slice b)
 {
     return a.len == b.len && (a.len == 0 || memcmp(a.ptr, b.ptr, a.len) == 0);
 }

@@ -3,13 +3,7 @@
 
 #include <string.h>
 
-static int digit_of(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c = (char)(c | 0x20);
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
+#include "base/percent.h"
 
 static int read_v4(const char *p, const char *end, lii_address *out)
 {
@@ -37,8 +31,8 @@ static const char *read_group(const char *p, const char *end, unsigned *group)
     int n;
 
     *group = 0;
-    for (n = 0; p < end && digit_of(*p) >= 0; p++, n++)
-        *group = *group << 4 | (unsigned)digit_of(*p);
+    for (n = 0; p < end && lii_hex_digit(*p) >= 0; p++, n++)
+        *group = *group << 4 | (unsigned)lii_hex_digit(*p);
     return n >= 1 && n <= 4 ? p : NULL;
 }
 
@@ -84,7 +78,7 @@ int lii_address_read(const char *text, size_t len, lii_address *out)
     size_t i;
 
     memset(out, 0, sizeof *out);
-    if (len < 2 || (digit_of(text[0]) < 0 && text[0] != ':'))
+    if (len < 2 || (lii_hex_digit(text[0]) < 0 && text[0] != ':'))
         return 0;
     for (i = 0; i < len && i < 5; i++) /* either sign stands within the first group */
         if (text[i] == ':')

@@ -1,4 +1,5 @@
 /* samples.c - rows found by name, their templates filled. */
+#include "base/distance.h"
 #include "base/md5.h"
 #include "samples/samples.h"
 
@@ -56,37 +57,13 @@ void li_event_sample_each(void (*each)(void *user, const li_sample_info *info), 
 
 /* ---- errors that say what would be right */
 
-/* How many bytes to add, drop or change to make one of the other. */
-static size_t distance(li_slice a, const char *b)
-{
-    size_t row[NAME_MAX_LEN + 1], n = strlen(b), i, k;
-
-    if (n > NAME_MAX_LEN || a.len > NAME_MAX_LEN)
-        return SIZE_MAX;
-    for (k = 0; k <= n; k++)
-        row[k] = k;
-    for (i = 1; i <= a.len; i++) {
-        size_t corner = row[0];
-
-        row[0] = i;
-        for (k = 1; k <= n; k++) {
-            size_t changed = corner + ((a.ptr[i - 1] | 0x20) != (b[k - 1] | 0x20));     /* SQS is sqs */
-
-            corner = row[k];
-            row[k] = row[k] < row[k - 1] ? row[k] + 1 : row[k - 1] + 1;
-            row[k] = changed < row[k] ? changed : row[k];
-        }
-    }
-    return row[n];
-}
-
 static li_status no_service(li_slice service, li_error *err)
 {
     const lii_sample_row *row, *near = NULL;
     size_t best = (service.len < 6 ? service.len / 2 : 3) + 1;      /* more changes make anything of it */
 
     for (row = next_row(NULL); row; row = next_row(row)) {
-        size_t d = distance(service, row->service);
+        size_t d = lii_edit_distance(service, lii_slice(row->service, LI_Z));
 
         if (d < best) {
             best = d;

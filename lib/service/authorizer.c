@@ -2,6 +2,7 @@
  * method that it is asked about (TRG-106). */
 #include <strings.h>
 
+#include "base/percent.h"
 #include "service/http.h"
 #include "service/iam.h"
 #include "service/quotas.h"

@@ -23,32 +23,6 @@ li_slice lii_http_header(const lii_http *h, const char *name)
     return none;
 }
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
-size_t lii_percent_decode_in(li_slice text, int plus_is_blank, char *room)
-{
-    size_t i, n = 0;
-
-    for (i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
-
-        if (c == '%' && text.len - i >= 3 && hex_digit(text.ptr[i + 1]) >= 0 && hex_digit(text.ptr[i + 2]) >= 0) {
-            room[n++] = (char)(hex_digit(text.ptr[i + 1]) * 16 + hex_digit(text.ptr[i + 2]));
-            i += 2;
-        } else {
-            room[n++] = c == '+' && plus_is_blank ? ' ' : c;
-        }
-    }
-    return n;
-}
-
 /* ---- one block for everything */
 
 static li_slice put(char **to, li_slice text)

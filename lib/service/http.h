@@ -38,8 +38,6 @@ li_status lii_http_read(lii_occurrence *o, li_error *err);
 void lii_http_forget(lii_occurrence *o);
 li_slice lii_http_header(const lii_http *h, const char *name);          /* the first; empty: not there */
 int lii_same_text(li_slice a, const char *b);                           /* letters of either case */
-/* Percent-decoded into room (as long as text): its length. plus_is_blank: also + is decoded. A bad escape stays. */
-size_t lii_percent_decode_in(li_slice text, int plus_is_blank, char *room);
 
 /* ---- http_route.c: pure */
 /* 1: the route's pattern ("/a/{id}/{proxy+}") takes the path; rank is larger the more special it is. */

@@ -2,6 +2,8 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/hash.h"
+#include "base/percent.h"
 #include "base/time.h"
 #include "service/http_write.h"
 
@@ -98,13 +100,12 @@ static void write_part_id(lii_json_writer *w, const li_trigger *t, const char *m
 {
     static const char signs[] = "abcdefghijklmnopqrstuvwxyz0123456789";
     li_slice names[2] = { lii_option_text(t, "apiId"), lii_option_text(t, option) };
-    uint64_t hash = UINT64_C(14695981039346656037);
+    uint64_t hash = LII_FNV_START;
     char id[6];
-    size_t i, k;
+    size_t i;
 
     for (i = 0; i < 2; i++)
-        for (k = 0; k <= names[i].len; k++)      /* the sign behind a name keeps it from the next */
-            hash = (hash ^ (unsigned char)(k < names[i].len ? names[i].ptr[k] : '/')) * UINT64_C(1099511628211);
+        hash = lii_fnv(lii_fnv(hash, names[i]), LII_S("/"));
     for (i = 0; i < sizeof id; i++, hash /= sizeof signs - 1)
         id[i] = signs[hash % (sizeof signs - 1)];
     lii_json_member_string(w, member, id, sizeof id);

@@ -1,4 +1,5 @@
 /* http_route.c - paths against routes: exact before {name} before {proxy+} (TRG-102). Pure. */
+#include "base/percent.h"
 #include "service/http.h"
 
 /* The next part of a path between slashes; 0 at the end. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/percent.h"
 #include "base/random.h"
 
 enum { NAME_MAX_LEN = 256 };
@@ -157,9 +158,9 @@ void lii_http_decode_query(const lii_http *h, lii_query_list *q, lii_buf *event)
     }
     to = q->room.data;
     for (i = 0; i < h->n_parameters; i++) {
-        q->list[i].name = lii_slice(to, lii_percent_decode_in(h->parameters[i].name, 1, to));
+        q->list[i].name = lii_slice(to, lii_percent_decode_in(h->parameters[i].name, LII_PERCENT_PLUS, to));
         to += q->list[i].name.len;
-        q->list[i].value = lii_slice(to, lii_percent_decode_in(h->parameters[i].value, 1, to));
+        q->list[i].value = lii_slice(to, lii_percent_decode_in(h->parameters[i].value, LII_PERCENT_PLUS, to));
         to += q->list[i].value.len;
     }
     q->n = h->n_parameters;

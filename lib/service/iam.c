@@ -3,6 +3,7 @@
 
 #include <lambdainvoke/services.h>
 
+#include "base/format/names.h"
 #include "service/http.h"
 
 enum { ROLES_MAX = 10000, ARN_MAX = 2048, DOCUMENT_MAX = 10240 };
@@ -105,7 +106,7 @@ static li_status roles_of(li_engine *engine, roles **r, li_error *err)
 
 static li_status check(li_slice arn, li_slice document, li_error *err)
 {
-    if (arn.len < 5 || arn.len > ARN_MAX || memcmp(arn.ptr, "arn:", 4) != 0)
+    if (arn.len < 5 || arn.len > ARN_MAX || !lii_looks_like_arn(arn.ptr, arn.len))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_ROLE, arn.ptr, arn.len, "a role is named by an ARN of up to %d bytes", (int)ARN_MAX);
     if (document.len > DOCUMENT_MAX)
         return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_ROLE, arn.ptr, arn.len, "a role's policy has at most %d bytes", (int)DOCUMENT_MAX);

@@ -1,5 +1,6 @@
 /* logs_filter.c - filter patterns: terms, JSON selectors, space-delimited fields (TRG-70). The pattern is read anew for each
  * message; nothing is compiled, nothing is allocated, brackets nest up to a limit. */
+#include "base/crc.h"
 #include "service/logs.h"
 #include "service/number.h"
 
@@ -436,20 +437,6 @@ int lii_log_pattern_takes(li_slice pattern, li_slice message, li_slice *names, l
 
 /* ---- gzip */
 
-static uint32_t crc_of(const char *data, size_t len)
-{
-    uint32_t crc = 0xFFFFFFFFu;
-    size_t i;
-    int k;
-
-    for (i = 0; i < len; i++) {
-        crc ^= (unsigned char)data[i];
-        for (k = 0; k < 8; k++)
-            crc = crc >> 1 ^ (crc & 1 ? 0xEDB88320u : 0);
-    }
-    return ~crc;
-}
-
 static void add_le(lii_buf *out, uint32_t number, int bytes)
 {
     for (; bytes > 0; bytes--, number >>= 8)
@@ -471,6 +458,6 @@ void lii_gzip_stored(lii_buf *out, const char *data, size_t len)
         lii_buf_add(out, data + at, n);
         at += n;
     } while (at < len);
-    add_le(out, crc_of(data, len), 4);
+    add_le(out, lii_crc32(data, len), 4);
     add_le(out, (uint32_t)len, 4);
 }

@@ -1,33 +1,21 @@
-/* logs_regex.c - regular expressions of filter patterns, as the guide of CloudWatch Logs has them: ASCII letters and digits, some
- * signs, classes, counts and alternatives, no brackets that group. All places of an expression are followed at once, byte by
- * byte: the time is bounded by their number times the length of the text, whatever the expression. Selection patterns of API
- * Gateway are read here, too: they take more signs, and the whole text or nothing. */
-#include <string.h>
-
+/* logs_regex.c - parses the regular expressions of CloudWatch Logs filter patterns into steps for base/regex.h. They have ASCII letters and
+ * digits, some punctuation, classes, counts and alternatives, but no groups. The selection patterns of API Gateway are parsed here too: they
+ * allow all punctuation, and must match the whole text. */
+#include "base/percent.h"
+#include "base/regex.h"
 #include "service/logs.h"
 
-enum { PLACES_MOST = 256, SETS_MOST = 128 };
-
-/* Bytes that a place takes. */
-typedef struct byte_set {
-    uint64_t bits[4];
-} byte_set;
-
-typedef struct place {
-    uint16_t end;                /* of its alternative: the place behind its last */
-    uint8_t set;
-    uint8_t flags;
-} place;
-
-enum { MAY_SKIP = 1, MAY_REPEAT = 2, AT_START = 4, AT_END = 8 };  /* the last two are the alternative's */
+/* An atom is one repetition of a character or a class, or the end of an alternative. It takes at most four steps. */
+enum { ATOMS_MOST = 256, STEPS_MOST = 4 * ATOMS_MOST + 2, SETS_MOST = 128 };
+enum { MAY_SKIP = 1, MAY_REPEAT = 2 };
 
 typedef struct regex {
     const char *p, *end;
-    const char *wrong;
-    int is_selection;            /* a selection pattern; else of a filter */
-    size_t n_places, n_sets;
-    place places[PLACES_MOST + 1];       /* an alternative ends with a place that takes nothing */
-    byte_set sets[SETS_MOST];
+    const char *wrong;           /* what was expected at p; NULL: no error so far */
+    int is_selection;            /* a selection pattern, and not a filter */
+    unsigned n_atoms, n_steps, n_sets;
+    lii_regex_step steps[STEPS_MOST];
+    lii_byte_set sets[SETS_MOST];
 } regex;
 
 static void *fail(regex *x, const char *what)
@@ -37,22 +25,6 @@ static void *fail(regex *x, const char *what)
     return NULL;
 }
 
-static void add(byte_set *set, unsigned from, unsigned to)
-{
-    for (; from <= to; from++)
-        set->bits[from / 64] |= UINT64_C(1) << (from & 63);
-}
-
-static int has(const byte_set *set, unsigned char c)
-{
-    return (int)(set->bits[c / 64] >> (c & 63) & 1);
-}
-
-static int hex_of(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 static int is_plain(const regex *x, char c)
 {
     if (x->is_selection)
@@ -60,32 +32,8 @@ static int is_plain(const regex *x, char c)
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c != '\0' && strchr(":_#=@/;,-", c));
 }
 
-static void add_class(byte_set *set, char c)
-{
-    byte_set class = { { 0, 0, 0, 0 } };
-    int i, is_not = c >= 'A' && c <= 'Z';
-
-    switch (c | 0x20) {
-    case 'd':
-        add(&class, '0', '9');
-        break;
-    case 's':
-        add(&class, '\t', '\r');
-        add(&class, ' ', ' ');
-        break;
-    default:
-        add(&class, '0', '9');
-        add(&class, 'a', 'z');
-        add(&class, 'A', 'Z');
-        add(&class, '_', '_');
-        break;
-    }
-    for (i = 0; i < 4; i++)
-        set->bits[i] |= is_not ? ~class.bits[i] : class.bits[i];
-}
-
 /* Behind a backslash: a class into the set, or one byte, which is given. -1: a class, or wrong. */
-static int read_escape(regex *x, byte_set *set)
+static int read_escape(regex *x, lii_byte_set *set)
 {
     char c;
 
@@ -94,14 +42,12 @@ static int read_escape(regex *x, byte_set *set)
         return -1;
     }
     c = *x->p++;
-    if (c != '\0' && strchr("dDsSwW", c)) {
-        add_class(set, c);
+    if (lii_byte_set_add_class(set, c))
         return -1;
-    }
     if (x->is_selection && (c == 'n' || c == 'r' || c == 't'))
         return c == 'n' ? '\n' : c == 'r' ? '\r' : '\t';
     if (c == 'x') {
-        int high = x->end - x->p >= 2 ? hex_of(x->p[0]) : -1, low = high >= 0 ? hex_of(x->p[1]) : -1;
+        int high = x->end - x->p >= 2 ? lii_hex_digit(x->p[0]) : -1, low = high >= 0 ? lii_hex_digit(x->p[1]) : -1;
 
         if (low < 0) {
             fail(x, "two hexadecimal digits");
@@ -118,7 +64,7 @@ static int read_escape(regex *x, byte_set *set)
 }
 
 /* One byte of a list, or a class of it (-1). */
-static int read_listed(regex *x, byte_set *set)
+static int read_listed(regex *x, lii_byte_set *set)
 {
     char c = *x->p++;
 
@@ -133,9 +79,9 @@ static int read_listed(regex *x, byte_set *set)
 }
 
 /* [abc], [^a-z]: x->p is behind the bracket. */
-static void read_list(regex *x, byte_set *set)
+static void read_list(regex *x, lii_byte_set *set)
 {
-    int is_not = x->p < x->end && *x->p == '^', from, to, i;
+    int is_not = x->p < x->end && *x->p == '^', from, to;
 
     x->p += is_not;
     do {
@@ -152,11 +98,11 @@ static void read_list(regex *x, byte_set *set)
                 fail(x, "a range that goes up");
         }
         if (from >= 0 && !x->wrong)
-            add(set, (unsigned)from, (unsigned)to);
+            lii_byte_set_add(set, (unsigned)from, (unsigned)to);
     } while (!x->wrong && (x->p == x->end || *x->p != ']'));
     x->p += !x->wrong;
-    for (i = 0; is_not && i < 4; i++)
-        set->bits[i] = ~set->bits[i];
+    if (is_not)
+        lii_byte_set_invert(set);
 }
 
 /* The one bracket that selection patterns have: what a dot takes, and the ends of lines that it does not. x->p is behind it then. */
@@ -176,8 +122,8 @@ static int read_any(regex *x)
     return 0;
 }
 
-/* What one place takes. */
-static void read_set(regex *x, byte_set *set)
+/* The bytes of one atom. */
+static void read_set(regex *x, lii_byte_set *set)
 {
     char c;
     int byte;
@@ -197,9 +143,9 @@ static void read_set(regex *x, byte_set *set)
     } else if (c == '\\') {
         byte = read_escape(x, set);
         if (byte >= 0)
-            add(set, (unsigned)byte, (unsigned)byte);
+            lii_byte_set_add(set, (unsigned)byte, (unsigned)byte);
     } else if (is_plain(x, c)) {
-        add(set, (unsigned char)c, (unsigned char)c);
+        lii_byte_set_add(set, (unsigned char)c, (unsigned char)c);
     } else {
         x->p--;
         fail(x, x->is_selection ? "ASCII and operators, no brackets but (.|\\n); what is none of these behind a backslash"
@@ -214,7 +160,7 @@ static unsigned read_count(regex *x)
     if (x->p == x->end || *x->p < '0' || *x->p > '9')
         fail(x, "a count");
     for (; x->p < x->end && *x->p >= '0' && *x->p <= '9'; x->p++)
-        if (n <= PLACES_MOST)
+        if (n <= ATOMS_MOST)
             n = n * 10 + (unsigned)(*x->p - '0');
     return n;
 }
@@ -243,20 +189,36 @@ static void read_times(regex *x, unsigned *least, unsigned *most)
     x->p += !x->wrong;
 }
 
-static void put(regex *x, size_t set, unsigned flags)
+static unsigned emit(regex *x, int kind, unsigned set, unsigned next, unsigned other)
 {
-    if (x->n_places == PLACES_MOST) {
+    x->steps[x->n_steps] = (lii_regex_step){ (uint16_t)kind, (uint16_t)set, (uint16_t)next, (uint16_t)other };
+    return x->n_steps++;
+}
+
+static int has_room(regex *x)
+{
+    if (x->n_atoms++ >= ATOMS_MOST)
         fail(x, "a simpler expression: counts multiply what they count");
+    return !x->wrong;
+}
+
+static void put(regex *x, unsigned set, unsigned flags)
+{
+    unsigned first = x->n_steps;
+
+    if (!has_room(x))
         return;
-    }
-    x->places[x->n_places].set = (uint8_t)set;
-    x->places[x->n_places++].flags = (uint8_t)flags;
+    if (flags & MAY_SKIP)
+        emit(x, LII_REGEX_FORK, 0, first + 1, first + (flags & MAY_REPEAT ? 3 : 2));
+    emit(x, LII_REGEX_TAKE, set, 0, 0);
+    if (flags & MAY_REPEAT)
+        emit(x, LII_REGEX_FORK, 0, x->n_steps - 1, x->n_steps + 1);
 }
 
 static void read_piece(regex *x)
 {
     unsigned least, most, i;
-    size_t set = x->n_sets;
+    unsigned set = x->n_sets;
 
     if (set == SETS_MOST) {
         fail(x, "a shorter expression");
@@ -274,32 +236,30 @@ static void read_piece(regex *x)
         put(x, set, MAY_SKIP);
 }
 
+/* An alternative begins with a fork to the next one. */
 static void read_alternative(regex *x)
 {
-    size_t first = x->n_places, i;
-    unsigned bounds = 0;
+    unsigned fork = emit(x, LII_REGEX_FORK, 0, x->n_steps + 1, x->n_steps + 1), first = x->n_atoms;
+    int has_begin = x->p < x->end && *x->p == '^', has_end;
 
-    if (x->p < x->end && *x->p == '^') {
-        bounds |= AT_START;
-        x->p++;
-    }
+    x->p += has_begin;
+    if (has_begin)
+        emit(x, LII_REGEX_BEGIN, 0, 0, 0);
     while (!x->wrong && x->p < x->end && *x->p != '|' && *x->p != '$')
         read_piece(x);
-    if (x->p < x->end && *x->p == '$' && !x->wrong) {
-        bounds |= AT_END;
-        x->p++;
-        if (x->p < x->end && *x->p != '|')
-            fail(x, "nothing behind the $ but another alternative");
-    }
-    if (!x->wrong && x->n_places == first && bounds != (AT_START | AT_END)) /* ^$ is an empty text */
+    has_end = !x->wrong && x->p < x->end && *x->p == '$';
+    x->p += has_end;
+    if (has_end && x->p < x->end && *x->p != '|')
+        fail(x, "nothing behind the $ but another alternative");
+    if (x->n_atoms == first && !(has_begin && has_end)) /* ^$ is an empty text */
         fail(x, "an expression");
-    put(x, 0, 0);
-    if (x->is_selection)
-        bounds = AT_START | AT_END;
-    for (i = first; i < x->n_places; i++) {
-        x->places[i].end = (uint16_t)(x->n_places - 1);
-        x->places[i].flags |= (uint8_t)bounds;
-    }
+    if (!has_room(x))
+        return;
+    if (has_end || x->is_selection)
+        emit(x, LII_REGEX_END, 0, 0, 0);
+    emit(x, LII_REGEX_MATCH, 0, 0, 0);
+    if (x->p < x->end)
+        x->steps[fork].other = (uint16_t)x->n_steps;
 }
 
 static void read_all(regex *x, li_slice text, int is_selection)
@@ -308,7 +268,7 @@ static void read_all(regex *x, li_slice text, int is_selection)
     x->p = text.ptr;
     x->end = text.ptr + text.len;
     x->wrong = NULL;
-    x->n_places = x->n_sets = 0;
+    x->n_atoms = x->n_steps = x->n_sets = 0;
     read_alternative(x);
     while (!x->wrong && x->p < x->end) {
         x->p++; /* the bar */
@@ -335,59 +295,13 @@ const char *lii_selection_check(li_slice text, size_t *at)
     return check(text, 1, at);
 }
 
-/* The place is reached, and what may be skipped from there. 1: an alternative has been found. */
-static int reach(const regex *x, unsigned char *on, size_t i, int is_end)
-{
-    while (!on[i]) {
-        on[i] = 1;
-        if (i == x->places[i].end)
-            return !(x->places[i].flags & AT_END) || is_end;
-        if (!(x->places[i].flags & MAY_SKIP))
-            break;
-        i++;
-    }
-    return 0;
-}
-
-/* The places where alternatives begin. */
-static int reach_beginnings(const regex *x, unsigned char *on, int is_start, int is_end)
-{
-    size_t i;
-
-    for (i = 0; i < x->n_places; i = (size_t)x->places[i].end + 1)
-        if ((is_start || !(x->places[i].flags & AT_START)) && reach(x, on, i, is_end))
-            return 1;
-    return 0;
-}
-
 static int takes(li_slice text, int is_selection, li_slice message)
 {
-    unsigned char on[2][PLACES_MOST + 1];
-    size_t at, i;
+    uint32_t scratch[LII_REGEX_SCRATCH(STEPS_MOST)];
     regex x;
 
     read_all(&x, text, is_selection);
-    if (x.wrong)
-        return 0;
-    memset(on[0], 0, x.n_places);
-    if (reach_beginnings(&x, on[0], 1, message.len == 0))
-        return 1;
-    for (at = 0; at < message.len; at++) {
-        const unsigned char *now = on[at & 1];
-        unsigned char *next = on[~at & 1];
-        int is_end = at + 1 == message.len;
-
-        memset(next, 0, x.n_places);
-        for (i = 0; i < x.n_places; i++) {
-            if (!now[i] || i == x.places[i].end || !has(&x.sets[x.places[i].set], (unsigned char)message.ptr[at]))
-                continue;
-            if (reach(&x, next, i + 1, is_end) || (x.places[i].flags & MAY_REPEAT && reach(&x, next, i, is_end)))
-                return 1;
-        }
-        if (reach_beginnings(&x, next, 0, is_end))
-            return 1;
-    }
-    return 0;
+    return !x.wrong && lii_regex_matches(&(lii_regex){ x.steps, x.sets, x.n_steps, !is_selection, 0 }, message, scratch);
 }
 
 int lii_log_regex_takes(li_slice text, li_slice message)

@@ -1,6 +1,7 @@
 /* scheduler.c - EventBridge Scheduler: schedules in groups, with zones and windows, and an input of their own (TRG-60..67). */
 #include <stdio.h>
 
+#include "base/random.h"
 #include "base/time.h"
 #include "service/quotas.h"
 #include "service/target.h"
@@ -58,15 +59,10 @@ static li_status check(const li_trigger *mine, const li_trigger *other, li_error
 /* The id of an attempt: 16 hexadecimal digits. */
 static void execution_id(const lii_occurrence *o, char out[17])
 {
-    static const char digits[] = "0123456789abcdef";
-    int i;
+    li_id id = o->ids[1];
 
-    for (i = 0; i < 8; i++) {
-        uint8_t byte = (uint8_t)(o->ids[1].bytes[i] ^ (i == 7 ? o->attempt : 0));
-
-        out[2 * i] = digits[byte >> 4];
-        out[2 * i + 1] = digits[byte & 15];
-    }
+    id.bytes[7] ^= (uint8_t)o->attempt;
+    lii_id_hex(id.bytes, 8, out);
     out[16] = '\0';
 }
 

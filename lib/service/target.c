@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "base/format/names.h"
+
 /* Doubling from a second, as the guide's "exponential back off"; it gives no figures. With this cap 185 attempts take the
  * 24 hours that it names. */
 enum { FIRST_MS = 1000, LAST_MS = 480000 };
@@ -73,7 +75,7 @@ const char *lii_service_target_error(li_status status)
 
 static void target_arn(const li_trigger *t, char *out, size_t size)
 {
-    if (t->function.len > 4 && memcmp(t->function.ptr, "arn:", 4) == 0)
+    if (lii_looks_like_arn(t->function.ptr, t->function.len))
         snprintf(out, size, "%.*s", (int)t->function.len, t->function.ptr);
     else
         snprintf(out, size, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(t->engine),

@@ -1,4 +1,5 @@
 /* call.c - the calls that a template comes to, and those that Lambda's own resources make. */
+#include "base/format/names.h"
 #include "template/types.h"
 
 lii_node *lii_call_add(li_template *t, lii_resource *r, const lii_node *at, const char *name)
@@ -108,10 +109,10 @@ lii_target lii_target_read(li_template *t, const lii_node *value)
 
     if (!lii_tree_is_scalar(value) || !value->text[0])
         return target;
-    if (strncmp(value->text, "arn:", 4) == 0 && (strstr(value->text, ":sqs:") || strstr(value->text, ":sns:")))
+    if (lii_arn_is_of(value->text, LI_Z, "sqs") || lii_arn_is_of(value->text, LI_Z, "sns"))
         target.place = value->text;
     text = strstr(value->text, ":function:");
-    if (!text && (strncmp(value->text, "arn:", 4) == 0 || strchr(value->text, '/')))
+    if (!text && (lii_looks_like_arn(value->text, LI_Z) || strchr(value->text, '/')))
         return target;
     text = text ? text + 10 : value->text;
     end = text + strcspn(text, "/");
@@ -126,7 +127,7 @@ lii_target lii_target_read(li_template *t, const lii_node *value)
 
 lii_target lii_target_of(li_template *t, lii_resource *function)
 {
-    lii_target target = { function, lii_name(t, function), function->alias, NULL };
+    lii_target target = { function, lii_resource_name(t, function), function->alias, NULL };
 
     return target;
 }
@@ -184,7 +185,7 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
     const char *dead = lii_tree_text(lii_value_get(t, properties, "DeadLetterQueue"), "TargetArn");      /* as SAM calls it */
     size_t i;
 
-    lii_tree_put_text(&t->tree, input, "FunctionName", lii_name(t, r));
+    lii_tree_put_text(&t->tree, input, "FunctionName", lii_resource_name(t, r));
     for (i = 0; i < sizeof same / sizeof same[0]; i++)
         lii_copy(t, input, NULL, properties, same[i]);
     if (dead)
@@ -197,7 +198,7 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
     lii_call_set_code(t, code);
     if (lii_tree_get(properties, "ReservedConcurrentExecutions")) {
         input = lii_call_add(t, r, lii_tree_get(properties, "ReservedConcurrentExecutions"), "PutFunctionConcurrency");
-        lii_tree_put_text(&t->tree, input, "FunctionName", lii_name(t, r));
+        lii_tree_put_text(&t->tree, input, "FunctionName", lii_resource_name(t, r));
         lii_copy(t, input, NULL, properties, "ReservedConcurrentExecutions");
     }
 }

@@ -1,17 +1,12 @@
-/* expression.c - the regular expressions of AllowedPattern. One becomes a program whose steps are followed all at once, character by character:
- * the time is bounded by their number times the length of the text, whatever the expression. */
+/* expression.c - parses the regular expression of a parameter's AllowedPattern into steps for base/regex.h. Characters beyond ASCII are not
+ * told apart: a step takes all of them or none. */
 #include "template/sheet.h"
 
 #include <stdlib.h>
 
-enum { STEPS_MAX = 10000, WORK_MAX = 100000, DEPTH_MAX = 100 };
-enum { TAKE, FORK, BEGIN, END, DONE }; /* kinds of steps */
+#include "base/regex.h"
 
-/* ASCII characters that a step takes, and whether it takes all others. */
-typedef struct step {
-    uint64_t set[2];
-    int takes_others, kind, next, other;         /* FORK: to both; next of all others: the one behind it, if 0 */
-} step;
+enum { STEPS_MAX = 10000, WORK_MAX = 100000, DEPTH_MAX = 100 };
 
 static int is_beyond_ascii(char c)
 {
@@ -20,7 +15,8 @@ static int is_beyond_ascii(char c)
 
 typedef struct reader {
     const char *c;
-    step *steps;
+    lii_regex_step *steps;
+    lii_byte_set *sets;                          /* one for each step */
     int n, work, depth, is_odd;                  /* is_odd: it has what is not known here, or is too long */
 } reader;
 
@@ -30,47 +26,28 @@ static int add(reader *r, int kind)
         r->is_odd = 1;
     if (r->is_odd)
         return 0;
-    memset(&r->steps[r->n], 0, sizeof *r->steps);
-    r->steps[r->n].kind = kind;
+    memset(&r->sets[r->n], 0, sizeof *r->sets);
+    r->steps[r->n] = (lii_regex_step){ (uint16_t)kind, (uint16_t)r->n, 0, 0 };
     return r->n++;
 }
 
-static void put(step *s, int from, int to)
+static void aim(reader *r, int fork, int next, int other)
 {
-    for (; from <= to; from++)
-        s->set[from >> 6] |= UINT64_C(1) << (from & 63);
+    r->steps[fork].next = (uint16_t)next;
+    r->steps[fork].other = (uint16_t)other;
 }
 
-static void invert(step *s)
+static void put(lii_byte_set *s, int from, int to)
 {
-    s->set[0] = ~s->set[0];
-    s->set[1] = ~s->set[1];
-    s->takes_others = !s->takes_others;
+    lii_byte_set_add(s, (unsigned)from, (unsigned)to);
 }
 
 /* What stands behind a backslash: a class, or the sign itself. */
-static void put_escaped(reader *r, step *s, char c)
+static void put_escaped(reader *r, lii_byte_set *s, char c)
 {
-    step class = { { 0, 0 }, 0, 0, 0, 0 };
-
-    if (strchr("dDwWsS", c)) {
-        if (strchr("dDwW", c))
-            put(&class, '0', '9');
-        if (strchr("wW", c)) {
-            put(&class, 'a', 'z');
-            put(&class, 'A', 'Z');
-            put(&class, '_', '_');
-        }
-        if (strchr("sS", c)) {
-            put(&class, '\t', '\r');
-            put(&class, ' ', ' ');
-        }
-        if (c < 'a')
-            invert(&class);
-        s->set[0] |= class.set[0];
-        s->set[1] |= class.set[1];
-        s->takes_others |= class.takes_others;
-    } else if (strchr("tnrf", c))
+    if (lii_byte_set_add_class(s, c))
+        return;
+    if (strchr("tnrf", c))
         put(s, c == 't' ? '\t' : c == 'n' ? '\n' : c == 'r' ? '\r' : '\f', c == 't' ? '\t' : c == 'n' ? '\n' : c == 'r' ? '\r' : '\f');
     else if ((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '\0' || is_beyond_ascii(c))
         r->is_odd = 1;                           /* \1, \b, \p{L} */
@@ -79,7 +56,7 @@ static void put_escaped(reader *r, step *s, char c)
 }
 
 /* [a-z_] */
-static void read_set(reader *r, step *s)
+static void read_set(reader *r, lii_byte_set *s)
 {
     int is_not = *r->c == '^', is_first = 1;
 
@@ -93,7 +70,7 @@ static void read_set(reader *r, step *s)
         if (from == '[' || (from == '&' && *r->c == '&'))
             r->is_odd = 1;                       /* sets of sets */
         if (is_beyond_ascii(from))
-            s->takes_others = 1;
+            put(s, 0x80, 0xff);
         else if (*r->c == '-' && r->c[1] && r->c[1] != ']' && r->c[1] != '\\') {
             put(s, from, is_beyond_ascii(r->c[1]) ? 127 : r->c[1]);
             r->c += 2;
@@ -103,7 +80,7 @@ static void read_set(reader *r, step *s)
     r->is_odd |= *r->c != ']';
     r->c += *r->c == ']';
     if (is_not)
-        invert(s);
+        lii_byte_set_invert(s);
 }
 
 static void read_all(reader *r);
@@ -124,23 +101,23 @@ static void read_one(reader *r)
         return;
     }
     if (c == '^' || c == '$') {
-        add(r, c == '^' ? BEGIN : END);
+        add(r, c == '^' ? LII_REGEX_BEGIN : LII_REGEX_END);
         return;
     }
-    at = add(r, TAKE);
+    at = add(r, LII_REGEX_TAKE);
     if (c == '[')
-        read_set(r, &r->steps[at]);
+        read_set(r, &r->sets[at]);
     else if (c == '.') {
-        put(&r->steps[at], '\n', '\n');
-        invert(&r->steps[at]);
+        put(&r->sets[at], '\n', '\n');
+        lii_byte_set_invert(&r->sets[at]);
     } else if (c == '\\' && *r->c)
-        put_escaped(r, &r->steps[at], *r->c++);
+        put_escaped(r, &r->sets[at], *r->c++);
     else if (is_beyond_ascii(c)) {               /* of a sign beyond ASCII it is not looked which */
-        r->steps[at].takes_others = 1;
+        put(&r->sets[at], 0x80, 0xff);
         while ((*r->c & 0xc0) == 0x80)
             r->c++;
     } else
-        put(&r->steps[at], c, c);
+        put(&r->sets[at], c, c);
 }
 
 /* *, +, ?, {n}, {n,} or {n,m}; without one: once. */
@@ -183,24 +160,20 @@ static void read_counted(reader *r)
         read_one(r);
     }
     if (most < 0 && least > 0) {                 /* the last one again */
-        fork = add(r, FORK);
-        r->steps[fork].other = first;
-        r->steps[fork].next = fork + 1;
+        fork = add(r, LII_REGEX_FORK);
+        aim(r, fork, fork + 1, first);
     } else if (most < 0) {
-        fork = add(r, FORK);
+        fork = add(r, LII_REGEX_FORK);
         r->c = begin;
         read_one(r);
-        i = add(r, FORK);
-        r->steps[i].next = r->steps[i].other = fork;
-        r->steps[fork].next = fork + 1;
-        r->steps[fork].other = r->n;
+        aim(r, add(r, LII_REGEX_FORK), fork, fork);
+        aim(r, fork, fork + 1, r->n);
     }
     for (; i < most && !r->is_odd; i++) {
-        fork = add(r, FORK);
+        fork = add(r, LII_REGEX_FORK);
         r->c = begin;
         read_one(r);
-        r->steps[fork].next = fork + 1;
-        r->steps[fork].other = r->n;
+        aim(r, fork, fork + 1, r->n);
     }
     r->c = end;
 }
@@ -213,8 +186,8 @@ static void read_all(reader *r)
     if (++r->depth > DEPTH_MAX)
         r->is_odd = 1;
     while (!r->is_odd) {
-        fork = add(r, FORK);
-        r->steps[fork].next = r->steps[fork].other = fork + 1;
+        fork = add(r, LII_REGEX_FORK);
+        aim(r, fork, fork + 1, fork + 1);
         while (*r->c && *r->c != '|' && *r->c != ')' && !r->is_odd)
             read_counted(r);
         if (*r->c != '|' || r->is_odd)
@@ -224,79 +197,25 @@ static void read_all(reader *r)
             r->is_odd = 1;
             break;
         }
-        jumps[n_jumps++] = add(r, FORK);
-        r->steps[fork].other = r->n;
+        jumps[n_jumps++] = add(r, LII_REGEX_FORK);
+        aim(r, fork, fork + 1, r->n);
     }
-    while (n_jumps > 0 && !r->is_odd) {
-        r->steps[jumps[--n_jumps]].next = r->n;
-        r->steps[jumps[n_jumps]].other = r->n;
-    }
+    while (n_jumps > 0 && !r->is_odd)
+        aim(r, jumps[--n_jumps], r->n, r->n);
     r->depth--;
-}
-
-/* ---- a text */
-
-typedef struct places {
-    int *list, *seen;            /* seen: the turn in which a step was added last */
-    int n;
-} places;
-
-static void follow(const reader *r, places *p, int *stack, int first, int turn, int is_end)
-{
-    int n = 0, at;
-
-    stack[n++] = first;
-    while (n > 0) {
-        const step *s = &r->steps[at = stack[--n]];
-
-        if (p->seen[at] == turn)
-            continue;
-        p->seen[at] = turn;
-        if (s->kind == FORK) {
-            stack[n++] = s->next;
-            stack[n++] = s->other;
-        } else if ((s->kind == BEGIN && turn == 1) || (s->kind == END && is_end))
-            stack[n++] = at + 1;
-        else if (s->kind == TAKE || s->kind == DONE)
-            p->list[p->n++] = at;
-    }
 }
 
 int lii_expression_fits(li_template *t, const char *expression, const char *text)
 {
-    reader r = { expression, lii_tree_alloc(&t->tree, (STEPS_MAX + 1) * sizeof(step)), 0, 0, 0, 0 };
-    int *room, *stack, turn = 1, i;
-    places now, next;
+    reader r = { .c = expression };
 
+    r.steps = lii_tree_alloc(&t->tree, STEPS_MAX * sizeof *r.steps);
+    r.sets = lii_tree_alloc(&t->tree, STEPS_MAX * sizeof *r.sets);
     read_all(&r);
+    add(&r, LII_REGEX_END);
+    add(&r, LII_REGEX_MATCH);
     if (r.is_odd || *r.c)
         return -1;
-    r.steps[r.n].kind = DONE;
-    r.n++;
-    room = lii_tree_alloc(&t->tree, (size_t)r.n * 6 * sizeof *room);
-    now = (places){ room, room + r.n, 0 };
-    next = (places){ room + 2 * r.n, now.seen, 0 };
-    stack = room + 3 * r.n;                      /* each step puts two there at most */
-    follow(&r, &now, stack, 0, turn, *text == '\0');
-    while (*text && now.n > 0) {
-        unsigned char c = (unsigned char)*text++;
-        places old = now;
-
-        while (c >= 0x80 && (*text & 0xc0) == 0x80)
-            text++;
-        turn++;
-        next.n = 0;
-        for (i = 0; i < now.n; i++) {
-            const step *s = &r.steps[now.list[i]];
-
-            if (s->kind == TAKE && (c < 0x80 ? s->set[c >> 6] >> (c & 63) & 1 : (uint64_t)s->takes_others))
-                follow(&r, &next, stack, now.list[i] + 1, turn, *text == '\0');
-        }
-        now = next;
-        next = old;
-    }
-    for (i = 0; i < now.n; i++)
-        if (r.steps[now.list[i]].kind == DONE)
-            return *text == '\0';
-    return 0;
+    return lii_regex_matches(&(lii_regex){ r.steps, r.sets, (unsigned)r.n, 0, 1 }, lii_slice(text, LI_Z),
+                             lii_tree_alloc(&t->tree, LII_REGEX_SCRATCH((size_t)r.n) * sizeof(uint32_t)));
 }

@@ -30,7 +30,7 @@ lii_resource *lii_api_find(li_template *t, const char *id)
 {
     lii_resource *r;
 
-    for (r = t->resources; r && (!lii_is_api(r->type) || strcmp(lii_arn(t, "%l", lii_name(t, r)), id) != 0); r = r->next)
+    for (r = t->resources; r && (!lii_is_api(r->type) || strcmp(lii_resource_arn(t, "%l", lii_resource_name(t, r)), id) != 0); r = r->next)
         ;
     return r;
 }
@@ -47,7 +47,7 @@ static void find_stages(li_template *t)
         if (r->is_left_out || !strstr(r->type, "Api"))
             continue;
         p = lii_value(t, r->properties);
-        api = lii_is_api(r->type) ? lii_arn(t, "%l", lii_name(t, r)) : lii_tree_text(p, strncmp(r->type, "AWS::ApiGateway::", 17) == 0 ? "RestApiId" : "ApiId");
+        api = lii_is_api(r->type) ? lii_resource_arn(t, "%l", lii_resource_name(t, r)) : lii_tree_text(p, strncmp(r->type, "AWS::ApiGateway::", 17) == 0 ? "RestApiId" : "ApiId");
         name = lii_tree_text(p, "StageName");
         if (api && name && name[0] && !lii_tree_get(t->stages, api))
             lii_tree_put_text(&t->tree, t->stages, api, name);
@@ -120,12 +120,12 @@ static void open_method(li_template *t, lii_resource *r, const char *kind, const
 
     if (!strstr("get put post delete options head patch trace x-amazon-apigateway-any-method", method->key))
         return;
-    if (strcmp(kind, "apigw-rest") == 0 && lii_cors_mock(t, lii_arn(t, "%l", lii_name(t, r)), path->key, verb, integration))
+    if (strcmp(kind, "apigw-rest") == 0 && lii_cors_mock(t, lii_resource_arn(t, "%l", lii_resource_name(t, r)), path->key, verb, integration))
         return;
     if (strcmp(kind, "apigw-http") == 0 && strstr(path->key, "$default"))
-        lii_call_route(t, r, method, kind, lii_arn(t, "%l", lii_name(t, r)), NULL, "$default", &target);
+        lii_call_route(t, r, method, kind, lii_resource_arn(t, "%l", lii_resource_name(t, r)), NULL, "$default", &target);
     else
-        lii_call_route(t, r, method, kind, lii_arn(t, "%l", lii_name(t, r)), verb, path->key, &target);
+        lii_call_route(t, r, method, kind, lii_resource_arn(t, "%l", lii_resource_name(t, r)), verb, path->key, &target);
 }
 
 void lii_open_api(li_template *t, lii_resource *r, const char *kind, const lii_node *body)
@@ -157,7 +157,7 @@ static void socket_routes(li_template *t, lii_resource *r)
 
     for (route = lii_tree_is_map(routes) ? routes->first : NULL; route; route = route->next) {
         target = lii_target_read(t, lii_tree_get(route, "FunctionArn"));
-        socket_route(t, lii_call_route(t, r, route, "apigw-ws", lii_arn(t, "%l", r->id), NULL, route->key, &target), route, route, "IntegrationTimeout");
+        socket_route(t, lii_call_route(t, r, route, "apigw-ws", lii_resource_arn(t, "%l", r->id), NULL, route->key, &target), route, route, "IntegrationTimeout");
     }
 }
 
@@ -209,7 +209,7 @@ static const char *protocol_of(li_template *t, const lii_node *api, const char *
     lii_resource *r;
 
     for (r = lii_tree_is_scalar(api) ? t->resources : NULL; r; r = r->next)
-        if (strncmp(r->type, "AWS::ApiGatewayV2::Api", 22) == 0 && strcmp(lii_arn(t, "%l", lii_name(t, r)), api->text) == 0)
+        if (strncmp(r->type, "AWS::ApiGatewayV2::Api", 22) == 0 && strcmp(lii_resource_arn(t, "%l", lii_resource_name(t, r)), api->text) == 0)
             return lii_tree_is(lii_value_get(t, r->properties, "ProtocolType"), "WEBSOCKET") ? "apigw-ws" : "apigw-http";
     return strcmp(key, "$default") == 0 || strchr(key, ' ') ? "apigw-http" : "apigw-ws";
 }
@@ -234,7 +234,7 @@ static void api_of_v2(li_template *t, lii_resource *r)
     const char *key = lii_tree_text(p, "RouteKey");
 
     if (lii_tree_get(p, "Target"))                       /* quick create */
-        lii_call_route(t, r, r->at, "apigw-http", lii_arn(t, "%l", lii_name(t, r)), NULL, key ? key : "$default", &target);
+        lii_call_route(t, r, r->at, "apigw-http", lii_resource_arn(t, "%l", lii_resource_name(t, r)), NULL, key ? key : "$default", &target);
     lii_open_api(t, r, "apigw-http", lii_tree_get(p, "Body"));
 }
 

@@ -1,5 +1,6 @@
 /* mapping_check.c - the properties of an event source mapping are read as CreateEventSourceMapping reads them, by the same reader; what that
  * would answer is an error of the template, at the property that it names. A value that comes of a parameter is none: another can be given. */
+#include "base/format/names.h"
 #include "template/sheet.h"
 
 #include <cjson/cJSON.h>
@@ -60,15 +61,15 @@ static const char *members_of(const char *arn)
     static const struct {
         const char *service, *members;
     } known[] = {
-        { ":sqs:", " body messageId receiptHandle attributes messageAttributes md5OfBody md5OfMessageAttributes eventSource eventSourceARN awsRegion " },
-        { ":kinesis:", " data partitionKey sequenceNumber approximateArrivalTimestamp kinesisSchemaVersion encryptionType eventID eventName eventSource "
+        { "sqs", " body messageId receiptHandle attributes messageAttributes md5OfBody md5OfMessageAttributes eventSource eventSourceARN awsRegion " },
+        { "kinesis", " data partitionKey sequenceNumber approximateArrivalTimestamp kinesisSchemaVersion encryptionType eventID eventName eventSource "
                        "eventSourceARN eventVersion invokeIdentityArn awsRegion " },
-        { ":dynamodb:", " dynamodb eventID eventName eventSource eventSourceARN eventVersion userIdentity awsRegion " },
+        { "dynamodb", " dynamodb eventID eventName eventSource eventSourceARN eventVersion userIdentity awsRegion " },
     };
     size_t i;
 
     for (i = 0; arn && i < sizeof known / sizeof known[0]; i++)
-        if (strstr(arn, known[i].service))
+        if (lii_arn_is_of(arn, LI_Z, known[i].service))
             return known[i].members;
     return NULL;
 }
@@ -136,12 +137,12 @@ static void look_at_source(li_template *t, const lii_node *at, const lii_node *i
 
     if (!source && !lii_tree_get(input, "SelfManagedEventSource"))
         lii_wrong_at(t, at, "it needs EventSourceArn, or SelfManagedEventSource");
-    else if (arn && strncmp(arn, "arn:", 4) != 0)
+    else if (arn && !lii_looks_like_arn(arn, LI_Z))
         lii_say(t, !source->is_given, source, "\"%.200s\" is not the ARN of a source: !GetAtt NAME.Arn is, and !Ref is the URL of a queue or the name of a stream",
                 arn);
-    else if (arn && strstr(arn, ":dynamodb:") && !strstr(arn, "/stream/"))
+    else if (lii_arn_is_of(arn, LI_Z, "dynamodb") && !strstr(arn, "/stream/"))
         lii_say(t, !source->is_given, source, "this is the ARN of a table: that of its stream is !GetAtt NAME.StreamArn");
-    else if (arn && strstr(arn, ":sqs:") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 && !has_unknown(input) &&
+    else if (lii_arn_is_of(arn, LI_Z, "sqs") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 && !has_unknown(input) &&
              number_at(input, "MaximumBatchingWindowInSeconds") == 0)
         lii_say(t, !size->is_given, size, "a BatchSize over 10 needs MaximumBatchingWindowInSeconds: 1, or more");
     if (lii_tree_is_scalar(time) && time->kind == LII_NUMBER && number_at(input, "StartingPositionTimestamp") > MOST_SECONDS)

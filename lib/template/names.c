@@ -1,4 +1,5 @@
 /* names.c - references become local: what a resource is called here, and what Ref and GetAtt of it give. */
+#include "base/hash.h"
 #include "template/types.h"
 
 #include <ctype.h>
@@ -30,7 +31,7 @@ static const char *fill(li_template *t, const char *format, size_t len, const ch
     return out;
 }
 
-const char *lii_arn(li_template *t, const char *format, const char *name)
+const char *lii_resource_arn(li_template *t, const char *format, const char *name)
 {
     return fill(t, format, strlen(format), name);
 }
@@ -38,13 +39,10 @@ const char *lii_arn(li_template *t, const char *format, const char *name)
 /* CDK's ids can be longer than a name may be: the end becomes a sum of the whole. */
 static const char *shorten(li_template *t, const char *name)
 {
-    unsigned long long sum = 14695981039346656037u;
-    const char *c;
+    unsigned long long sum = lii_fnv(LII_FNV_START, lii_slice(name, LI_Z));
 
     if (strlen(name) <= FUNCTION_NAME_MAX)
         return name;
-    for (c = name; *c; c++)
-        sum = (sum ^ (unsigned char)*c) * 1099511628211u;
     return lii_tree_format(&t->tree, "%.*s-%012llx", FUNCTION_NAME_MAX - 13, name, sum & 0xffffffffffffu);
 }
 
@@ -74,7 +72,7 @@ static const char *find_name(li_template *t, lii_resource *r)
     return strcmp(r->of->name ? r->of->name : "", "FunctionName") == 0 && name == r->id ? shorten(t, name) : name;
 }
 
-const char *lii_name(li_template *t, lii_resource *r)
+const char *lii_resource_name(li_template *t, lii_resource *r)
 {
     if (r->name)
         return r->name;
@@ -108,7 +106,7 @@ static lii_node *pseudo(li_template *t, const char *id, const lii_node *at)
         return lii_tree_get(t->given, id);
     for (i = 0; i < sizeof known / sizeof known[0]; i++)
         if (strcmp(id, known[i].name) == 0)
-            return text_at(t, lii_arn(t, known[i].value, ""), at);
+            return text_at(t, lii_resource_arn(t, known[i].value, ""), at);
     return strcmp(id, "AWS::NotificationARNs") == 0 ? lii_tree_new(&t->tree, LII_LIST, NULL, at) : NULL;
 }
 
@@ -214,10 +212,10 @@ static int made_by_sam(li_template *t, const char *id, lii_resource *made)
     }
     if (maker->alias && (strcmp(rest, ".Alias") == 0 || strncmp(rest, "Alias", 5) == 0)) {
         made->type = "AWS::Lambda::Alias";
-        made->name = lii_tree_format(&t->tree, "%s:%s", lii_name(t, maker), maker->alias);
+        made->name = lii_tree_format(&t->tree, "%s:%s", lii_resource_name(t, maker), maker->alias);
     } else if (strcmp(rest, ".Version") == 0 || strncmp(rest, "Version", 7) == 0) {
         made->type = "AWS::Lambda::Version";
-        made->name = lii_tree_format(&t->tree, "%s:1", lii_name(t, maker));
+        made->name = lii_tree_format(&t->tree, "%s:1", lii_resource_name(t, maker));
     } else if (len > 5 && strcmp(id + len - 5, "Queue") == 0)
         made->type = "AWS::SQS::Queue";
     else if (len > 5 && strcmp(id + len - 5, "Topic") == 0)
@@ -256,12 +254,12 @@ static const char *consumer_arn(li_template *t, lii_resource *r)
 {
     const lii_node *stream = lii_value_get(t, r->properties, "StreamARN");
 
-    return lii_tree_format(&t->tree, "%s/consumer/%s:1", lii_tree_is_scalar(stream) ? stream->text : r->id, lii_name(t, r));
+    return lii_tree_format(&t->tree, "%s/consumer/%s:1", lii_tree_is_scalar(stream) ? stream->text : r->id, lii_resource_name(t, r));
 }
 
 static const char *ref_of(li_template *t, lii_resource *r)
 {
-    return strcmp(r->type, "AWS::Kinesis::StreamConsumer") == 0 ? consumer_arn(t, r) : lii_arn(t, r->of->ref, lii_name(t, r));
+    return strcmp(r->type, "AWS::Kinesis::StreamConsumer") == 0 ? consumer_arn(t, r) : lii_resource_arn(t, r->of->ref, lii_resource_name(t, r));
 }
 
 lii_node *lii_ref(li_template *t, const char *id, const lii_node *at)
@@ -321,7 +319,7 @@ lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, c
     const char *text;
 
     if (lii_resource_find(t, id) && made_by_sam(t, lii_tree_format(&t->tree, "%s.%s", id, attribute), &made) && made.type[0])
-        return text_at(t, lii_arn(t, made.of->ref, made.name), at);      /* FUNCTION.Alias */
+        return text_at(t, lii_resource_arn(t, made.of->ref, made.name), at);      /* FUNCTION.Alias */
     if (lii_resource_find(t, id) && strchr(attribute, '.') && (strncmp(attribute, "Alias.", 6) == 0 || strncmp(attribute, "Version.", 8) == 0)) {
         const char *dot = strchr(attribute, '.');
 
@@ -330,7 +328,7 @@ lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, c
     r = find_any(t, id, at, &made);
     if (!r)
         return lii_unknown(t, at, lii_tree_format(&t->tree, "%s.%s", id, attribute));
-    text = r->of ? find_attribute(t, r->of, attribute, lii_name(t, r)) : NULL;
+    text = r->of ? find_attribute(t, r->of, attribute, lii_resource_name(t, r)) : NULL;
     if (text && strcmp(attribute, "ConsumerARN") == 0)
         text = consumer_arn(t, r);
     if (text && strcmp(attribute, "ApiEndpoint") == 0 && lii_tree_is(lii_value_get(t, r->properties, "ProtocolType"), "WEBSOCKET"))

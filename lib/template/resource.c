@@ -69,7 +69,7 @@ static void make_rule(li_template *t, lii_resource *r)
 
     for (each = lii_tree_is_list(targets) ? targets->first : NULL; each; each = each->next) {
         target = target_at(t, each, "Arn");
-        lii_rule(t, r, each, lii_name(t, r), r->properties, &target, each);
+        lii_rule(t, r, each, lii_resource_name(t, r), r->properties, &target, each);
     }
 }
 
@@ -78,7 +78,7 @@ static void make_schedule(li_template *t, lii_resource *r)
     const lii_node *with = lii_value_get(t, r->properties, "Target");
     lii_target target = target_at(t, with, "Arn");
 
-    lii_schedule(t, r, r->at, lii_name(t, r), r->properties, &target, with);
+    lii_schedule(t, r, r->at, lii_resource_name(t, r), r->properties, &target, with);
 }
 
 /* What a bucket tells to functions: of AWS::S3::Bucket, or of the resource in which CDK keeps it, with the API's names. */
@@ -111,7 +111,7 @@ static void make_bucket(li_template *t, lii_resource *r)
     size_t i;
 
     for (i = 0; i < sizeof lists / sizeof lists[0]; i++)
-        notify(t, r, lii_name(t, r), lii_tree_get(configuration, lists[i]));
+        notify(t, r, lii_resource_name(t, r), lii_tree_get(configuration, lists[i]));
 }
 
 static void make_cdk_bucket(li_template *t, lii_resource *r)
@@ -150,7 +150,7 @@ static void make_topic(li_template *t, lii_resource *r)
         with = lii_tree_new(&t->tree, LII_MAP, NULL, each);
         lii_copy(t, with, NULL, each, "Protocol");
         lii_copy(t, with, NULL, each, "Endpoint");
-        lii_tree_put_text(&t->tree, with, "TopicArn", lii_arn(t, r->of->ref, lii_name(t, r)));
+        lii_tree_put_text(&t->tree, with, "TopicArn", lii_resource_arn(t, r->of->ref, lii_resource_name(t, r)));
         subscribe(t, r, each, with);
     }
 }
@@ -160,7 +160,7 @@ static void make_queue(li_template *t, lii_resource *r)
 {
     lii_node *input = lii_call_add(t, r, r->at, "CreateQueue");
 
-    lii_tree_put_text(&t->tree, input, "QueueName", lii_name(t, r));
+    lii_tree_put_text(&t->tree, input, "QueueName", lii_resource_name(t, r));
     lii_copy(t, input, NULL, r->properties, "VisibilityTimeout");
     lii_copy(t, input, NULL, r->properties, "DelaySeconds");
     lii_copy(t, input, NULL, r->properties, "RedrivePolicy");
@@ -171,7 +171,7 @@ static void make_layer(li_template *t, lii_resource *r)
 {
     lii_node *input = lii_call_add(t, r, r->at, "PublishLayerVersion"), *code = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
 
-    lii_tree_put_text(&t->tree, input, "LayerName", lii_name(t, r));
+    lii_tree_put_text(&t->tree, input, "LayerName", lii_resource_name(t, r));
     lii_copy(t, input, NULL, r->properties, "CompatibleRuntimes");
     lii_copy(t, code, "CodeUri", r->properties, "ContentUri");
     lii_copy(t, code, "Code", r->properties, "Content");
@@ -182,7 +182,7 @@ static void make_stream(li_template *t, lii_resource *r)
 {
     lii_node *input = lii_call_add(t, r, r->at, "CreateStream");
 
-    lii_tree_put_text(&t->tree, input, "StreamName", lii_name(t, r));
+    lii_tree_put_text(&t->tree, input, "StreamName", lii_resource_name(t, r));
     lii_copy(t, input, NULL, r->properties, "ShardCount");
 }
 
@@ -211,7 +211,7 @@ static void make_table(li_template *t, lii_resource *r)
     lii_node *input = lii_call_add(t, r, r->at, "CreateTable"), *stream;
     size_t i;
 
-    lii_tree_put_text(&t->tree, input, "TableName", lii_name(t, r));
+    lii_tree_put_text(&t->tree, input, "TableName", lii_resource_name(t, r));
     for (i = 0; i < sizeof same / sizeof same[0]; i++)
         lii_copy(t, input, NULL, r->properties, same[i]);
     if (strcmp(r->type, "AWS::Serverless::SimpleTable") == 0)
@@ -239,7 +239,7 @@ static void make_topic_rule(li_template *t, lii_resource *r)
 
     for (each = lii_tree_is_list(actions) ? actions->first : NULL; each; each = each->next) {
         target = target_at(t, lii_tree_get(each, "Lambda"), "FunctionArn");
-        lii_topic_rule(t, r, each, lii_name(t, r), payload, &target);
+        lii_topic_rule(t, r, each, lii_resource_name(t, r), payload, &target);
     }
 }
 
@@ -252,7 +252,7 @@ static void make_user_pool(li_template *t, lii_resource *r)
         if (strcmp(each->key, "KMSKeyID") == 0 || (strcmp(each->key, "PreTokenGeneration") == 0 && lii_tree_get(triggers, "PreTokenGenerationConfig")))
             continue;            /* the one says where, the other where and which version */
         target = lii_target_read(t, lii_tree_is_map(each) ? lii_tree_get(each, "LambdaArn") : each);
-        lii_user_pool(t, r, each, lii_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", r->id), each->key, triggers, &target);
+        lii_user_pool(t, r, each, lii_resource_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", r->id), each->key, triggers, &target);
     }
 }
 
@@ -266,7 +266,7 @@ static void make_target_group(li_template *t, lii_resource *r)
         target = target_at(t, each, "Id");
         o = lii_trigger(t, r, each, "alb", &target);
         if (o)
-            lii_tree_put_text(&t->tree, o, "targetGroup", lii_arn(t, r->of->ref, lii_name(t, r)));
+            lii_tree_put_text(&t->tree, o, "targetGroup", lii_resource_arn(t, r->of->ref, lii_resource_name(t, r)));
     }
 }
 

@@ -78,7 +78,7 @@ static void make_bucket(li_template *t, const lii_sam_event *e)
     lii_resource *bucket = referred(t, e, "Bucket", "AWS::S3::Bucket");
 
     if (bucket)
-        lii_bucket(t, e->function, e->at, lii_name(t, bucket), lii_tree_get(e->p, "Events"),
+        lii_bucket(t, e->function, e->at, lii_resource_name(t, bucket), lii_tree_get(e->p, "Events"),
                    lii_tree_get(lii_tree_get(lii_tree_get(e->p, "Filter"), "S3Key"), "Rules"), &e->target);
 }
 
@@ -92,7 +92,7 @@ static void make_user_pool(li_template *t, const lii_sam_event *e)
             continue;
         if (!lii_first(t, "trigger %s of %s", each->text, pool->id))
             lii_wrong_at(t, each, "%s has another %.100s already", pool->id, each->text);
-        lii_user_pool(t, e->function, e->at, lii_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", pool->id), each->text,
+        lii_user_pool(t, e->function, e->at, lii_resource_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", pool->id), each->text,
                       lii_value_get(t, pool->properties, "LambdaConfig"), &e->target);
     }
 }
@@ -119,7 +119,7 @@ static void make_topic(li_template *t, const lii_sam_event *e)
         lii_tree_put_text(&t->tree, lii_call_add(t, e->function, e->at, "CreateQueue"), "QueueName",
                           lii_tree_format(&t->tree, "%sQueue%s", e->name, is_fifo ? ".fifo" : ""));
     lii_tree_put_text(&t->tree, mapping, "EventSourceArn",
-                      queue ? queue : lii_arn(t, "arn:aws:sqs:%r:%a:%n", lii_tree_format(&t->tree, "%sQueue%s", e->name, is_fifo ? ".fifo" : "")));
+                      queue ? queue : lii_resource_arn(t, "arn:aws:sqs:%r:%a:%n", lii_tree_format(&t->tree, "%sQueue%s", e->name, is_fifo ? ".fifo" : "")));
     lii_tree_put(&t->tree, mapping, "BatchSize", lii_tree_new(&t->tree, LII_NUMBER, lii_tree_text(by, "BatchSize") ? lii_tree_text(by, "BatchSize") : "10", by));
     if (lii_tree_is(lii_tree_get(by, "Enabled"), "false"))
         lii_warn_at(t, lii_tree_get(by, "Enabled"), "AWS enables it all the same");

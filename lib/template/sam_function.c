@@ -215,7 +215,7 @@ void lii_sam_event_config(li_template *t, lii_resource *r, const lii_node *confi
     const lii_node *each;
     const char *place;
 
-    lii_tree_put_text(&t->tree, input, "FunctionName", lii_name(t, r));
+    lii_tree_put_text(&t->tree, input, "FunctionName", lii_resource_name(t, r));
     lii_tree_put_text(&t->tree, input, "Qualifier", r->alias);
     lii_copy(t, input, NULL, config, "MaximumEventAgeInSeconds");
     lii_copy(t, input, NULL, config, "MaximumRetryAttempts");
@@ -228,7 +228,7 @@ void lii_sam_event_config(li_template *t, lii_resource *r, const lii_node *confi
 
         place = lii_tree_text(each, "Destination");
         if (!place && type && (strcmp(type, "SQS") == 0 || strcmp(type, "SNS") == 0))    /* SAM makes one */
-            place = lii_arn(t, type[1] == 'Q' ? "arn:aws:sqs:%r:%a:%n" : "arn:aws:sns:%r:%a:%n",
+            place = lii_resource_arn(t, type[1] == 'Q' ? "arn:aws:sqs:%r:%a:%n" : "arn:aws:sns:%r:%a:%n",
                             lii_tree_format(&t->tree, "%sEventInvokeConfig%s%s", r->id, each->key, type[1] == 'Q' ? "Queue" : "Topic"));
         put = lii_tree_put_map(&t->tree, to, each->key);
         lii_tree_put_text(&t->tree, put, "Destination", place);
@@ -244,12 +244,12 @@ void lii_sam_function(li_template *t, lii_resource *r)
     lii_sam_check_function(t, r, p);
     lii_function(t, r, p);
     if (r->alias) {
-        lii_tree_put_text(&t->tree, lii_call_add(t, r, lii_tree_get(r->properties, "AutoPublishAlias"), "PublishVersion"), "FunctionName", lii_name(t, r));
-        lii_alias(t, r, lii_tree_get(r->properties, "AutoPublishAlias"), lii_name(t, r), r->alias, "1");
+        lii_tree_put_text(&t->tree, lii_call_add(t, r, lii_tree_get(r->properties, "AutoPublishAlias"), "PublishVersion"), "FunctionName", lii_resource_name(t, r));
+        lii_alias(t, r, lii_tree_get(r->properties, "AutoPublishAlias"), lii_resource_name(t, r), r->alias, "1");
     }
     if (r->alias && lii_tree_is_map(lii_tree_get(p, "ProvisionedConcurrencyConfig"))) {
         input = lii_call_add(t, r, lii_tree_get(p, "ProvisionedConcurrencyConfig"), "PutProvisionedConcurrencyConfig");
-        lii_tree_put_text(&t->tree, input, "FunctionName", lii_name(t, r));
+        lii_tree_put_text(&t->tree, input, "FunctionName", lii_resource_name(t, r));
         lii_tree_put_text(&t->tree, input, "Qualifier", r->alias);
         lii_copy(t, input, NULL, lii_tree_get(p, "ProvisionedConcurrencyConfig"), "ProvisionedConcurrentExecutions");
     }

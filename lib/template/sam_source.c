@@ -87,7 +87,7 @@ static int find_api(li_template *t, const lii_sam_event *e, const char *key, con
     const char *name = lii_tree_is_scalar(ref) ? ref->text : lii_tree_is_scalar(raw) && raw->kind != LII_NULL ? raw->text : NULL;
 
     *api = name ? lii_resource_find(t, name) : NULL;
-    *id = *api ? lii_arn(t, "%l", lii_name(t, *api)) : NULL;
+    *id = *api ? lii_resource_arn(t, "%l", lii_resource_name(t, *api)) : NULL;
     if (!raw || raw->kind == LII_NULL || (*api && strcmp((*api)->type, type) == 0) ||
         (name && (strcmp(name, "ServerlessRestApi") == 0 || strcmp(name, "ServerlessHttpApi") == 0)))
         return 1;

@@ -1,7 +1,7 @@
 /* say.c - what is said about a template: errors and warnings, each once, with its place and the word that was meant. */
+#include "base/distance.h"
 #include "template/sheet.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -63,43 +63,18 @@ void lii_say(li_template *t, int is_error, const lii_node *at, const char *forma
     t->n_errors += is_error != 0;
 }
 
-/* How many letters differ, upper and lower case being one; at most 9. */
-static int distance(const char *a, size_t a_len, const char *b, size_t b_len)
-{
-    unsigned char row[64];
-    size_t i, k;
-
-    if (a_len >= sizeof row || b_len >= sizeof row)
-        return 9;
-    for (k = 0; k <= b_len; k++)
-        row[k] = (unsigned char)k;
-    for (i = 1; i <= a_len; i++) {
-        unsigned char before = row[0], old, best;
-
-        row[0] = (unsigned char)i;
-        for (k = 1; k <= b_len; k++) {
-            old = row[k];
-            best = (unsigned char)(before + (tolower((unsigned char)a[i - 1]) != tolower((unsigned char)b[k - 1])));
-            best = best < old + 1 ? best : (unsigned char)(old + 1);
-            row[k] = best < row[k - 1] + 1 ? best : (unsigned char)(row[k - 1] + 1);
-            before = old;
-        }
-    }
-    return row[b_len] > 9 ? 9 : row[b_len];
-}
-
 const char *lii_mean(li_template *t, const char *word, const char *words, const lii_node *map)
 {
     const lii_node *each = lii_tree_is_map(map) ? map->first : NULL;
     size_t len = strlen(word), best_len = 0, n;
-    int best = len < 2 ? (int)len : len < 4 ? 2 : len < 8 ? 3 : 4, far;
+    size_t best = len < 2 ? len : len < 4 ? 2 : len < 8 ? 3 : 4, far;
     const char *found = NULL, *next;
 
     if (t->n_errors > 20)        /* whoever has so many is not helped by words, and waits for them */
         return "";
     for (next = words ? words : each ? each->key : ""; *next; next = words ? next + strcspn(next, " ") + strspn(next + strcspn(next, " "), " ") : each ? each->key : "") {
         n = words ? strcspn(next, " /") : strlen(next);
-        far = n > len + 4 || len > n + 4 ? 9 : distance(word, len, next, n);
+        far = n > len + 4 || len > n + 4 ? SIZE_MAX : lii_edit_distance(lii_piece(word, len), lii_piece(next, n));
         if (far < best) {
             best = far;
             found = next;

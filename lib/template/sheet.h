@@ -120,8 +120,8 @@ lii_node *lii_ref(li_template *t, const char *id, const lii_node *at);
 void lii_depend(li_template *t, const lii_node *on);             /* a name of DependsOn */
 lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, const lii_node *at);
 const struct lii_type *lii_type_find(const char *type);
-const char *lii_name(li_template *t, lii_resource *r);
-const char *lii_arn(li_template *t, const char *format, const char *name);
+const char *lii_resource_name(li_template *t, lii_resource *r);
+const char *lii_resource_arn(li_template *t, const char *format, const char *name);
 
 /* ---- keep.c */
 void lii_template_keep(li_template *t);  /* the last that is done with a template: its tree goes */

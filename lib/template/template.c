@@ -1,4 +1,5 @@
 /* template.c - a template is read: its sections in their order, then each resource; and what is said about it. */
+#include "base/format/names.h"
 #include "template/types.h"
 
 #include <stdlib.h>
@@ -136,7 +137,7 @@ static void check_function_name(li_template *t, lii_resource *r)
     const lii_node *given = lii_value_get(t, r->properties, "FunctionName");
     size_t len = lii_tree_is_scalar(given) && !given->is_unknown ? strlen(given->text) : 0;
 
-    if (len > 0 && strncmp(given->text, "arn:", 4) != 0 && !strstr(given->text, "{{") &&
+    if (len > 0 && !lii_looks_like_arn(given->text, LI_Z) && !strstr(given->text, "{{") &&
         (len > 64 || strspn(given->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len))
         lii_wrong_at(t, lii_tree_get(r->properties, "FunctionName"), "a function's name has up to 64 letters, digits, \"-\" and \"_\": not \"%.100s\"", given->text);
 }
@@ -169,7 +170,7 @@ static void read_resources(li_template *t)
             const char *name;
 
             t->where = r->id;
-            name = lii_name(t, r);
+            name = lii_resource_name(t, r);
             check_function_name(t, r);
             if (lii_tree_get(t->functions, name))
                 lii_wrong_at(t, r->at, "%s is called \"%.100s\", too", t->index[lii_tree_get(t->functions, name)->line]->id, name);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 
 enum { BLOCK = 65536, INDEXED = 16 };
 
@@ -112,11 +113,7 @@ lii_node *lii_tree_new(lii_tree *tree, lii_kind kind, const char *text, const li
 
 static unsigned hash_of(const char *key)
 {
-    unsigned hash = 2166136261u;
-
-    while (*key)
-        hash = (hash ^ (unsigned char)*key++) * 16777619u;
-    return hash;
+    return (unsigned)(lii_fnv(LII_FNV_START, lii_slice(key, LI_Z)) >> 16);
 }
 
 static void index_one(lii_node *map, lii_node *node)

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/format/names.h"
 #include "json/write.h"
 
 enum { DEPTH = 128, TEXT_MAX = 65536 };
@@ -102,7 +103,7 @@ static li_status check_text(const lii_field *f, li_slice text, li_error *err)
     if (f->choices && lii_word_place(f->choices, '|', text) < 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: \"%.*s\" is none of %.150s",
                          f->name, (int)(text.len < 40 ? text.len : 40), text.ptr, f->choices);
-    if (f->type == LII_FIELD_ARN && n > 0 && (n < 8 || memcmp(text.ptr, "arn:", 4) != 0))
+    if (f->type == LII_FIELD_ARN && n > 0 && (n < 8 || !lii_looks_like_arn(text.ptr, text.len)))
         return wrong(f, err, "it has to be an ARN");
     return LI_OK;
 }

@@ -1,4 +1,5 @@
 /* retry.c - when a service tries again what Lambda did not accept. */
+#include "base/backoff.h"
 #include "trigger/trigger.h"
 
 /* Statuses that a service sees as its own mistake: another try would end the same way. */
@@ -11,7 +12,7 @@ int lii_is_client_error(li_status status)
 int lii_service_wait(const lii_service_retry *retry, li_status status, uint32_t attempts, uint64_t age_ms,
                      uint64_t *wait_ms)
 {
-    uint64_t wait, done = attempts;      /* attempts made; the next is a retry numbered from 1 */
+    uint64_t done = attempts;            /* attempts made; the next is a retry numbered from 1 */
     size_t i;
 
     if (!retry || attempts == 0 || (lii_is_client_error(status) && !retry->is_forgiving))
@@ -23,9 +24,7 @@ int lii_service_wait(const lii_service_retry *retry, li_status status, uint32_t 
             done -= p->times;
             continue;
         }
-        for (wait = p->first_ms; --done > 0 && wait < p->last_ms;)
-            wait *= 2;
-        *wait_ms = wait < p->last_ms ? wait : p->last_ms;
+        *wait_ms = lii_backoff(p->first_ms, p->last_ms, done - 1);
         return retry->max_age_ms == 0 || (age_ms <= retry->max_age_ms && *wait_ms <= retry->max_age_ms - age_ms);
     }
     return 0;

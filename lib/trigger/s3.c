@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/options.h"
+#include "base/percent.h"
 #include "base/random.h"
 #include "base/time.h"
 #include "trigger/trigger.h"
@@ -42,32 +43,6 @@ static const struct extra {
 
 /* ---- filters */
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
-static size_t decode(const char *text, size_t len, char *out)
-{
-    size_t i, n = 0;
-
-    for (i = 0; i < len; i++) {
-        if (text[i] != '%') {
-            out[n++] = text[i] == '+' ? ' ' : text[i];
-            continue;
-        }
-        if (len - i < 3 || hex_digit(text[i + 1]) < 0 || hex_digit(text[i + 2]) < 0)
-            return SIZE_MAX;
-        out[n++] = (char)(hex_digit(text[i + 1]) * 16 + hex_digit(text[i + 2]));
-        i += 2;
-    }
-    return n;
-}
-
 static int starts_with(li_slice text, li_slice part)
 {
     return part.len <= text.len && (part.len == 0 || memcmp(text.ptr, part.ptr, part.len) == 0);
@@ -104,7 +79,7 @@ static li_status check_other(const li_trigger *mine, const li_trigger *other, li
 
 static li_status read_filter(li_slice given, const char *member, char *room, li_slice *out, li_error *err)
 {
-    size_t n = decode(given.ptr, given.len, room);
+    size_t n = lii_percent_decode_in(given, LII_PERCENT_PLUS | LII_PERCENT_STRICT, room);
 
     if (n == SIZE_MAX)
         return lii_option_wrong(member, err, "URL-encoded as keys are: %% is followed by two hexadecimal digits");
@@ -267,7 +242,7 @@ static void read_record(const lii_occurrence *o, li_s3_occurrence *s3)
         s3->version_id.ptr = NULL;
     if (lii_slice_is(s3->event_name, "s3:ObjectRemoved:DeleteObjects"))
         s3->event_name.len -= sizeof "Objects" - 1;
-    decoded = is_plain ? SIZE_MAX : decode(s3->key.ptr, s3->key.len, (char *)(uintptr_t)s3->key.ptr);
+    decoded = is_plain ? SIZE_MAX : lii_percent_decode_in(s3->key, LII_PERCENT_PLUS | LII_PERCENT_STRICT, (char *)(uintptr_t)s3->key.ptr);
     if (decoded != SIZE_MAX)
         s3->key.len = decoded;
 }
@@ -432,7 +407,7 @@ static void write_object(lii_json_writer *w, const lii_occurrence *o)
     char etag[32];
 
     go_on(w, "},\"object\":{\"key\":\"");
-    lii_url_encode(w->out, s3->key.ptr, s3->key.len);
+    lii_percent_encode(w->out, s3->key, LII_S3_KEY_PLAIN);
     go_on(w, "\"");
     w->needs_comma = 1;
     if (parts & LII_S3_HAS_SIZE)

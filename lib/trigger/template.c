@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/percent.h"
 #include "base/random.h"
 #include "base/slice.h"
 
@@ -15,34 +16,12 @@ typedef struct rendering {
 
 /* ---- changes of a text */
 
-void lii_url_encode(lii_buf *out, const char *text, size_t len)
-{
-    static const char hex[] = "0123456789ABCDEF";
-    size_t i;
-
-    for (i = 0; i < len; i++) {
-        char c = text[i];
-        unsigned char byte = (unsigned char)c;
-
-        if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
-            c == '.' || c == '*' || c == '/') {
-            lii_buf_add_byte(out, c);
-        } else if (c == ' ') {
-            lii_buf_add_byte(out, '+');
-        } else {
-            lii_buf_add_byte(out, '%');
-            lii_buf_add_byte(out, hex[byte >> 4]);
-            lii_buf_add_byte(out, hex[byte & 15]);
-        }
-    }
-}
-
 static void change(const rendering *r, const char *how, size_t how_len, li_slice text, lii_buf *out)
 {
     size_t i;
 
     if (how_len == 3 && memcmp(how, "url", 3) == 0) {
-        lii_url_encode(out, text.ptr, text.len);
+        lii_percent_encode(out, text, LII_S3_KEY_PLAIN);
     } else if (how_len == 6 && memcmp(how, "base64", 6) == 0) {
         lii_base64(out, text.ptr, text.len);
     } else if (how_len == 3 && memcmp(how, "md5", 3) == 0) {

@@ -29,6 +29,6 @@ void lii_template_render(const char *text, const lii_scope *scope, lii_buf *out)
 /* A text with ${NAME} in it, not JSON: appended unescaped. */
 void lii_template_text(const char *text, const lii_scope *scope, lii_buf *out);
 
-void lii_url_encode(lii_buf *out, const char *text, size_t len);     /* form values; / is kept */
+#define LII_S3_KEY_PLAIN "-_.*/ "       /* what S3 does not escape in the key of an event; for lii_percent_encode */
 
 #endif

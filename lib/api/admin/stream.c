@@ -6,6 +6,7 @@
 
 #include "api/request.h"
 #include "base/base64.h"
+#include "base/format/names.h"
 
 enum { SHARDS_MOST = 1000, KEY_MOST = 256, DATA_MOST = 10485760 };
 
@@ -60,7 +61,7 @@ static void list_logs(lii_request *request)
 
 static int is_log_of(const li_local_stream *stream)
 {
-    return strstr(li_local_stream_get_arn(stream), ":kafka:") != NULL;
+    return lii_arn_is_of(li_local_stream_get_arn(stream), LI_Z, "kafka");
 }
 
 /* shards 0: as many as it had last. A stream of the other kind that has the name is a conflict. NULL: answered. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/request.h"
+#include "base/format/names.h"
 
 /* Of a revision these operations speak in words of their own. */
 static void refuse(lii_request *request, li_status status, const li_error *err)
@@ -51,7 +52,7 @@ static const char *check_principal(lii_request *request, li_slice *principal, ch
         *principal = lii_slice(arn, LI_Z);
     }
     if (!text || !*text || strcmp(text, "*") == 0 || strstr(text, ".amazon") ||
-        strncmp(principal->ptr, "arn:", 4) == 0 || strpbrk(text, " \t\r\n"))
+        lii_looks_like_arn(principal->ptr, LI_Z) || strpbrk(text, " \t\r\n"))
         return NULL;
     return "The provided principal was invalid. Please check the principal and try again.";
 }

@@ -7,6 +7,7 @@
 #include "api/lambda/mapping.h"
 #include "api/lambda/tags.h"
 #include "base/error.h"
+#include "base/format/names.h"
 
 enum { TAGS_MAX = 50 };
 
@@ -100,7 +101,7 @@ static int read_resource(lii_request *request, li_function_info *info)
 {
     li_slice arn = request->parts[0];
 
-    if (arn.len < 4 || memcmp(arn.ptr, "arn:", 4) != 0) {
+    if (!lii_looks_like_arn(arn.ptr, arn.len)) {
         lii_reply_validation(request, "resource", arn.ptr, "Member must satisfy regular expression pattern: arn:(aws[a-zA-Z-]*):lambda:.*");
         return -1;
     }

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "api/url/url.h"
+#include "base/base64.h"
 #include "base/log.h"
 #include "json/plain.h"
 
@@ -191,35 +192,6 @@ const char *lii_url_head(lii_request *request, lii_json_value document, int32_t 
 
 /* ---- the body */
 
-static int digit(char c)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const char *at = c ? strchr(digits, c == '-' ? '+' : c == '_' ? '/' : c) : NULL;
-
-    return at ? (int)(at - digits) : -1;
-}
-
-/* Decode in place: both alphabets, what is foreign is skipped, = ends it (INV-530). */
-static size_t decode_lenient(char *text, size_t len)
-{
-    unsigned bits = 0, n_bits = 0;
-    size_t i, n = 0;
-
-    for (i = 0; i < len && text[i] != '='; i++) {
-        int d = digit(text[i]);
-
-        if (d < 0)
-            continue;
-        bits = bits << 6 | (unsigned)d;
-        n_bits += 6;
-        if (n_bits >= 8) {
-            n_bits -= 8;
-            text[n++] = (char)(bits >> n_bits & 0xff);
-        }
-    }
-    return n;
-}
-
 static const char *behind_string(const char *p, const char *end)
 {
     const unsigned char *at = (const unsigned char *)p + 1, *last = (const unsigned char *)end;
@@ -255,7 +227,7 @@ static void write_body(lii_buf *out, lii_json_value body, int is_base64)
     else if (body.type != LII_JSON_NONE && body.type != LII_JSON_NULL)
         add_compact(out, body.ptr, body.len);
     if (is_base64)
-        out->len = from + decode_lenient(out->data + from, out->len - from);
+        out->len = from + lii_base64_read_lenient(out->data + from, out->len - from);
 }
 
 /* What is no JSON was streamed, though the URL is not for streams (INV-553): of metadata with their mark only they are of use, all else is a

@@ -2,6 +2,7 @@
 #include <lambdainvoke/retry.h>
 
 #include "base/alloc.h"
+#include "base/backoff.h"
 #include "base/error.h"
 #include "base/options.h"
 
@@ -23,14 +24,7 @@ li_status li_retry_aws_options_init(li_retry_aws_options *options, size_t size)
 /* The guide gives both ends of the ladder (1 s, 5 min) and not its factor: doubling is our choice (INV-204). */
 static uint64_t ladder(const li_retry_aws_options *o, uint32_t failures)
 {
-    uint64_t wait = o->system_wait_ms;
-
-    while (--failures > 0) {
-        if (wait > o->system_cap_ms / 2)
-            return o->system_cap_ms;
-        wait *= 2;
-    }
-    return wait;
+    return failures > 1 ? lii_backoff(o->system_wait_ms, o->system_cap_ms, failures - 1) : o->system_wait_ms;
 }
 
 static uint64_t step(const li_retry_aws_options *o, uint32_t failures)

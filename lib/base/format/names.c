@@ -250,3 +250,15 @@ int lii_arn_parse(const char *text, size_t len, lii_arn *arn)
     }
     return arn->partition.len > 0 && arn->service.len > 0 && arn->resource.len > 0 ? 0 : -1;
 }
+
+int lii_arn_is_of(const char *text, size_t len, const char *service)
+{
+    lii_arn arn;
+
+    return text && lii_arn_parse(text, lii_len(text, len), &arn) == 0 && lii_slice_is(arn.service, service);
+}
+
+int lii_looks_like_arn(const char *text, size_t len)
+{
+    return text && len >= 4 && strncmp(text, "arn:", 4) == 0;
+}

@@ -30,5 +30,9 @@ typedef struct lii_arn {
     li_slice partition, service, region, account, resource;
 } lii_arn;
 int lii_arn_parse(const char *text, size_t len, lii_arn *arn);
+/* Whether text is an ARN of this service, such as "sqs". text may be NULL, and len LI_Z. */
+int lii_arn_is_of(const char *text, size_t len, const char *service);
+/* Whether text is meant as an ARN and not as a name: it begins with "arn:". It may still be malformed. text may be NULL, and len LI_Z. */
+int lii_looks_like_arn(const char *text, size_t len);
 
 #endif

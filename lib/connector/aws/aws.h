@@ -16,6 +16,7 @@
 
 #include "base/buf.h"
 #include "base/error.h"
+#include "base/format/names.h"
 #include "base/slice.h"
 
 enum { LII_AWS_ANSWER_MOST = 33554432, LII_AWS_REGION = 32, LII_AWS_CODE = 64, LII_AWS_MESSAGE = 500 };
@@ -87,14 +88,11 @@ const lii_aws_place *lii_aws_place_of(const lii_aws_place *places, const char *a
 void lii_aws_places_free(lii_aws_place *places);
 
 /* An ARN in pieces, which stand in it: arn:partition:service:region:account:resource. 0, or -1: it is none. */
-typedef struct lii_aws_arn {
-    li_slice partition, service, region, account, resource;
-} lii_aws_arn;
-int lii_aws_arn_read(const char *text, size_t len, lii_aws_arn *arn);
+int lii_aws_arn_read(const char *text, size_t len, lii_arn *arn);
 
 /* ---- sources */
-li_status lii_sqs_source_make(const lii_aws_place *place, const lii_aws_arn *arn, li_source *source);
-li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, const lii_aws_arn *arn, li_source *source);
+li_status lii_sqs_source_make(const lii_aws_place *place, const lii_arn *arn, li_source *source);
+li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, const lii_arn *arn, li_source *source);
 
 /* ---- ask.c: as li_part has it */
 li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err);

@@ -1,4 +1,5 @@
 /* destination.c - records to queues, topics, buses and buckets, each as Lambda sends them (INV-220, 235..237, ESM-200..203). */
+#include "base/percent.h"
 #include "connector/aws/aws.h"
 
 #include <stdio.h>
@@ -108,7 +109,7 @@ static const char *type_of(const li_record_attribute *a)
 
 /* ---- services */
 
-static void write_queue(const li_record *record, const lii_aws_arn *arn, delivery *d)
+static void write_queue(const li_record *record, const lii_arn *arn, delivery *d)
 {
     lii_json_writer w;
     size_t i;
@@ -139,27 +140,14 @@ static void write_queue(const li_record *record, const lii_aws_arn *arn, deliver
 /* A form: NAME=VALUE, joined by &. */
 static void add_field(lii_buf *out, const char *name, li_slice value)
 {
-    static const char digits[] = "0123456789ABCDEF";
-    size_t i;
-
     if (out->len > 0)
         lii_buf_add_byte(out, '&');
     lii_buf_add_z(out, name);
     lii_buf_add_byte(out, '=');
-    for (i = 0; i < value.len; i++) {
-        unsigned char c = (unsigned char)value.ptr[i];
-
-        if ((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c != 0 && strchr("-_.~", c))) {
-            lii_buf_add_byte(out, (char)c);
-        } else {
-            const char escaped[3] = { '%', digits[c >> 4], digits[c & 15] };
-
-            lii_buf_add(out, escaped, 3);
-        }
-    }
+    lii_percent_encode(out, value, LII_UNRESERVED);
 }
 
-static void write_topic(const li_record *record, const lii_aws_arn *arn, delivery *d)
+static void write_topic(const li_record *record, const lii_arn *arn, delivery *d)
 {
     lii_buf *out = &d->request.body;
     char name[80];
@@ -184,7 +172,7 @@ static void write_topic(const li_record *record, const lii_aws_arn *arn, deliver
     }
 }
 
-static void write_bus(const li_record *record, const lii_aws_arn *arn, delivery *d)
+static void write_bus(const li_record *record, const lii_arn *arn, delivery *d)
 {
     lii_json_writer w;
 
@@ -209,7 +197,7 @@ static void write_bus(const li_record *record, const lii_aws_arn *arn, delivery 
 }
 
 /* The same record has the same key when it is sent again. */
-static void write_object(const li_record *record, const lii_aws_arn *arn, delivery *d)
+static void write_object(const li_record *record, const lii_arn *arn, delivery *d)
 {
     char id[LI_ID_TEXT_SIZE];
     li_slice folder = record->folder;
@@ -228,13 +216,13 @@ static void write_object(const li_record *record, const lii_aws_arn *arn, delive
     lii_buf_add(&d->request.body, record->body.ptr, record->body.len);
 }
 
-static li_status put(const li_record *record, void *self, void (*write)(const li_record *, const lii_aws_arn *, delivery *),
+static li_status put(const li_record *record, void *self, void (*write)(const li_record *, const lii_arn *, delivery *),
                      li_destination_done done, void *user)
 {
     lii_aws_place *place = self;
     const li_allocator *allocator = lii_aws_allocator(place->client);
     char region[LII_AWS_REGION];
-    lii_aws_arn arn;
+    lii_arn arn;
     delivery *d;
 
     if (lii_aws_arn_read(record->target.ptr, lii_measured(record->target).len, &arn) != 0)

@@ -3,6 +3,7 @@
  * The shards are listed when the source opens, every 60 seconds while its mapping is enabled, and sooner when a shard ends or is not found.
  * A list that fails is retried with backoff. So is a list that lags, which is one that has no shards yet or lacks the children of an ended
  * shard. One request is used for all of this: it waits in the client until the next list is due. */
+#include "base/backoff.h"
 #include "connector/aws/stream.h"
 
 #include "base/crc.h"
@@ -204,11 +205,10 @@ static void end_locked(lii_shard_source *s, li_status status)
 {
     int is_retry = status != LI_OK || end_list_locked(s) || s->is_summary_throttled;
     uint64_t now_ms = lii_aws_now_ms(), most_ms = status == LI_OK ? REFRESH_MS : FAILED_MOST_MS;
-    uint64_t wait_ms = (uint64_t)RETRY_MS << (s->n_retries < 8 ? s->n_retries : 8);
 
     if (status != LI_E_THROTTLED && status != LI_E_IO && status != LI_E_TIMEOUT)
         lii_buf_clear(&s->page);
-    s->list_ms = now_ms + (!is_retry ? REFRESH_MS : wait_ms < most_ms ? wait_ms : most_ms);
+    s->list_ms = now_ms + (is_retry ? lii_backoff(RETRY_MS, most_ms, s->n_retries) : REFRESH_MS);
     s->earliest_ms = status == LI_OK ? now_ms + RETRY_MS : s->list_ms;
     s->n_retries = is_retry ? s->n_retries + 1 : 0;
     s->n_lists++;

@@ -13,7 +13,7 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
 {
     const lii_aws_place *place = lii_aws_place_of(((places *)user)->first, wanted->arn);
     li_status status = LI_E_NOT_FOUND;
-    lii_aws_arn arn;
+    lii_arn arn;
 
     (void)engine;
     if (!place || lii_aws_arn_read(wanted->arn, strlen(wanted->arn), &arn) != 0)

@@ -5,25 +5,9 @@
 
 #include "base/redact.h"
 
-int lii_aws_arn_read(const char *text, size_t len, lii_aws_arn *arn)
+int lii_aws_arn_read(const char *text, size_t len, lii_arn *arn)
 {
-    li_slice *const parts[] = { NULL, &arn->partition, &arn->service, &arn->region, &arn->account };
-    const char *colon;
-    size_t i;
-
-    if (len < 4 || memcmp(text, "arn:", 4) != 0)
-        return -1;
-    for (i = 0; i < 5; i++) {
-        colon = memchr(text, ':', len);
-        if (!colon)
-            return -1;
-        if (i > 0)
-            *parts[i] = lii_slice(text, (size_t)(colon - text));
-        len -= (size_t)(colon + 1 - text);
-        text = colon + 1;
-    }
-    arn->resource = lii_slice(text, len);
-    return len > 0 && arn->region.len < LII_AWS_REGION ? 0 : -1;
+    return lii_arn_parse(text, len, arn) == 0 && arn->region.len < LII_AWS_REGION ? 0 : -1;
 }
 
 static char *copy(const li_allocator *allocator, li_slice text)

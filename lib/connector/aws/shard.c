@@ -1,11 +1,12 @@
 /* shard.c - the records of a shard: an iterator, then page after page, as long as somebody wants them (ESM-102, 109, 271..273). */
+#include "base/backoff.h"
 #include "connector/aws/stream.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 /* Kinesis allows five GetRecords calls per second on a shard, for all its readers together (ESM-271). */
-enum { CAUGHT_UP_MS = 1000, BEHIND_MS = 205, BACKOFF_MS = 250, BACKOFF_MOST = 6, REFUSALS_QUIET = 2 };
+enum { CAUGHT_UP_MS = 1000, BEHIND_MS = 205, BACKOFF_MS = 250, BACKOFF_MOST_MS = 16000, REFUSALS_QUIET = 2 };
 /* DynamoDB reports no lag. A reader is behind if its last record is this old, or if a response is at least half of the maximum of 1 MB. */
 enum { OLD_MS = 3000, LARGE_BYTES = 500000 };
 
@@ -239,7 +240,7 @@ static void take_refusal_locked(lii_aws_shard *shard, li_status status)
         }
         lii_buf_clear(&shard->iterator);
     } else if (status == LI_E_THROTTLED) {
-        shard->next_ms = lii_aws_now_ms() + ((uint64_t)BACKOFF_MS << (shard->refusals < BACKOFF_MOST ? shard->refusals : BACKOFF_MOST));
+        shard->next_ms = lii_aws_now_ms() + lii_backoff(BACKOFF_MS, BACKOFF_MOST_MS, shard->refusals);
     } else {
         if (status == LI_E_INVALID || status == LI_E_NOT_FOUND) {
             lii_shards_list_locked(shard->source);     /* the list shows whether the shard has expired or the stream is new */

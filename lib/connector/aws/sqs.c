@@ -554,7 +554,7 @@ static void begin(lii_sqs_source *s, const char *region)
     lii_sqs_changes_begin(s, region);
 }
 
-li_status lii_sqs_source_make(const lii_aws_place *place, const lii_aws_arn *arn, li_source *source)
+li_status lii_sqs_source_make(const lii_aws_place *place, const lii_arn *arn, li_source *source)
 {
     const li_allocator *allocator = lii_aws_allocator(place->client);
     lii_sqs_source *s;

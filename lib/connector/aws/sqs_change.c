@@ -1,4 +1,5 @@
 /* sqs_change.c - messages are deleted, or made visible again, up to ten at a time; each entry's answer counts (ESM-77, 261). */
+#include "base/backoff.h"
 #include "connector/aws/sqs.h"
 
 #include <stdio.h>
@@ -6,7 +7,7 @@
 #include "json/scan.h"
 #include "json/write.h"
 
-enum { BACKOFF_MS = 200 };
+enum { BACKOFF_MS = 200, BACKOFF_MOST_MS = 6400 };
 
 static void end_changes(const lii_sqs_source *s, lii_sqs_changes *all)
 {
@@ -171,7 +172,7 @@ static void done(lii_aws_request *r)
             all->last = end;
         all->first = again;
         if (!is_over)
-            call_locked(x, (uint64_t)BACKOFF_MS << (x->failures < 6 ? x->failures - 1 : 5));
+            call_locked(x, lii_backoff(BACKOFF_MS, BACKOFF_MOST_MS, x->failures - 1));
     }
     if (!is_over)
         call_more_locked(all);

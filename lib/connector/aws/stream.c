@@ -338,7 +338,7 @@ li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *l
 
 /* ---- made */
 
-li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, const lii_aws_arn *arn, li_source *source)
+li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, const lii_arn *arn, li_source *source)
 {
     const li_allocator *allocator = lii_aws_allocator(place->client);
     int is_table = lii_slice_is(arn->service, "dynamodb");

@@ -2,10 +2,11 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/backoff.h"
 #include "base/spawn.h"
 #include "connector/mongo/mongo.h"
 
-enum { LOOK_FIRST_MS = 5, LOOK_MOST_MS = 250, LOOK_EACH_MS = 5, AGAIN_MS = 100, AGAIN_MOST = 8, BYTES_MOST = 16777216,
+enum { LOOK_FIRST_MS = 5, LOOK_MOST_MS = 250, LOOK_EACH_MS = 5, AGAIN_MS = 100, AGAIN_MOST_MS = 25600, BYTES_MOST = 16777216,
        PLACE_EACH_MS = 60000, IDLE_MS = 60000 };
 
 uint64_t lii_mongo_now_ms(void)
@@ -239,9 +240,9 @@ static void take_round_locked(lii_mongo *s, round_of *r)
     s->n_failed = r->is_failed ? s->n_failed + 1 : 0;
     s->n_empty = r->first ? 0 : s->n_empty + 1;
     if (r->is_failed)
-        wait_ms = (uint64_t)AGAIN_MS << (s->n_failed < AGAIN_MOST ? s->n_failed : AGAIN_MOST);
+        wait_ms = lii_backoff(AGAIN_MS, AGAIN_MOST_MS, s->n_failed);
     else if (!r->first)
-        wait_ms = s->n_empty > 10 || (uint64_t)LOOK_FIRST_MS << s->n_empty > most_ms ? most_ms : (uint64_t)LOOK_FIRST_MS << s->n_empty;
+        wait_ms = lii_backoff(LOOK_FIRST_MS, most_ms, s->n_empty);
     s->due_ms = lii_mongo_now_ms() + wait_ms;
     s->server->is_broken |= r->is_failed && r->error.domain != MONGOC_ERROR_SERVER;
     tell_locked(s, r->is_failed ? &r->error : NULL);

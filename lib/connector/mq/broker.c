@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/error.h"
 
 enum { CONNECT_MS = 10000, FETCH_MOST = 10000, NAME_MOST = 255, AGAIN_FIRST_MS = 250, AGAIN_MOST_MS = 4000, DENIED_MOST_MS = 60000 };
@@ -159,8 +160,7 @@ void lii_broker_opened(lii_broker *b)
 /* Who restarts a broker wants to see its messages within seconds. One that refuses us is not pestered. */
 void lii_broker_failed(lii_broker *b, li_status status, const char *reason, const char *why)
 {
-    uint64_t wait_ms = (uint64_t)AGAIN_FIRST_MS << (b->troubles < 10 ? b->troubles : 10);
-    uint64_t most_ms = status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS;
+    uint64_t wait_ms = lii_backoff(AGAIN_FIRST_MS, status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS, b->troubles);
     char text[600], uri[4000];
 
     /* An unescaped @ or / in a password puts the rest of it into the host or the virtual host, which the client library then quotes. */
@@ -169,7 +169,7 @@ void lii_broker_failed(lii_broker *b, li_status status, const char *reason, cons
     li_uri_redact(text, sizeof text, uri, LI_Z);
     turn(b);
     b->troubles++;
-    b->again_ms = lii_broker_now_ms(b) + (wait_ms < most_ms ? wait_ms : most_ms);
+    b->again_ms = lii_broker_now_ms(b) + wait_ms;
     b->host->state(b->host->host, status, reason ? reason : "the broker does not answer", why ? text : NULL);
 }
 

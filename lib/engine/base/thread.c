@@ -3,8 +3,6 @@
 
 _Thread_local lii_frame *lii_frames LII_FAST_TLS;
 
-extern inline void lii_frame_push(lii_frame *frame, li_engine *engine, li_invocation *invocation);
-
 int lii_is_shut(const li_engine *engine)
 {
     return lii_is_forked(engine) || lii_is_telling(engine);

@@ -46,7 +46,7 @@ static inline lii_frame *lii_frame_top(void)
     return lii_frames;
 }
 
-inline void lii_frame_push(lii_frame *frame, li_engine *engine, li_invocation *invocation)
+static inline void lii_frame_push(lii_frame *frame, li_engine *engine, li_invocation *invocation)
 {
     frame->outer = lii_frames;
     frame->engine = engine;

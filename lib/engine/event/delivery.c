@@ -2,6 +2,7 @@
  * the event leaves the queue. Each target is tried on its own; a slow one holds nobody but its own event. */
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "engine/base/faults.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -252,7 +253,8 @@ static int next_try(lii_delivery *d, li_status status)
     if (status == LI_OK) {
         d->taken = 1;
     } else if (li_status_is_retryable(status) && d->tries + 1 < LII_CONFIG(engine, delivery_attempts)) {
-        wait_ms = (uint64_t)LII_CONFIG(engine, delivery_wait_ms) << (d->tries < 20 ? d->tries : 20);
+        wait_ms = (uint64_t)LII_CONFIG(engine, delivery_wait_ms);
+        wait_ms = lii_backoff(wait_ms, wait_ms << 20, (uint64_t)d->tries);
         d->tries++;
         pthread_mutex_lock(&engine->lock);
         set = lii_timer_set_locked(engine, &d->timer, lii_now_ns(engine) + wait_ms * LI_MS_NS);

@@ -7,8 +7,6 @@
 #include "engine/invocation/invocation.h"
 #include "json/scan.h"
 
-extern inline void lii_invocation_prepare(li_invocation *inv, const char *payload, size_t payload_len);
-
 li_invocation *lii_invocation_new(li_engine *engine)
 {
     li_invocation *inv = lii_zalloc(&engine->allocator, sizeof *inv);

@@ -142,7 +142,7 @@ struct li_invocation {
 /* ---- an invocation begins */
 
 /* Make it fresh. Whoever first writes into its buffers clears them. */
-inline void lii_invocation_prepare(li_invocation *inv, const char *payload, size_t payload_len)
+static inline void lii_invocation_prepare(li_invocation *inv, const char *payload, size_t payload_len)
 {
     inv->payload = payload;
     inv->payload_len = payload_len;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/percent.h"
 #include "engine/base/journal.h"
 #include "engine/invocation/invocation.h"
 
@@ -56,7 +57,7 @@ static int read_hash(li_slice text, size_t *at, uint32_t *hash)
     *hash = 0;
     for (i = *at; i < text.len && i - *at < 8; i++) {
         char c = text.ptr[i];
-        int digit = c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+        int digit = c >= 'A' && c <= 'F' ? -1 : lii_hex_digit(c);
 
         if (digit < 0)
             return 0;

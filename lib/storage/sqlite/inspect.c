@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/format/lines.h"
+#include "base/percent.h"
 #include "storage/sqlite/sqlite.h"
 
 typedef struct inspector {
@@ -86,26 +87,16 @@ static void inspector_fini(inspector *in)
 /* As SQLite has it in a URI, with what says that nobody changes the file: it is read alone, without a log and its index. */
 static char *alone_uri(const inspector *in)
 {
-    static const char tail[] = "?immutable=1", digits[] = "0123456789abcdef";
-    size_t n = strlen(in->q.path);
-    char *uri = lii_alloc(&in->q.allocator, 3 * n + 5 + sizeof tail), *out = uri;
-    const char *p;
+    lii_buf uri;
 
-    if (!uri)
-        return NULL;
-    memcpy(out, "file:", 5);
-    out += 5;
-    for (p = in->q.path; *p; p++) {
-        if (strchr("?#%", *p)) {
-            *out++ = '%';
-            *out++ = digits[(unsigned char)*p >> 4];
-            *out++ = digits[*p & 15];
-        } else {
-            *out++ = *p;
-        }
-    }
-    memcpy(out, tail, sizeof tail);
-    return uri;
+    lii_buf_init(&uri, &in->q.allocator);
+    lii_buf_add_z(&uri, "file:");
+    lii_percent_encode(&uri, lii_slice(in->q.path, LI_Z), "/" LII_UNRESERVED);
+    lii_buf_add(&uri, "?immutable=1", sizeof "?immutable=1");
+    if (uri.status == LI_OK)
+        return uri.data;
+    lii_buf_fini(&uri);
+    return NULL;
 }
 
 /* 1: somebody has a lock on this byte; 0: nobody, or it cannot be asked. */

@@ -615,7 +615,7 @@ START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lane
     li_error err = LI_ERROR_INIT;
     char uri[60];
     li_source source;
-    lii_aws_arn arn;
+    lii_arn arn;
     size_t n = 0;
 
     fake_say(&fake, "ListShards", 200, FAKE_WHOLE, TWO);
