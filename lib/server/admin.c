@@ -1,7 +1,7 @@
 /* admin.c - what is asked for over the API and done by the loop: a reset, an advance of the clock. */
 #include <sys/eventfd.h>
 
-#include "server/host.h"
+#include "server/server.h"
 
 enum { FOLLOW_AGAIN_S = 10 };    /* when the database was not there */
 enum { MAX_OLD = 4 };            /* engines that end while another is made */

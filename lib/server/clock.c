@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/host.h"
+#include "server/server.h"
 
 static int open_kept(const host *h)
 {

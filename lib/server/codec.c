@@ -1,5 +1,5 @@
 /* codec.c - the hashes that events of queues carry (md5OfBody), by GnuTLS where it is there. */
-#include "server/host.h"
+#include "server/server.h"
 
 #ifdef HOST_TLS
 #include <gnutls/crypto.h>

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/runtime/programs.h"
-#include "server/runtime/runtimes.h"
-#include "server/project/template.h"
+#include "server/runtime/process.h"
+#include "server/runtime/runtime.h"
+#include "server/project/project.h"
 
 /* An engine takes any word for its region, but reads only such ARNs as the service has. */
 static li_status check_region(const host_options *o, li_engine *engine, li_error *err)

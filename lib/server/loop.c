@@ -4,7 +4,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "server/host.h"
+#include "server/server.h"
 
 enum { FD_DAEMON, FD_WAKE, FD_ENGINE, FD_SIGNAL, FD_DOORS, FD_WATCH, FD_SOCKETS, N_FDS };
 

@@ -7,9 +7,9 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "server/runtime/programs.h"
-#include "server/runtime/runtimes.h"
-#include "server/project/template.h"
+#include "server/runtime/process.h"
+#include "server/runtime/runtime.h"
+#include "server/project/project.h"
 
 static int print_address(FILE *file, const host_options *o)
 {

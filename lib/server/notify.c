@@ -6,7 +6,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "server/host.h"
+#include "server/server.h"
 
 void notify(const char *state)
 {

@@ -2,7 +2,7 @@
 
 # Debian's libwslay has no file for pkg-config.
 HAVE_WSLAY := $(and $(call have,nettle),$(call have,gnutls),$(shell $(CC) $(CPPFLAGS) -E -include wslay/wslay.h -x c /dev/null >/dev/null 2>&1 && echo yes))
-HOST_SRC := $(filter-out $(addprefix lib/server/websocket/websocket,$(if $(HAVE_WSLAY),_none.c,.c _back.c _event.c _link.c)),$(call sources_in,server))
+HOST_SRC := $(filter-out $(patsubst %,lib/server/websocket/%.c,$(if $(HAVE_WSLAY),none,handshake frames events management)),$(call sources_in,server))
 HOST := $(if $(and $(HOST_SRC),$(HAVE_MHD)),$(O)/lambdainvoked)
 
 # Parts that open queues and stores by a URI, or have clients of services: each has a function li_part_NAME. The host loads them when they are
@@ -23,8 +23,8 @@ CONSOLE := lib/server/console
 CONSOLE_JS := $(patsubst %,$(CONSOLE)/%.js,base test code mappings triggers durable events settings main)
 plainly = sed -e '/^ *\/\//d' -e 's/^ *//' -e '/^$$/d' $(1) > $(2)
 hash = $$(env printf "$$({ echo; cat $(1); } | sha256sum | sed 's/ .*//; s/../\\x&/g')" | base64)
-$(call objects,lib/server/http/page.c): MORE_CPPFLAGS += -I$(O)
-$(call objects,lib/server/http/page.c): $(O)/console.h
+$(call objects,lib/server/http/console.c): MORE_CPPFLAGS += -I$(O)
+$(call objects,lib/server/http/console.c): $(O)/console.h
 $(O)/console.h: $(CONSOLE)/page.html $(CONSOLE)/page.css $(CONSOLE_JS) lib/server/server.mk
 	$(Q)mkdir -p $(@D) && $(call plainly,$(CONSOLE_JS),$(O)/console.js) && $(call plainly,$(CONSOLE)/page.css,$(O)/console.css) && \
 	    sed -i 's/ *\([{};]\) */\1/g; s/: /:/g' $(O)/console.css && \

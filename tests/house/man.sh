@@ -7,7 +7,7 @@ for header in include/lambdainvoke/*.h; do
     [ -f "$page" ] || { echo "$header has no $page"; exit 1; }
 done
 # lambdainvoked(8) has every flag, and every route of the engine's own up to its first name.
-for flag in $(sed -n 's/^    { "\([a-z][a-z-]*\)", .*/\1/p; s/^    "  --\([a-z-]*\).*/\1/p' lib/server/options.c | sort -u); do
+for flag in $(sed -n 's/^    { "\([a-z][a-z-]*\)", .*/\1/p; s/^    "  --\([a-z-]*\).*/\1/p' lib/server/common/options.c | sort -u); do
     grep -q "Fl -$flag\\b" man/lambdainvoked.8 || { echo "man/lambdainvoked.8 has no --$flag"; exit 1; }
 done
 for route in $(sed -n 's|^    { "[A-Z]*", "\(/_lambdainvoke/[a-z0-9-]*\).*|\1|p' lib/api/admin/*.c | sort -u); do

@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 
 #include "server/http/http.h"
-#include "server/runtime/runtimes.h"
+#include "server/runtime/runtime.h"
 
 /* What the daemon has to say is about single connections. */
 static void log_of_daemon(void *user, const char *format, va_list arguments)

@@ -8,7 +8,7 @@
 #include <microhttpd.h>
 #include <netinet/in.h>
 
-#include "server/host.h"
+#include "server/server.h"
 
 typedef struct request {
     host *host;

@@ -1,7 +1,7 @@
 /* refusals.c - requests that are refused, for the log: the first of its kind at once, and then how many more there were. */
 #include <string.h>
 
-#include "server/host.h"
+#include "server/server.h"
 
 enum { AGAIN_SECONDS = 10 };
 

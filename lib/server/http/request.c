@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "server/http/http.h"
-#include "server/runtime/runtimes.h"
+#include "server/runtime/runtime.h"
 
 enum {
     SMALL_BODY = 4096,           /* bytes: judged when all of it is here */

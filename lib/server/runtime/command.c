@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/runtime/programs.h"
+#include "server/runtime/process.h"
 #include "replay.h"
 
 /* AWS's client where it is installed; otherwise the function fails with what would install it, as with an error of its own. */

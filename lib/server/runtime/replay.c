@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/runtime/programs.h"
+#include "server/runtime/process.h"
 
 enum { START_S = 30 };           /* to load its modules; then it has its own time */
 

@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "server/http/http.h"
-#include "server/runtime/programs.h"
+#include "server/runtime/process.h"
 
 /* Where a variable is in the list; at its end if it is not there. */
 static size_t find(char **variables, const char *name)

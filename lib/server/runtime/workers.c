@@ -5,7 +5,7 @@
 
 #include <lambdainvoke/process.h>
 
-#include "server/runtime/programs.h"
+#include "server/runtime/process.h"
 
 /* The handler of a symbol of a module; the same one serves all generations. */
 struct worker_kind {

@@ -1,0 +1,149 @@
+/* endpoints.c - where services are that mappings read from and records are sent to: --endpoint NAME=URI. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/server.h"
+
+enum { TARGET = 600 };
+
+static li_slice measured(const char *text)
+{
+    return (li_slice){ text, strlen(text) };
+}
+
+/* 1: the word is one of the list, which has blanks between. */
+static int is_word(const char *list, li_slice word)
+{
+    for (; list && list[0]; list += strcspn(list, " "), list += strspn(list, " "))
+        if (strcspn(list, " ") == word.len && strncmp(list, word.ptr, word.len) == 0)
+            return 1;
+    return 0;
+}
+
+/* NAME is a service, which stands for all its ARNs, or an ARN, whose third word is the service. */
+static void read_name(const li_engine *engine, const char *text, char target[TARGET], li_endpoint *e)
+{
+    size_t len = strcspn(text, "="), before;
+
+    e->size = sizeof *e;
+    e->uri = measured(text + len + 1);
+    e->service = e->target = (li_slice){ text, len };
+    if (strncmp(text, "arn:", 4) != 0) {
+        snprintf(target, TARGET, "arn:%s:%.*s:", li_engine_get_partition(engine), (int)len, text);
+        e->target = measured(target);
+        return;
+    }
+    before = 4 + strcspn(text + 4, ":=") + 1;
+    if (before < len)
+        e->service = (li_slice){ text + before, strcspn(text + before, ":=") };
+}
+
+static void refuse_all(const li_part *const *parts, size_t n_parts, li_slice service, li_error *err)
+{
+    char known[300] = "";
+    size_t i;
+
+    for (i = 0; i < n_parts; i++)
+        if (parts[i]->size >= sizeof *parts[i] && parts[i]->services)
+            snprintf(known + strlen(known), sizeof known - strlen(known), " %s", parts[i]->services);
+    snprintf(err->text, sizeof err->text, "--endpoint: this host has no client of \"%.*s\", but of:%.120s",
+             (int)(service.len < 80 ? service.len : 80), service.ptr, known[0] ? known : " none");
+}
+
+/* A service that only functions call: they get its address. */
+static int is_for_functions(const host_options *o, const char *text)
+{
+    return (o->template || o->allow_code) && strncmp(text, "arn:", 4) != 0 && strncmp(strchr(text, '=') + 1, "http", 4) == 0;
+}
+
+/* Brokers of Amazon MQ and clusters of DocumentDB have their user in the URI: keys of AWS are not told to them. */
+static int gets_keys(li_slice uri)
+{
+    return strncmp(uri.ptr, "http", 4) == 0 || strncmp(uri.ptr, "kafka", 5) == 0;
+}
+
+li_status endpoints_connect(const host_options *o, li_engine *engine, const li_part *const *parts, size_t n_parts, li_error *err)
+{
+    li_endpoint endpoints[MAX_ENDPOINTS], its[MAX_ENDPOINTS];
+    char targets[MAX_ENDPOINTS][TARGET];
+    credentials keys = { "", "", "" };
+    const char *why = o->endpoint_keys ? credentials_first(o->endpoint_keys, &keys) : NULL;
+    int is_known[MAX_ENDPOINTS] = { 0 }, i;
+    li_status status = LI_OK;
+    size_t k, n;
+
+    if (why) {
+        snprintf(err->text, sizeof err->text, "--endpoint-keys %.200s: %s", o->endpoint_keys, why);
+        return LI_E_INVALID;
+    }
+    memset(endpoints, 0, sizeof endpoints);
+    for (i = 0; i < o->n_endpoints; i++) {
+        read_name(engine, o->endpoints[i], targets[i], &endpoints[i]);
+        if (!gets_keys(endpoints[i].uri))
+            continue;
+        endpoints[i].key = measured(keys.id);
+        endpoints[i].secret = measured(keys.secret);
+        endpoints[i].token = measured(keys.token);
+    }
+    for (k = 0; status == LI_OK && k < n_parts; k++) {
+        n = 0;
+        for (i = 0; i < o->n_endpoints; i++)
+            if (parts[k]->size >= sizeof *parts[k] && is_word(parts[k]->services, endpoints[i].service)) {
+                its[n++] = endpoints[i];
+                is_known[i] = 1;
+            }
+        if (n > 0)
+            status = li_engine_connect(engine, parts[k], its, n, err);
+    }
+    for (i = 0; status == LI_OK && i < o->n_endpoints; i++)
+        if (!is_known[i] && !is_for_functions(o, o->endpoints[i])) {
+            refuse_all(parts, n_parts, endpoints[i].service, err);
+            status = LI_E_NOTSUP;
+        }
+    for (i = 0; status != LI_OK && i < o->n_endpoints; i++)    /* without NAME=, a part of the URI is taken for the name */
+        li_uri_redact(err->text, sizeof err->text, o->endpoints[i], LI_Z);
+    return status;
+}
+
+const char *endpoints_find(const host_options *o, const char *service)
+{
+    size_t len = strlen(service);
+    int i;
+
+    for (i = 0; i < o->n_endpoints; i++)
+        if (strncmp(o->endpoints[i], service, len) == 0 && o->endpoints[i][len] == '=')
+            return o->endpoints[i] + len + 1;
+    return NULL;
+}
+
+static li_status take_answer(void *self, const char *data, size_t len)
+{
+    char **answer = self;
+
+    free(*answer);
+    *answer = strndup(data, len);
+    return *answer ? LI_OK : LI_E_NOMEM;
+}
+
+li_status endpoints_ask(const host_options *o, const char *service, const char *action, const char *body, char **answer, li_error *err)
+{
+    const char *uri = endpoints_find(o, service);
+    li_endpoint e = { .size = sizeof e, .service = measured(service), .target = measured(service), .uri = measured(uri ? uri : "") };
+    li_writer writer = { take_answer, answer };
+    const li_part *parts[8];
+    size_t n = parts_list(o, parts), k = 0;
+    credentials keys = { "", "", "" };
+
+    *answer = NULL;
+    while (k < n && !(parts[k]->size >= sizeof *parts[k] && parts[k]->ask && is_word(parts[k]->services, e.service)))
+        k++;
+    if (!uri || k == n)
+        return LI_E_NOTSUP;
+    if (o->endpoint_keys)        /* it was read at the start */
+        credentials_first(o->endpoint_keys, &keys);
+    e.key = measured(keys.id);
+    e.secret = measured(keys.secret);
+    e.token = measured(keys.token);
+    return parts[k]->ask(&e, li_z(o->region), li_z(action), li_z(body), &writer, err);
+}

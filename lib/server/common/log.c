@@ -1,0 +1,226 @@
+/* log.c - lines on standard error: when, how important, what. */
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "server/common/log.h"
+
+enum { SHORT = 1024,             /* bytes of a message that needs no allocation */
+       LONGEST = 262144,         /* bytes of a message of the server itself; the library limits its own */
+       ID = 36,
+       AT_ONCE = 50, A_SECOND = 5,       /* lines: a burst, and what goes on for long */
+       PATIENCE_MS = 1000, PATIENCE_S = 10 };    /* a slow reader may hold the server up for so many ms in so many seconds */
+
+static const char *const levels[] = { "", "error", "warning", "info", "debug" };     /* by LI_LOG_* */
+
+static struct {
+    pthread_mutex_t lock;
+    int level, is_json, is_project;
+    time_t counted_at;
+    long left;                   /* lines that may come now */
+    unsigned long n_left_out;
+    long long patient_since_ms, waited_ms;
+    int is_mid_line;             /* the reader has got only the beginning of the last line */
+} out = { .lock = PTHREAD_MUTEX_INITIALIZER, .level = LI_LOG_INFO, .left = AT_ONCE };
+
+void log_open(int level, int is_json)
+{
+    out.is_project = level == LOG_PROJECT && !is_json;
+    out.level = level != LOG_PROJECT ? level : is_json ? LI_LOG_DEBUG : LI_LOG_INFO;
+    out.is_json = is_json;
+}
+
+/* Bytes that would end the line, or the string of JSON, are escaped. */
+static size_t put(char *to, const char *text, size_t len)
+{
+    const char *end = text + len;
+    size_t n = 0;
+
+    for (; text < end; text++) {
+        unsigned char c = (unsigned char)*text;
+
+        if ((c < 0x20 && (c != '\t' || out.is_json)) || c == 0x7f)
+            n += (size_t)sprintf(to + n, out.is_json ? "\\u%04x" : "\\x%02x", c);
+        else if (out.is_json && (c == '"' || c == '\\'))
+            n += (size_t)sprintf(to + n, "\\%c", c);
+        else
+            to[n++] = (char)c;
+    }
+    return n;
+}
+
+static long long monotonic_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+}
+
+/* Whether standard error takes PIPE_BUF more bytes. A long line does not fit into a pipe, so the reader gets some time. After that the
+ * server goes on without its log. */
+static int is_writable(void)
+{
+    struct pollfd fd = { STDERR_FILENO, POLLOUT, 0 };
+    long long now;
+    int n = poll(&fd, 1, 0);
+
+    if (n != 0)
+        return 1;
+    now = monotonic_ms();
+    if (now - out.patient_since_ms >= PATIENCE_S * 1000LL) {
+        out.patient_since_ms = now;
+        out.waited_ms = 0;
+    }
+    if (out.waited_ms >= PATIENCE_MS)
+        return 0;
+    n = poll(&fd, 1, (int)(PATIENCE_MS - out.waited_ms));
+    out.waited_ms += monotonic_ms() - now;
+    return n > 0;
+}
+
+/* Returns whether all of it was written. */
+static int write_all(const char *text, size_t len)
+{
+    while (len > 0 && is_writable()) {
+        ssize_t n = write(STDERR_FILENO, text, len < PIPE_BUF ? len : PIPE_BUF);
+
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0)
+            break;
+        out.is_mid_line = text[n - 1] != '\n';
+        text += n;
+        len -= (size_t)n;
+    }
+    return len == 0;
+}
+
+/* function: the line is output of this function, for `NAME | text`; NULL: it is a line with a time and a level. */
+static int write_line(int level, const li_slice *function, const char *text, size_t len)
+{
+    enum { AROUND = 200, ESCAPED = 6 };
+    char small[ESCAPED * SHORT + AROUND], at[32], *line = len <= SHORT ? small : malloc(ESCAPED * len + AROUND);
+    struct timespec now;
+    struct tm tm;
+    size_t n;
+    int is_written;
+
+    if (!line)
+        return 0;
+    if (function) {
+        n = (size_t)sprintf(line, "%.*s | ", (int)(function->len < 140 ? function->len : 140), function->ptr);
+    } else {
+        clock_gettime(CLOCK_REALTIME, &now);
+        gmtime_r(&now.tv_sec, &tm);
+        strftime(at, sizeof at, "%Y-%m-%dT%H:%M:%S", &tm);
+        n = (size_t)sprintf(line, out.is_json ? "{\"time\":\"%s.%03ldZ\",\"level\":\"%s\",\"message\":\"" : "lambdainvoked: %s.%03ldZ %s: ",
+                            at, now.tv_nsec / 1000000, levels[level]);
+    }
+    n += put(line + n, text, len);
+    n += (size_t)sprintf(line + n, out.is_json ? "\"}\n" : "\n");
+    is_written = (!out.is_mid_line || write_all(" [truncated]\n", 13)) && write_all(line, n);
+    if (line != small)
+        free(line);
+    return is_written;
+}
+
+/* Whether one more may come, by a bucket that fills with time. */
+static int has_room(time_t now)
+{
+    if (now != out.counted_at) {
+        out.left = now > out.counted_at && (now - out.counted_at) < AT_ONCE ? out.left + (long)(now - out.counted_at) * A_SECOND : AT_ONCE;
+        out.left = out.left < AT_ONCE ? out.left : AT_ONCE;
+        out.counted_at = now;
+    }
+    return out.left > 0;
+}
+
+/* is_limited: the line is left out when there are too many of its kind. */
+static void say(int level, int is_limited, const li_slice *function, const char *text, size_t len)
+{
+    char more[64];
+
+    pthread_mutex_lock(&out.lock);
+    if (!is_limited || has_room(time(NULL))) {
+        out.left -= is_limited;
+        if (out.n_left_out > 0 &&
+            write_line(LI_LOG_WARN, NULL, more, (size_t)snprintf(more, sizeof more, "%lu lines were left out here", out.n_left_out)))
+            out.n_left_out = 0;
+        out.n_left_out += !write_line(level, function, text, len);
+    } else {
+        out.n_left_out++;
+    }
+    pthread_mutex_unlock(&out.lock);
+}
+
+void log_line(int level, const char *format, ...)
+{
+    static const char truncated[] = " [truncated]";
+    char small[SHORT], *text = small, *block;
+    va_list arguments;
+    size_t len, size = sizeof small;
+    int n;
+
+    if (level > out.level)
+        return;
+    va_start(arguments, format);
+    n = vsnprintf(small, sizeof small, format, arguments);
+    va_end(arguments);
+    len = n > 0 ? (size_t)n : 0;
+    block = len >= size ? malloc((len < LONGEST ? len : LONGEST) + 1) : NULL;
+    if (block) {
+        text = block;
+        size = (len < LONGEST ? len : LONGEST) + 1;
+        va_start(arguments, format);
+        vsnprintf(text, size, format, arguments);
+        va_end(arguments);
+    }
+    if (len >= size) {           /* no half of a character */
+        for (len = size - sizeof truncated; len > 0 && (text[len] & 0xc0) == 0x80; len--) {
+        }
+        memcpy(text + len, truncated, sizeof truncated);
+        len += sizeof truncated - 1;
+    }
+    say(level, level != LI_LOG_DEBUG, NULL, text, len);
+    free(block);
+}
+
+/* NAME REQUEST-ID: text, as the engine has it; 0: it is no line of a function. */
+static int tell_project(const char *text, size_t len)
+{
+    const char *id = memchr(text, ' ', len), *end = text + len;
+    li_slice name;
+
+    if (!id || end - id < ID + 3 || memcmp(id + 1 + ID, ": ", 2) != 0)
+        return 0;
+    name = (li_slice){ text, (size_t)(id - text) };
+    say(LI_LOG_INFO, 0, &name, id + ID + 3, (size_t)(end - id - ID - 3));
+    return 1;
+}
+
+/* The engine reports failed invocations at LI_LOG_ERROR, and none of them may be left out. */
+static void engine_line(void *self, int32_t level, const char *text, size_t len)
+{
+    int shown = level >= LI_LOG_INFO ? LI_LOG_DEBUG : level;
+
+    (void)self;
+    if ((!out.is_project || level != LI_LOG_INFO || !tell_project(text, len)) && shown <= out.level)
+        say(shown, level == LI_LOG_WARN, NULL, text, len);
+}
+
+const li_logger *log_of_engine(void)
+{
+    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_FAILURES | LI_LOGGER_NO_HANDLERS, "lambdainvoked", engine_line };
+    static const li_logger_ops all_ops = { sizeof all_ops, 1, LI_LOGGER_FAILURES, "lambdainvoked", engine_line };
+    static const li_logger logger = { &ops, NULL }, all = { &all_ops, NULL };
+
+    return out.level == LI_LOG_DEBUG || out.is_project ? &all : &logger;
+}

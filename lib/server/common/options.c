@@ -1,0 +1,438 @@
+/* options.c - the command line. */
+#include <getopt.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/server.h"
+
+static const char help[] =
+    "usage: lambdainvoked [option ...]\n"
+    "Serves the Lambda API on one address, with functions from modules of C handlers.\n"
+    "\n"
+    "  --listen ADDRESS:PORT   where to listen (127.0.0.1:9001); port 0 picks a free one\n"
+    "  --port-file FILE        write ADDRESS:PORT there once it listens\n"
+    "  --handlers FILE.so      load a module of handlers; may be given again\n"
+    "  --handlers-in-processes run them in processes of their own: a crash is an error of the function\n"
+    "  --allow-code            run functions whose code came over the API, in Python, Node, Go …; see lambdainvoked(8)\n"
+    "  --template FILE         run the functions of a SAM or CloudFormation template, with what calls them\n"
+    "  --parameter NAME=VALUE  of the template; may be given again\n"
+    "  --api-listen ADDR:PORT  where its APIs are: each has a port, from this one on (127.0.0.1:3000)\n"
+    "  --env-vars FILE         variables of its functions, in the form of `sam local`\n"
+    "  --config-env NAME       which part of samconfig.toml or .yaml has its parameters (default)\n"
+    "  --code ID=FOLDER        where the code of one of its functions is; may be given again\n"
+    "  --aws-credentials       give functions the AWS credentials of this environment\n"
+    "  --dry-run               only print what the template comes to, a JSON object a line\n"
+    "  --runtime NAME=COMMAND  how code of a runtime is run (java*='exec java … $_HANDLER'); may be given again\n"
+    "  --attach NAME=PORT      while a runtime that you start, as in a debugger, waits for work at this port, the function's\n"
+    "                          next invocation goes to it: AWS_LAMBDA_RUNTIME_API=127.0.0.1:PORT; may be given again\n"
+    "  --clock KIND            real, virtual (moves by POST /_lambdainvoke/clock) or virtual-auto\n"
+    "                          (moves by itself while clients wait)\n"
+    "  --queue URI             events in memory: or in sqlite:FILE[?sync=interval|none&quota=BYTES&cache=BYTES]\n"
+    "                          or, shared by any number of hosts, in postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE, where the\n"
+    "                          settings are, too: see lambdainvoke-cluster(7)\n"
+    "  --data DIR              settings, and events without --queue, in DIR: they are there after a restart\n"
+    "  --endpoint NAME=URI     where a service is (sqs=http://127.0.0.1:9324, docdb=mongodb://…), or what an ARN names; what has no place is never\n"
+    "                          called; may be given again\n"
+    "  --endpoint-keys FILE    what requests to them are signed with: the first profile of a file like ~/.aws/credentials\n"
+    "  --account N, --region R account of 12 digits (000000000000), region (us-east-1)\n"
+    "  --workers N             threads that run handlers on the real clock (number of processors)\n"
+    "  --programs N            programs of functions that run at once (1000)\n"
+    "  --set NAME=VALUE        a setting or limit of lambdainvoke-limits(7); may be given again\n"
+    "  --admin                 serve /_lambdainvoke/ beyond health and metrics; loopback only\n"
+    "  --auth sigv4            check signatures, by the keys of --credentials FILE, which is as ~/.aws/credentials\n"
+    "  --auth-skew SECONDS     between the clocks of clients and ours (300)\n"
+    "  --names NAME[,NAME]     by which clients call the host, beside localhost and the address of --listen\n"
+    "  --tls-cert FILE         serve HTTPS, with this certificate and those that vouch for it (PEM)\n"
+    "  --tls-key FILE          and its private key\n"
+    "  --no-auth               allow an address beyond loopback although nobody is authenticated\n"
+    "  --log text|json         how lines on standard error look (text)\n"
+    "  --log-level LEVEL       error, warning, info or debug, which has what functions say (info)\n";
+
+static const char help_limits[] =
+    "\n"
+    "How long clients may take, and what they may take up:\n"
+    "  --idle SECONDS          a connection that is silent (60)\n"
+    "  --head-time SECONDS     the head of a request, from its first byte (10)\n"
+    "  --head-bytes BYTES      the head of a request (16384), --line-bytes BYTES its first line (8192)\n"
+    "  --body-time SECONDS     a body without a new byte (30)\n"
+    "  --body-rate BYTES       a second, on average, of a body that takes longer than that (1024)\n"
+    "  --body-memory MB        bodies of all requests at once (a quarter of the memory)\n"
+    "  --connections N         at once (1024), --address-connections N of one address (64, and of this machine any number)\n"
+    "  --stop-time SECONDS     what runs when the host is told to end (15)\n"
+    "  --help, --version\n";
+
+enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, ATTACH, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ENDPOINT, ENDPOINT_KEYS, HELP, VERSION, NUMBER };
+
+/* Options that are a number: NUMBER and its place here. */
+static const struct number {
+    const char *name;
+    size_t at;                   /* in host_options; an unsigned */
+    unsigned standard, lowest, highest;
+} numbers[] = {
+#define AT(member) offsetof(host_options, member)
+    { "workers", AT(workers), 0, 1, 256 },
+    { "programs", AT(max_programs), 1000, 1, 60000 },
+    { "idle", AT(idle), 60, 1, 86400 },
+    { "head-time", AT(head_time), 10, 1, 86400 },
+    { "head-bytes", AT(head_bytes), 16384, 2048, 1 << 20 },
+    { "line-bytes", AT(line_bytes), 8192, 256, 1 << 20 },
+    { "connections", AT(connections), 1024, 32, 65536 },
+    { "address-connections", AT(address_connections), 0, 1, 65536 },
+    { "auth-skew", AT(auth_skew), 300, 1, 86400 },
+    { "body-time", AT(body_time), 30, 1, 86400 },
+    { "body-rate", AT(body_rate), 1024, 0, 1 << 30 },
+    { "body-memory", AT(body_memory), 0, 1, 1 << 20 },
+    { "stop-time", AT(stop_time), 15, 1, 86400 },
+#undef AT
+};
+
+enum { N_NUMBERS = sizeof numbers / sizeof numbers[0] };
+
+static char **arguments;        /* any of them may be a URI with a password */
+
+/* Returns the exit status of a wrong command line. */
+static int refuse(const char *what, const char *value)
+{
+    char text[2000];
+    int i;
+
+    snprintf(text, sizeof text, "%s%s%s", what, value ? ": " : "", value ? value : "");
+    for (i = 1; arguments[i]; i++)
+        li_uri_redact(text, sizeof text, arguments[i], LI_Z);
+    fprintf(stderr, "lambdainvoked: %s\nTry: lambdainvoked --help\n", text);
+    return 2;
+}
+
+/* The shell splits an unquoted password at its spaces, so a stray argument is redacted together with its neighbours. */
+static int refuse_stray(const char *what, const char *argument)
+{
+    char text[2000], line[8000] = "";
+    char **given;
+
+    for (given = arguments + 1; *given; given++)
+        snprintf(line + strlen(line), sizeof line - strlen(line), "%s ", *given);
+    snprintf(text, sizeof text, "%s", argument);
+    li_uri_redact(text, sizeof text, line, LI_Z);
+    return refuse(what, text);
+}
+
+/* Later messages quote the values of these options, so a URI with a secret that was given to one of them by mistake is refused here. */
+static int is_misplaced_uri(int option, const char *value)
+{
+    int is_input = option == HANDLERS || option == TEMPLATE || option == ENV_VARS || option == CREDENTIALS || option == ENDPOINT_KEYS ||
+                   option == TLS_CERT || option == TLS_KEY || option == ACCOUNT || option == REGION || option == CONFIG_ENV;
+    int is_other = option == DATA || option == PORT_FILE || option == CODE || option == NAMES || option == ATTACH;
+    char given[2000], text[sizeof given];
+
+    if (!is_input && !(is_other && strstr(value, "://")))
+        return 0;
+    snprintf(given, sizeof given, "%s", value);
+    memcpy(text, given, sizeof text);
+    li_uri_redact(text, sizeof text, value, LI_Z);
+    return strcmp(text, given) != 0 && access(value, F_OK) != 0;
+}
+
+/* A whole number and nothing else: 0, or -1. */
+static int read_number(unsigned *number, const char *text, unsigned lowest, unsigned highest)
+{
+    unsigned long value = strtoul(text, NULL, 10);
+
+    if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0' || value < lowest || value > highest)
+        return -1;
+    *number = (unsigned)value;
+    return 0;
+}
+
+/* ADDRESS:PORT, with an IPv6 address in brackets. 0, or -1: it is none. */
+static int read_listen(char address[64], uint16_t *to, const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    unsigned port;
+    size_t len;
+
+    if (!colon || read_number(&port, colon + 1, 0, UINT16_MAX) != 0)
+        return -1;
+    len = (size_t)(colon - text);
+    if (len >= 2 && text[0] == '[' && colon[-1] == ']') {
+        text++;
+        len -= 2;
+    }
+    if (len == 9 && strncmp(text, "localhost", 9) == 0)
+        text = "127.0.0.1";
+    if (len == 0 || len >= 64)
+        return -1;
+    memcpy(address, text, len);
+    address[len] = '\0';
+    *to = (uint16_t)port;
+    return 0;
+}
+
+/* Which of these words, which end in NULL; -1: none. */
+static int find_word(const char *const *words, const char *text)
+{
+    int i = 0;
+
+    while (words[i] && strcmp(words[i], text) != 0)
+        i++;
+    return words[i] ? i : -1;
+}
+
+static int take_number(host_options *o, const struct number *n, const char *value)
+{
+    char right[100];
+
+    if (read_number((unsigned *)(void *)((char *)o + n->at), value, n->lowest, n->highest) == 0)
+        return 0;
+    snprintf(right, sizeof right, "--%s is %u to %u, not", n->name, n->lowest, n->highest);
+    return refuse(right, value);
+}
+
+/* NAME=PORT */
+static int take_attached(host_options *o, const char *value)
+{
+    const char *mark = strchr(value, '='), **grown;
+    unsigned port;
+
+    if (!mark || mark == value || read_number(&port, mark + 1, 1, UINT16_MAX) != 0)
+        return refuse("--attach takes NAME=PORT, not", value);
+    grown = realloc(o->attached, (size_t)(o->n_attached + 1) * sizeof *grown);
+    if (!grown)
+        return refuse("there is no memory for --attach", value);
+    o->attached = grown;
+    o->attached[o->n_attached++] = value;
+    return 0;
+}
+
+/* An option that has a value: 0, or the exit status. */
+static int take(host_options *o, int option, const char *value)
+{
+    static const char *const clocks[] = { "real", "virtual", "virtual-auto", NULL };     /* by CLOCK_* */
+    static const char *const logs[] = { "text", "json", NULL };
+    static const char *const levels[] = { "", "error", "warning", "info", "debug", NULL }; /* by LI_LOG_* */
+
+    if (is_misplaced_uri(option, value))
+        return refuse("only --queue and --endpoint take a URI, and there is no file of this name", value);
+    switch (option) {
+    case LISTEN:
+        return read_listen(o->address, &o->port, value) == 0 ? 0 : refuse("--listen takes ADDRESS:PORT, not", value);
+    case PORT:                   /* would be short for --port-file */
+        return refuse("the port is a part of --listen, as in 127.0.0.1:3000; not an option", "--port");
+    case PORT_FILE:
+        o->port_file = value;
+        return 0;
+    case HANDLERS:
+        if (o->n_modules == MAX_MODULES)
+            return refuse("too many --handlers", NULL);
+        o->modules[o->n_modules++] = value;
+        return 0;
+    case RUNTIME:
+        if (o->n_runtimes == MAX_RUNTIMES)
+            return refuse("too many --runtime", NULL);
+        o->runtimes[o->n_runtimes++] = value;
+        return strchr(value, '=') ? 0 : refuse("--runtime takes NAME=COMMAND, not", value);
+    case TEMPLATE:
+        o->template = value;
+        return 0;
+    case PARAMETER:
+        if (o->n_parameters == MAX_PARAMETERS)
+            return refuse("too many --parameter", NULL);
+        o->parameters[o->n_parameters++] = value;
+        return strchr(value, '=') ? 0 : refuse("--parameter takes NAME=VALUE, not", value);
+    case API_LISTEN:
+        return read_listen(o->api_address, &o->api_port, value) == 0 ? 0 : refuse("--api-listen takes ADDRESS:PORT, not", value);
+    case ENV_VARS:
+        o->env_vars = value;
+        return 0;
+    case CONFIG_ENV:
+        o->config_env = value;
+        return 0;
+    case CODE:
+        if (o->n_codes == MAX_PARAMETERS)
+            return refuse("too many --code", NULL);
+        o->codes[o->n_codes++] = value;
+        return strchr(value, '=') ? 0 : refuse("--code takes ID=FOLDER, not", value);
+    case ENDPOINT:
+        if (o->n_endpoints == MAX_ENDPOINTS)
+            return refuse("too many --endpoint", NULL);
+        o->endpoints[o->n_endpoints++] = value;
+        return strchr(value, '=') ? 0 : refuse("--endpoint takes NAME=URI, not", value);
+    case ENDPOINT_KEYS:
+        o->endpoint_keys = value;
+        return 0;
+    case ATTACH:
+        return take_attached(o, value);
+    case CLOCK:
+        o->clock = find_word(clocks, value);
+        return o->clock >= 0 ? 0 : refuse("--clock is real, virtual or virtual-auto, not", value);
+    case QUEUE:
+        o->queue = value;
+        return 0;
+    case DATA:
+        o->data = value;
+        return 0;
+    case ACCOUNT:
+        o->account = value;
+        return 0;
+    case REGION:
+        o->region = value;
+        return 0;
+    case SET:
+        if (o->n_settings == MAX_SETTINGS)
+            return refuse("too many --set", NULL);
+        o->settings[o->n_settings++] = value;
+        return 0;
+    case LOG:
+        o->is_log_json = find_word(logs, value);
+        return o->is_log_json >= 0 ? 0 : refuse("--log is text or json, not", value);
+    case LOG_LEVEL:
+        o->log_level = find_word(levels, value);
+        return o->log_level > 0 ? 0 : refuse("--log-level is error, warning, info or debug, not", value);
+    case AUTH:
+        o->is_signed = strcmp(value, "sigv4") == 0;
+        return o->is_signed ? 0 : refuse("--auth is sigv4, not", value);
+    case CREDENTIALS:
+        o->credentials = value;
+        return 0;
+    case TLS_CERT:
+        o->tls_cert = value;
+        return 0;
+    case NAMES:
+        o->names = value;
+        return strlen(value) < 4000 ? 0 : refuse("--names has at most 4000 bytes", NULL);
+    case TLS_KEY:
+        o->tls_key = value;
+        return 0;
+    default:
+        return take_number(o, &numbers[option - NUMBER], value);
+    }
+}
+
+static void set_defaults(host_options *o)
+{
+    long cores = sysconf(_SC_NPROCESSORS_ONLN);
+    int i;
+
+    memset(o, 0, sizeof *o);
+    read_listen(o->address, &o->port, "127.0.0.1:9001");
+    read_listen(o->api_address, &o->api_port, "127.0.0.1:3000");
+    o->config_env = "default";
+    o->account = "000000000000";
+    o->region = "us-east-1";
+    for (i = 0; i < N_NUMBERS; i++)
+        memcpy((char *)o + numbers[i].at, &numbers[i].standard, sizeof numbers[i].standard);
+    o->workers = cores > 0 ? (unsigned)cores : 1;
+    o->body_memory = memory_for_bodies();
+}
+
+/* Nobody is authenticated: who listens beyond loopback has to say that he knows. */
+static int check_address(const host_options *o, const char *address)
+{
+    if (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0)
+        return -1;
+    if (o->admin)
+        return refuse("--admin is for loopback addresses only, not", address);
+    if (!o->no_auth && !o->is_signed)
+        return refuse("beyond loopback nobody is authenticated; give --auth sigv4, or --no-auth to listen there all the same", address);
+    return -1;
+}
+
+/* What is wrong with the whole: the exit status, or -1. */
+static int check(const host_options *o)
+{
+    li_error err = LI_ERROR_INIT;
+    const char *why;
+    int status;
+
+    if (settings_check(o, &err) != LI_OK)
+        return refuse("--set", err.text);
+    if (o->is_signed != (o->credentials != NULL))
+        return refuse("--auth sigv4 and --credentials FILE belong together", NULL);
+    if (!o->tls_cert != !o->tls_key)
+        return refuse("--tls-cert FILE and --tls-key FILE belong together", NULL);
+    if (!o->template && (o->dry_run || o->n_parameters > 0))
+        return refuse(o->dry_run ? "--dry-run needs --template FILE" : "--parameter needs --template FILE", NULL);
+    why = o->credentials ? credentials_read(o->credentials) : NULL;
+    if (why)
+        return refuse(why, o->credentials);
+    status = check_address(o, o->address);
+    return status < 0 && o->template ? check_address(o, o->api_address) : status;
+}
+
+int options_read(host_options *o, int argc, char **argv)
+{
+    struct option table[43 + N_NUMBERS] = {
+        { "listen", required_argument, NULL, LISTEN },
+        { "port", required_argument, NULL, PORT },
+        { "port-file", required_argument, NULL, PORT_FILE },
+        { "handlers", required_argument, NULL, HANDLERS },
+        { "runtime", required_argument, NULL, RUNTIME },
+        { "attach", required_argument, NULL, ATTACH },
+        { "template", required_argument, NULL, TEMPLATE },
+        { "parameter", required_argument, NULL, PARAMETER },
+        { "api-listen", required_argument, NULL, API_LISTEN },
+        { "env-vars", required_argument, NULL, ENV_VARS },
+        { "config-env", required_argument, NULL, CONFIG_ENV },
+        { "code", required_argument, NULL, CODE },
+        { "aws-credentials", no_argument, &o->has_aws_credentials, 1 },
+        { "dry-run", no_argument, &o->dry_run, 1 },
+        { "clock", required_argument, NULL, CLOCK },
+        { "queue", required_argument, NULL, QUEUE },
+        { "data", required_argument, NULL, DATA },
+        { "endpoint", required_argument, NULL, ENDPOINT },
+        { "endpoint-keys", required_argument, NULL, ENDPOINT_KEYS },
+        { "account", required_argument, NULL, ACCOUNT },
+        { "region", required_argument, NULL, REGION },
+        { "set", required_argument, NULL, SET },
+        { "log", required_argument, NULL, LOG },
+        { "log-level", required_argument, NULL, LOG_LEVEL },
+        { "auth", required_argument, NULL, AUTH },
+        { "credentials", required_argument, NULL, CREDENTIALS },
+        { "tls-cert", required_argument, NULL, TLS_CERT },
+        { "tls-key", required_argument, NULL, TLS_KEY },
+        { "handlers-in-processes", no_argument, &o->is_apart, 1 },
+        { "allow-code", no_argument, &o->allow_code, 1 },
+        { "names", required_argument, NULL, NAMES },
+        { "admin", no_argument, &o->admin, 1 },
+        { "no-auth", no_argument, &o->no_auth, 1 },
+        { "help", no_argument, NULL, HELP },
+        { "version", no_argument, NULL, VERSION },
+    };
+    struct option *row = table;
+    const char *stray = NULL;
+    int option, exit_status, at, i;
+
+    while (row->name)
+        row++;
+    for (i = 0; i < N_NUMBERS; i++)                  /* the last row stays empty */
+        *row++ = (struct option){ numbers[i].name, required_argument, NULL, NUMBER + i };
+    set_defaults(o);
+    arguments = argv;
+    /* "-" keeps the arguments in order. ":" silences getopt, which would quote an unknown --option=URI with its password. */
+    for (at = optind; (option = getopt_long(argc, argv, "-:", table, NULL)) != -1; at = optind) {
+        if (option == '?' || option == ':')
+            return refuse_stray(option == ':' ? "this option requires an argument" : "unrecognized or ambiguous option", argv[at]);
+        if (option == 1) {
+            stray = stray ? stray : optarg;
+            continue;
+        }
+        if (option == HELP) {
+            printf("%s%s", help, help_limits);
+            return 0;
+        }
+        if (option == VERSION) {
+            printf("lambdainvoked %s\n", li_version());
+            return 0;
+        }
+        if (option != 0 && (exit_status = take(o, option, optarg)) != 0)     /* 0: a flag, which is set already */
+            return exit_status;
+    }
+    stray = stray ? stray : argv[optind];
+    if (stray)
+        return refuse_stray(strpbrk(stray, "./") ? "not an option; templates are named by --template" : "not an option", stray);
+    if (!o->log_level)           /* whoever works on functions wants to see what they say */
+        o->log_level = o->template ? LOG_PROJECT : LI_LOG_INFO;
+    return check(o);
+}

@@ -1,0 +1,101 @@
+/* parts.c - the parts that open queues and stores, have clients of services, or read templates. They are loaded when an option wants what they
+ * have: with all of them an idle host takes more than twice as much memory, and starts later. */
+#include <dlfcn.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "server/project/project.h"
+
+/* The build says which there are, each with a comma behind it. */
+static const char *const names[] = { HOST_PARTS NULL };
+
+/* Parts lie beside the library. By its name alone one is looked for on the paths of who calls dlopen, which with sanitizers is not this program. */
+static void *load(const char *part)
+{
+    void *library = dlsym(RTLD_DEFAULT, "li_version");
+    char file[4096];
+    const char *slash;
+    Dl_info found;
+
+    if (!library || !dladdr(library, &found))
+        return NULL;
+    slash = strrchr(found.dli_fname, '/');
+    snprintf(file, sizeof file, "%.*sliblambdainvoke-%s.so.0", slash ? (int)(slash - found.dli_fname + 1) : 0, found.dli_fname, part);
+    return dlopen(file, RTLD_NOW);
+}
+
+/* A function of a part goes into *function, or NULL if the part is not installed. */
+static void find(void *library, const char *name, void *function)
+{
+    void *found = library ? dlsym(library, name) : NULL;
+
+    memcpy(function, &found, sizeof found);
+}
+
+static int is_scheme(const char *uri, const char *scheme)
+{
+    return uri && strncmp(uri, scheme, strlen(scheme)) == 0;
+}
+
+static int is_wanted(const host_options *o, const char *part)
+{
+    if (strcmp(part, "sqlite") == 0)
+        return o->data || is_scheme(o->queue, "sqlite:");
+    return o->n_endpoints > 0 || (o->queue && !is_scheme(o->queue, "sqlite:") && !is_scheme(o->queue, "memory:"));
+}
+
+size_t parts_list(const host_options *o, const li_part *parts[8])
+{
+    const li_part *(*get)(void);
+    char name[40];
+    size_t n = 0, i;
+
+    for (i = 0; names[i]; i++) {
+        if (!is_wanted(o, names[i]))
+            continue;
+        snprintf(name, sizeof name, "li_part_%s", names[i]);
+        find(load(names[i]), name, &get);
+        if (get)
+            parts[n++] = get();
+    }
+    return n;
+}
+
+const postgres_part *parts_postgres(const host *h)
+{
+    static postgres_part part;
+    void *library;
+
+    if (!h->is_shared)
+        return NULL;
+    if (!part.is_changed) {
+        library = load("postgres");
+        find(library, "li_postgres_leave", &part.leave);
+        find(library, "li_postgres_cluster", &part.cluster);
+        find(library, "li_postgres_metrics", &part.metrics);
+        find(library, "li_postgres_continue", &part.go_on);
+        find(library, "li_postgres_is_changed", &part.is_changed);
+    }
+    return part.is_changed ? &part : NULL;
+}
+
+static template_part reader;
+
+const template_part *parts_template(void)
+{
+    if (!reader.library) {
+        reader.library = load("template");
+        find(reader.library, "li_template_free", &reader.free);
+        find(reader.library, "li_template_get_call", &reader.get_call);
+        find(reader.library, "li_template_get_problem", &reader.get_problem);
+        find(reader.library, "li_template_read", &reader.read);
+    }
+    return reader.library ? &reader : NULL;
+}
+
+void parts_forget_template(void)
+{
+    if (reader.library)
+        dlclose(reader.library);
+    reader.library = NULL;
+}

@@ -1,0 +1,144 @@
+/* settings.c - settings and limits of the engine: those of the command line, and those that were changed over the API, which stay
+ * with --data. They are rows of the engine's own store, in a table of ours. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/server.h"
+
+enum { LONGEST_NAME = 100 };
+
+static const li_slice table = { "config", 6 };
+
+static size_t name_of(const char *text, char *name)
+{
+    size_t len = strcspn(text, "=");
+
+    snprintf(name, LONGEST_NAME, "%.*s", (int)(len < LONGEST_NAME ? len : 0), text);
+    return len;
+}
+
+/* NAME=VALUE */
+static li_status set(li_engine *engine, const char *text, li_error *err)
+{
+    char name[LONGEST_NAME], *end;
+    size_t len = name_of(text, name);
+    long long value;
+
+    value = text[len] ? strtoll(text + len + 1, &end, 10) : 0;
+    if (text[len] && text[len + 1] && *end == '\0')
+        return li_config_set(engine, name, value, err);
+    snprintf(err->text, sizeof err->text, "%.100s is not NAME=VALUE with a whole number", text);
+    return LI_E_INVALID;
+}
+
+static li_status set_all(li_engine *engine, const host_options *o, li_error *err)
+{
+    li_status status = LI_OK;
+    int i;
+
+    for (i = 0; status == LI_OK && i < o->n_settings; i++)
+        status = set(engine, o->settings[i], err);
+    return status;
+}
+
+li_status settings_check(const host_options *o, li_error *err)
+{
+    li_engine *engine = NULL;
+    li_status status = o->n_settings > 0 ? li_engine_new(&engine, NULL, err) : LI_OK;
+
+    if (status == LI_OK)
+        status = set_all(engine, o, err);
+    li_engine_free(engine);
+    return status;
+}
+
+/* ---- kept ones */
+
+typedef struct kept {
+    char text[100];              /* NAME=VALUE */
+    struct kept *next;
+} kept;
+
+static int32_t keep_row(void *user, li_slice key, li_slice value)
+{
+    kept **last = user, *row = calloc(1, sizeof *row);
+    long long number;
+    char text[64];
+
+    snprintf(text, sizeof text, "%.*s", (int)value.len, value.ptr);
+    if (!row || sscanf(text, "{\"value\":%lld}", &number) != 1) {
+        free(row);
+        return 0;
+    }
+    snprintf(row->text, sizeof row->text, "%.*s=%lld", (int)key.len, key.ptr, number);
+    row->next = *last;
+    *last = row;
+    return 0;
+}
+
+/* They are read first and set then: a store must not be asked for more from within. */
+static void set_kept(const generation *g)
+{
+    kept *rows = NULL, *next;
+
+    if (g->store.ops)
+        g->store.ops->each(g->store.self, table, keep_row, &rows);
+    for (; rows; rows = next) {
+        li_error err = LI_ERROR_INIT;
+
+        next = rows->next;
+        if (set(g->engine, rows->text, &err) != LI_OK)
+            log_line(LI_LOG_WARN, "the kept setting %s does not hold any more: %s", rows->text, err.text);
+        free(rows);
+    }
+}
+
+static li_status keep_in(const li_store *store, const li_api_setting *settings, size_t n, li_error *err)
+{
+    enum { AT_ONCE = 64, LONGEST = 40 };
+    li_store_change changes[AT_ONCE];
+    char values[AT_ONCE][LONGEST];
+    li_status status = LI_OK;
+    size_t i, k;
+
+    for (i = 0; store->ops && status == LI_OK && i < n; i += k) {
+        for (k = 0; k < AT_ONCE && i + k < n; k++) {
+            snprintf(values[k], LONGEST, "{\"value\":%lld}", (long long)settings[i + k].value);
+            changes[k] = (li_store_change){ table, { settings[i + k].name, strlen(settings[i + k].name) },
+                                            { values[k], strlen(values[k]) }, 0, 0 };
+        }
+        status = store->ops->write(store->self, changes, k, err);
+    }
+    return status;
+}
+
+li_status settings_keep(void *user, const li_api_setting *settings, size_t n, li_error *err)
+{
+    const host *h = user;
+
+    return keep_in(&h->current->store, settings, n, err);
+}
+
+li_status settings_apply(const host *h, const generation *g, li_error *err)
+{
+    set_kept(g);
+    return set_all(g->engine, &h->options, err);
+}
+
+void settings_keep_given(const host *h, const generation *g)
+{
+    li_error err = LI_ERROR_INIT;
+    int i;
+
+    for (i = 0; i < h->options.n_settings; i++) {
+        const char *text = h->options.settings[i];
+        char name[LONGEST_NAME];
+        li_api_setting setting = { name, 0 };
+
+        name_of(text, name);
+        li_config_get(g->engine, name, &setting.value);
+        if (keep_in(&g->store, &setting, 1, &err) != LI_OK)
+            log_line(LI_LOG_WARN, "--set %s holds now, but not after a restart without it: %s", text, err.text);
+    }
+}

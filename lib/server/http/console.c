@@ -1,0 +1,58 @@
+/* console.c - the page at /: one document for browsers, which is in the program itself. It asks the API for all that it shows. */
+#include <string.h>
+#include <strings.h>
+
+#include "console.h"
+#include "server/http/http.h"
+
+/* Nothing but the document's own style and script runs in it, and nothing comes from elsewhere (REL-79). */
+static const char policy[] = "default-src 'self'; script-src " CONSOLE_SCRIPT "; style-src " CONSOLE_STYLE
+                             "; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+static const char tag[] = "\"" CONSOLE_TAG "\"";
+static const char closed[] = "lambdainvoked serves the Lambda API here. Start it with --admin, and this is a page to look at.\n";
+
+/* Other names are function URLs and front doors, whose path is / as well; and who comes by a foreign name gets nothing (REL-78). */
+static int is_own_name(const char *name)
+{
+    return !name || strncmp(name, "[::1]", 5) == 0 || (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.:") == strlen(name)) ||
+           (strncasecmp(name, "localhost", 9) == 0 && (name[9] == '\0' || name[9] == ':'));
+}
+
+/* A client of AWS that lists buckets asks here, too, and signs it. */
+int page_is_asked(const request *r, const char *method)
+{
+    int is_root = r->target[0] == '/' && (r->target[1] == '\0' || r->target[1] == '?');
+
+    return is_root && !MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Authorization") && (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) &&
+           is_own_name(MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Host"));
+}
+
+static void add_headers(struct MHD_Response *response, int is_page)
+{
+    static const char *const headers[][2] = { { "Content-Security-Policy", policy },
+                                              { "X-Content-Type-Options", "nosniff" },
+                                              { "Referrer-Policy", "no-referrer" },
+                                              { "Cross-Origin-Resource-Policy", "same-origin" },
+                                              { "Cache-Control", "no-cache" } };
+    size_t i;
+
+    MHD_add_response_header(response, "Content-Type", is_page ? "text/html; charset=utf-8" : "text/plain; charset=utf-8");
+    for (i = 0; i < sizeof headers / sizeof headers[0]; i++)
+        MHD_add_response_header(response, headers[i][0], headers[i][1]);
+    if (is_page)
+        MHD_add_response_header(response, "ETag", tag);
+}
+
+enum MHD_Result page_send(request *r)
+{
+    const char *known = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "If-None-Match");
+    int is_page = r->host->options.admin, is_known = is_page && known && strstr(known, tag);
+    const void *text = is_page ? (const void *)console : closed;
+    size_t len = is_known ? 0 : is_page ? sizeof console : sizeof closed - 1;
+
+    r->response = MHD_create_response_from_buffer(len, (void *)(uintptr_t)text, MHD_RESPMEM_PERSISTENT);
+    if (r->response)
+        add_headers(r->response, is_page);
+    r->status = is_known ? 304 : is_page ? 200 : 404;
+    return answer_send(r);
+}

@@ -1,0 +1,117 @@
+/* headers.c - the head of a request, as the API wants it, and whether it came as it should. */
+#include <string.h>
+#include <strings.h>
+
+#include "server/http/http.h"
+
+static int is_blank(char c)
+{
+    return c == ' ' || c == '\t';
+}
+
+/* The body's length is that of the first Content-Length, unless there is a Transfer-Encoding. */
+static void take_length(request *r, li_slice name, const char *value)
+{
+    if (name.len == 14 && r->declared == 0 && strcasecmp(name.ptr, "Content-Length") == 0)
+        for (; *value >= '0' && *value <= '9'; value++)          /* the daemon has refused what is too much */
+            r->declared = r->declared * 10 + (uint64_t)(*value - '0');
+    else if (name.len == 17 && strcasecmp(name.ptr, "Transfer-Encoding") == 0)
+        r->declared = UINT64_MAX;
+}
+
+static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const char *name, size_t name_len, const char *value,
+                                  size_t len)
+{
+    request *r = user;
+
+    (void)kind;
+    if (!value) {
+        value = "";
+        len = 0;
+    }
+    take_length(r, (li_slice){ name, name_len }, value);
+    while (len > 0 && is_blank(value[len - 1]))
+        len--;
+    if (r->n_headers++ < MAX_HEADERS)    /* one behind the other */
+        *(li_api_header *)request_take(r, sizeof(li_api_header)) = (li_api_header){ { name, name_len }, { value, len } };
+    return MHD_YES;
+}
+
+void head_read(request *r)
+{
+    r->headers = request_take(r, 0);
+    MHD_get_connection_values_n(r->connection, MHD_HEADER_KIND, add_header, r);
+}
+
+static int has_host(const request *r)
+{
+    size_t i = 0;
+
+    while (i < r->n_headers && (r->headers[i].name.len != 4 || strncasecmp(r->headers[i].name.ptr, "Host", 4) != 0))
+        i++;
+    return i < r->n_headers;
+}
+
+/* libmicrohttpd before 0.9.77 takes a bare LF for the end of a line, joins folded lines, ends a value at a NUL and lets a name end in
+ * a blank (REL-74). It reads a head in place, though: lines that came as they should stand one behind the other, with the two bytes
+ * of CR and LF between them. */
+static int is_well_formed(const request *r, const char *method, const char *version)
+{
+    const char *next = version + strlen(version) + 2;
+    size_t i;
+
+    if (!r->host->is_daemon_lenient)
+        return 1;
+    if (memchr(r->target, ' ', r->target_len))
+        return 0;
+    for (i = 0; i < r->n_headers; i++) {
+        const li_api_header *h = &r->headers[i];
+
+        if (h->name.ptr != next || h->name.len == 0 || (signed char)h->name.ptr[h->name.len - 1] <= ' ' || memchr(h->value.ptr, '\r', h->value.len))
+            return 0;
+        for (next = h->value.ptr + h->value.len; is_blank(*next); next++) {
+        }
+        next += 2;
+    }
+    return next + 2 == method + MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+}
+
+static int is_too_long(const request *r)
+{
+    enum { LEAST = 1024 };       /* for the answer's headers */
+    size_t most = r->host->options.head_bytes;
+    size_t size = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+
+    return size > most || (size > most / 4 && !answer_has_room(r, LEAST));
+}
+
+const char *head_check(const request *r, const char *method, const char *version, li_api_request *of, int *status)
+{
+    memset(of, 0, sizeof *of);
+    of->size = sizeof *of;
+    of->method = li_z(method);
+    of->target = (li_slice){ r->target, r->target_len };
+    of->headers = r->headers;
+    of->n_headers = r->n_headers;
+    of->body = (li_slice){ r->body, r->len };
+    of->ready = answer_more;
+    of->flags = r->peer->door ? LI_API_OWN_ORIGIN : 0;
+    of->peer = li_z(r->peer->address);
+    if (r->host->options.tls_cert)
+        tls_describe(r->connection, r->peer, of);
+    *status = 503;
+    if (r->host->is_ending && !stop_admits(r->host, of))
+        return "The server is shutting down. Retry in a moment.";
+    *status = 414;
+    if (of->target.len > r->host->options.line_bytes)
+        return "The first line of the request is longer than this host takes (--line-bytes).";
+    *status = 431;
+    if (r->n_headers > MAX_HEADERS)
+        return "A request has at most 100 headers.";
+    if (is_too_long(r))
+        return "The head of the request is longer than this host takes (--head-bytes).";
+    *status = 400;
+    if (!has_host(r) && strcmp(version, "HTTP/1.0") != 0)
+        return "A request by HTTP/1.1 has a Host.";
+    return is_well_formed(r, method, version) ? NULL : "The head of the request is malformed.";
+}

@@ -1,0 +1,398 @@
+/* apply.c - what the template comes to is compared with what it has made, and only the difference is made, as requests to the API. The
+ * first start, a saved template, a changed file of code and a restart with --data are one and the same here. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/http/http.h"
+#include "server/project/make.h"
+
+#define FUNCTION "functions/{FunctionName}"
+static const operation operations[] = {
+    { "CreateQueue", "QueueName", NULL, NULL, NULL },
+    { "CreateStream", "StreamName", NULL, NULL, NULL },
+    { "CreateTable", "TableName", NULL, NULL, NULL },
+    { "PublishLayerVersion", "LayerName", "POST /2018-10-31/layers/{LayerName}/versions", NULL, NULL },
+    { "CreateFunction", "FunctionName", "POST /2015-03-31/functions", "PUT /2015-03-31/" FUNCTION "/configuration", "DELETE /2015-03-31/" FUNCTION },
+    { "PublishVersion", "FunctionName", "POST /2015-03-31/" FUNCTION "/versions", NULL, NULL },
+    { "CreateAlias", "FunctionName Name", "POST /2015-03-31/" FUNCTION "/aliases", "PUT /2015-03-31/" FUNCTION "/aliases/{Name}",
+      "DELETE /2015-03-31/" FUNCTION "/aliases/{Name}" },
+    { "CreateFunctionUrlConfig", "FunctionName Qualifier", "POST /2021-10-31/" FUNCTION "/url{?Qualifier}", "PUT /2021-10-31/" FUNCTION "/url{?Qualifier}",
+      "DELETE /2021-10-31/" FUNCTION "/url{?Qualifier}" },
+    { "CreateEventSourceMapping", "FunctionName EventSourceArn SelfManagedEventSource Topics Queues StartingPosition StartingPositionTimestamp",
+      "POST /2015-03-31/event-source-mappings", "PUT /2015-03-31/event-source-mappings/{Id}", "DELETE /2015-03-31/event-source-mappings/{Id}" },
+    { "PutFunctionEventInvokeConfig", "FunctionName Qualifier", "PUT /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}",
+      "PUT /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}", "DELETE /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}" },
+    { "PutFunctionConcurrency", "FunctionName", "PUT /2017-10-31/" FUNCTION "/concurrency", "PUT /2017-10-31/" FUNCTION "/concurrency",
+      "DELETE /2017-10-31/" FUNCTION "/concurrency" },
+    { "PutProvisionedConcurrencyConfig", "FunctionName Qualifier", "PUT /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}",
+      "PUT /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}", "DELETE /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}" },
+    { "AddTrigger", NULL, NULL, NULL, NULL },    /* all of it says which one it is */
+    { "AddFeed", NULL, NULL, NULL, NULL },
+};
+
+static const operation *find_operation(const char *name)
+{
+    size_t i;
+
+    for (i = 0; i < sizeof operations / sizeof operations[0]; i++)
+        if (strcmp(operations[i].name, name) == 0)
+            return &operations[i];
+    return NULL;                 /* of Skip, Output and CreateApi, which make nothing in an engine */
+}
+
+void note_changed(work *w, const cJSON *input)
+{
+    const char *function = template_text(input, "FunctionName");
+    char name[100];
+
+    if (w->is_start)             /* all of it is new, and all is told */
+        return;
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
+    if (name[0] && !template_has(w->g->changed, name))
+        cJSON_AddTrueToObject(w->g->changed, name);
+}
+
+/* ---- what goes */
+
+static void remove_entry(work *w, const cJSON *entry)
+{
+    const operation *op = find_operation(template_text(entry, "Call"));
+    cJSON *own;
+    const cJSON *input = entry_input(entry, &own);
+    li_local_queue *queue;
+    const char *name;
+    answer a;
+
+    note_changed(w, input);
+    if (strcmp(op->name, "CreateFunction") == 0)
+        printf("%s is not in the template any more\n", template_text(input, "FunctionName"));
+    if (!op->keys)
+        li_trigger_remove(w->g->engine, template_text(entry, "Id"), LI_Z, NULL);
+    else if (strcmp(op->name, "CreateQueue") == 0) {
+        name = template_text(input, "QueueName");
+        if (li_local_queue_get(w->g->engine, name, LI_Z, &queue) == LI_OK && li_local_queue_count(queue) > 0)
+            fprintf(stderr, "%s: warning: the queue %s is not in the template any more, and stays: it has %llu messages\n", w->h->options.template, name,
+                    (unsigned long long)li_local_queue_count(queue));
+    } else if (op->remove) {
+        make_ask(w, op->remove, input, template_text(entry, "Id"), &a);       /* what is not there need not go */
+        cJSON_Delete(a.body);
+    }
+    cJSON_Delete(own);
+}
+
+/* The newest first, since it may need what is older. */
+static void remove_unwanted(work *w, const char *call)
+{
+    cJSON *made = w->g->made, *entry = made->child ? made->child->prev : NULL, *before;
+
+    if (!w->wanted)
+        return;
+    for (; entry; entry = before) {
+        before = entry == made->child ? NULL : entry->prev;
+        if (template_has(w->wanted, entry->string) || (call && strcmp(template_text(entry, "Call"), call) != 0))
+            continue;
+        remove_entry(w, entry);
+        cJSON_Delete(cJSON_DetachItemViaPointer(made, entry));
+    }
+}
+
+/* ---- the whole */
+
+/* NULL: there was none, or no memory. */
+static char *add_word(char *key, const char *word)
+{
+    size_t len = key ? strlen(key) : 0, size = strlen(word) + 1;
+    char *longer = key ? realloc(key, len + 1 + size) : NULL;
+
+    if (!longer) {
+        free(key);
+        return NULL;
+    }
+    longer[len] = ' ';
+    memcpy(longer + len + 1, word, size);
+    return longer;
+}
+
+/* What the call makes, among all: its name and the members that say which one it is. */
+static char *make_key(const work *w, const cJSON *input)
+{
+    const char *word = w->op->keys;
+    char name[60], *out = strdup(w->op->name), *text;
+
+    if (!word) {
+        text = cJSON_PrintUnformatted(input);
+        out = add_word(out, text ? text : "");
+        cJSON_free(text);
+    }
+    for (; word && *word; word += strspn(word, " ")) {
+        const cJSON *item;
+        size_t len = strcspn(word, " ");
+
+        memcpy(name, word, len);
+        name[len] = '\0';
+        word += len;
+        item = cJSON_GetObjectItemCaseSensitive(input, name);
+        text = cJSON_IsString(item) ? NULL : item ? cJSON_PrintUnformatted(item) : NULL;
+        if (item)
+            out = add_word(out, text ? text : item->valuestring);
+        cJSON_free(text);
+    }
+    return out;
+}
+
+/* Aliases lead to the newest version from now on, and calls may still run on the one before: the one before that goes. */
+static void forget_version(work *w, cJSON *entry, const cJSON *input)
+{
+    const char *old = template_text(entry, "Older");
+    cJSON *which = cJSON_Duplicate(input, 1);
+    answer a;
+
+    cJSON_AddStringToObject(which, "Qualifier", old);
+    if (old[0] && strcmp(old, template_text(entry, "Id")) != 0) {
+        make_ask(w, "DELETE /2015-03-31/functions/{FunctionName}{?Qualifier}", which, "", &a);
+        cJSON_Delete(a.body);
+    }
+    cJSON_Delete(which);
+    entry_set(entry, "Older", template_text(entry, "Id"));
+}
+
+/* 0, or -1 with the reason. */
+static int make(work *w, const char *key, cJSON *entry, cJSON *input)
+{
+    const cJSON *before = cJSON_GetObjectItemCaseSensitive(entry, "Input");
+    cJSON *sent;
+    int result;
+    answer a;
+
+    if (strcmp(w->op->name, "CreateFunction") == 0 || strcmp(w->op->name, "PublishLayerVersion") == 0)
+        return make_coded(w, entry, input);
+    if (!w->op->make && w->op->keys)
+        return make_source(w, entry, input);     /* also at each start: what it has comes from the store */
+    if (strcmp(w->op->name, "AddFeed") == 0)
+        return make_feed(w, key, entry, input);
+    if (before && cJSON_Compare(before, input, 1) &&
+        !(strcmp(w->op->name, "PublishVersion") == 0 && template_has(w->changed, template_text(input, "FunctionName"))))
+        return 0;
+    if (strcmp(w->op->name, "AddTrigger") == 0) {
+        remove_unwanted(w, "AddTrigger");        /* one route, one function: the old one goes just before the new one comes */
+        return make_trigger(w, key, entry, input);
+    }
+    sent = cJSON_Duplicate(input, 1);
+    if (before)
+        make_defaults(before, sent);
+    result = make_ask(w, before && w->op->change ? w->op->change : w->op->make, sent, template_text(entry, "Id"), &a);
+    if (a.status == 409 && w->op->change && !before)     /* it is there from a life that ended in the middle */
+        result = strcmp(w->op->name, "CreateEventSourceMapping") == 0 ? 0 : (cJSON_Delete(a.body), make_ask(w, w->op->change, sent, "", &a));
+    if (result == 0 && strcmp(w->op->name, "PublishVersion") == 0) {
+        cJSON_DeleteItemFromObjectCaseSensitive(w->changed, template_text(input, "FunctionName"));
+        if (before)
+            forget_version(w, entry, input);
+    }
+    if (result == 0) {
+        if (template_text(a.body, "UUID")[0] || template_text(a.body, "Version")[0])
+            entry_set(entry, "Id", template_text(a.body, template_text(a.body, "UUID")[0] ? "UUID" : "Version"));
+        if (strstr(template_text(a.body, "FunctionUrl"), "/_aws/"))
+            entry_set(entry, "Url", strstr(template_text(a.body, "FunctionUrl"), "/_aws/"));     /* the rest can be another one after a restart */
+    }
+    cJSON_Delete(a.body);
+    cJSON_Delete(sent);
+    return result;
+}
+
+/* A function that could not be made is an error once, and not again with each call that needs it. */
+static int needs_missing(const work *w, const cJSON *input)
+{
+    const char *function = template_text(input, "FunctionName");
+    char name[100];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
+    return template_has(w->missing, name);
+}
+
+/* A broker, a database, a queue of somebody else, a rule in more of SQL than is known here: not here, and no mistake. */
+static int is_for_aws(const work *w, const cJSON *input)
+{
+    const char *arn = template_text(input, "EventSourceArn"), *name = strrchr(arn, strstr(arn, ":sqs:") ? ':' : '/');
+    char key[300];
+
+    if (strcmp(w->call->name, "AddFeed") == 0)
+        return strstr(template_text(input, "TargetArn"), ":sqs:") != NULL;
+    if (strcmp(w->call->name, "AddTrigger") == 0)
+        return strncmp(w->why, "sql: ", 5) == 0;
+    if (strcmp(w->call->name, "CreateEventSourceMapping") != 0)
+        return 0;
+    snprintf(key, sizeof key, "%s %.200s", strstr(arn, ":sqs:") ? "CreateQueue" : "CreateStream", name ? name + 1 : "");
+    return !template_has(w->g->made, key);
+}
+
+/* What is elsewhere is looked for with each change of a file, and said once. */
+static void say_wrong(work *w, const cJSON *input)
+{
+    int is_elsewhere = is_for_aws(w, input);
+    char told[sizeof w->why + 100];
+
+    snprintf(told, sizeof told, "%.90s %s", w->call->logical_id, w->why);
+    if (strcmp(w->call->name, "CreateFunction") == 0)
+        cJSON_AddTrueToObject(w->missing, template_text(input, "FunctionName"));
+    w->n_wrong += !is_elsewhere;
+    if (is_elsewhere && (w->g->is_trial || template_has(w->g->told, told)))
+        return;
+    if (is_elsewhere)
+        cJSON_AddTrueToObject(w->g->told, told);
+    fprintf(stderr, "%s:%u: %s: %s: %s: %s\n", w->path, w->call->line, is_elsewhere ? "warning" : "error", w->call->logical_id, w->call->name, w->why);
+}
+
+static void look_at(work *w)
+{
+    char *text, *key;
+    cJSON *input = template_resolve(w->h, w->g, w->call, &text), *entry, *own = NULL;
+    int is_new, is_other;
+
+    key = input ? make_key(w, input) : NULL;
+    if (!key || (w->missing->child && needs_missing(w, input))) {
+        w->n_wrong += !key;
+        cJSON_Delete(input);
+        free(key);
+        free(text);
+        return;
+    }
+    if (w->wanted && !template_has(w->wanted, key))      /* a server has just given it another name */
+        cJSON_AddTrueToObject(w->wanted, key);
+    entry = cJSON_GetObjectItemCaseSensitive(w->g->made, key);
+    is_new = !entry;
+    if (is_new) {
+        entry = cJSON_AddObjectToObject(w->g->made, key);
+        cJSON_AddItemToObjectCS(entry, "Call", cJSON_CreateStringReference(w->op->name));
+    }
+    if (strcmp(w->call->name, "CreateFunctionUrlConfig") == 0)
+        entry_set(entry, "LogicalId", w->call->logical_id);      /* for who refers to its address */
+    is_other = is_new || !cJSON_Compare(entry_input(entry, &own), input, 1);
+    cJSON_Delete(own);
+    if (make(w, key, entry, input) == 0) {
+        if (is_other)
+            note_changed(w, input);
+        entry_keep_input(w, entry, input, text);
+    } else {
+        say_wrong(w, input);
+        if (is_new)
+            cJSON_DeleteItemFromObjectCaseSensitive(w->g->made, key);
+        cJSON_Delete(input);
+        free(text);
+    }
+    free(key);
+}
+
+static void want(work *w)
+{
+    char *text, *key;
+    cJSON *input = template_resolve(w->h, w->g, w->call, &text);
+
+    key = input ? make_key(w, input) : NULL;
+    free(text);
+    if (key)
+        cJSON_AddTrueToObject(w->wanted, key);
+    cJSON_Delete(input);
+    free(key);
+}
+
+static void for_each(work *w, void (*each)(work *w))
+{
+    call_place at = { 0, 0 };
+
+    while ((w->call = template_next(&w->h->project, &at)) != NULL) {
+        w->path = w->h->project.stacks[at.stack].path;
+        w->op = find_operation(w->call->name);
+        if (w->op)
+            each(w);
+    }
+}
+
+static int has_urls(const cJSON *made)
+{
+    const cJSON *entry;
+
+    cJSON_ArrayForEach(entry, made)
+        if (template_text(entry, "Url")[0])
+            return 1;
+    return 0;
+}
+
+/* ---- from one start to the next: what was made stands beside the functions, in the folder of --data */
+
+static void name_file(const host *h, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/template.json", h->options.data);
+}
+
+static cJSON *read_made(const host *h)
+{
+    char path[PATH_MAX], *text;
+    const char *why;
+    cJSON *made;
+    size_t len;
+
+    name_file(h, path);
+    text = h->options.data ? template_read_file(path, &len, &why) : NULL;
+    made = text ? cJSON_ParseWithLength(text, len) : NULL;
+    free(text);
+    return made ? made : cJSON_CreateObject();
+}
+
+/* Written beside its place and moved there. */
+static void keep_made(const host *h, const generation *g)
+{
+    char path[PATH_MAX], beside[PATH_MAX + 10], *text;
+    FILE *file;
+    int is_kept;
+
+    if (!h->options.data || g->is_trial)
+        return;
+    name_file(h, path);
+    snprintf(beside, sizeof beside, "%s.part", path);
+    text = cJSON_PrintUnformatted(g->made);
+    file = fopen(beside, "we");
+    is_kept = text && file && fputs(text, file) >= 0 && fflush(file) == 0 && fsync(fileno(file)) == 0;
+    if (file)
+        is_kept &= fclose(file) == 0;
+    if (!is_kept || rename(beside, path) != 0)
+        log_line(LI_LOG_WARN, "%s: %s: the next start makes the template anew", path, strerror(errno));
+    cJSON_free(text);
+}
+
+li_status template_apply(host *h, generation *g, li_error *err)
+{
+    work w = { .h = h, .g = g, .is_start = !g->made };
+
+    if (h->project.n_stacks == 0)
+        return LI_OK;
+    if (!g->made)
+        g->made = g->is_trial ? cJSON_CreateObject() : read_made(h);
+    cJSON_Delete(g->changed);
+    g->changed = cJSON_CreateObject();
+    g->told = g->told ? g->told : cJSON_CreateObject();
+    h->n_looks++;
+    listen_name(&h->options, h->options.address, h->options.port, w.address);
+    w.changed = cJSON_CreateObject();
+    w.missing = cJSON_CreateObject();
+    if (g->made->child) {
+        w.wanted = cJSON_CreateObject();
+        for_each(&w, want);
+    }
+    for_each(&w, look_at);
+    w.is_second = 1;
+    if (w.n_wrong == 0 && has_urls(g->made))     /* functions may have the URL of others among their variables */
+        for_each(&w, look_at);
+    if (w.n_wrong == 0)
+        remove_unwanted(&w, NULL);
+    cJSON_Delete(w.wanted);
+    cJSON_Delete(w.missing);
+    cJSON_Delete(w.changed);
+    keep_made(h, g);
+    if (w.n_wrong == 0)
+        return LI_OK;
+    snprintf(err->text, sizeof err->text, "%s: nothing is started", h->options.template);
+    return LI_E_INVALID;
+}

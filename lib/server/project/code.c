@@ -1,0 +1,333 @@
+/* code.c - where the code of a template's functions lies. The API wants a package with each function; a folder gets one that names
+ * it, and the hash of that package leads back to the folder. So what the template names is run, and what comes over the network is not. */
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <lambdainvoke/template.h>
+
+#include "server/runtime/process.h"
+#include "server/project/project.h"
+
+/* ---- where the code of a function or a layer lies */
+
+static int is_there(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
+
+static int is_script(const char *runtime)
+{
+    return strncmp(runtime, "python", 6) == 0 || strncmp(runtime, "nodejs", 6) == 0;
+}
+
+static void put_text(char *out, size_t size, const char *text)
+{
+    size_t len = strnlen(text, size - 1);
+
+    memcpy(out, text, len);
+    out[len] = '\0';
+}
+
+static size_t join(char *out, size_t size, const char *const *parts, size_t n)
+{
+    size_t i, len = 0;
+
+    for (i = 0; i < n; i++) {
+        put_text(out + len, size - len, parts[i]);
+        len += strlen(out + len);
+    }
+    return len;
+}
+
+/* A path of the template, from its folder on. */
+static void whole_path(const host *h, const char *path, char out[2 * PATH_MAX])
+{
+    const char *parts[] = { h->project.folder, "/", path };
+
+    join(out, 2 * PATH_MAX, path[0] == '/' ? parts + 2 : parts, path[0] == '/' ? 1 : 3);
+}
+
+/* What `sam build` has made of it: the place is in the template that it has written. */
+static void find_build(const host *h, const char *id, char out[2 * PATH_MAX])
+{
+    const template_calls *build = h->project.build;
+    size_t i;
+
+    out[0] = '\0';
+    for (i = 0; build && i < build->n; i++)
+        if (build->list[i].code && strcmp(build->list[i].logical_id, id) == 0) {
+            cJSON *code = cJSON_Parse(build->list[i].code);
+            const char *uri = template_text(code, "CodeUri");
+
+            if (uri[0])
+                snprintf(out, 2 * PATH_MAX, "%s/.aws-sam/build/%s", h->project.folder, uri);
+            cJSON_Delete(code);
+            break;
+        }
+    if (out[0] && !is_there(out))
+        out[0] = '\0';
+}
+
+/* What lies at a path of the template. Functions often share one, and it is looked at once. */
+typedef struct source {
+    unsigned look;               /* of h->n_looks */
+    char path[2 * PATH_MAX], real[PATH_MAX];
+    struct stat info;
+    char asked;                  /* 'p' or 'n': has_packages is about Python or Node */
+    int has_packages;
+} source;
+
+/* A list of packages that nobody has installed yet, as far as one can see. */
+static int has_packages(source *s, char runtime)
+{
+    char path[2 * PATH_MAX + 40];
+    struct stat info;
+
+    if (s->asked == runtime)
+        return s->has_packages;
+    s->asked = runtime;
+    snprintf(path, sizeof path, "%s/%s", s->real, runtime == 'p' ? "requirements.txt" : "package.json");
+    s->has_packages = stat(path, &info) == 0 && info.st_size > 2;
+    snprintf(path, sizeof path, "%s/node_modules", s->real);
+    if (s->has_packages && runtime == 'n')
+        s->has_packages = !is_there(path);
+    return s->has_packages;
+}
+
+/* Scripts run where they are written, so that a saved line counts, with the packages of a build behind them. What has to be built runs from
+ * there. */
+static void choose(const host *h, const char *id, const cJSON *input, const cJSON *code, source *s, code_place *place)
+{
+    const char *runtime = template_text(input, "Runtime");
+    char build[2 * PATH_MAX], path[2 * PATH_MAX + 20];
+    int is_built = template_text(code, "BuildMethod")[0] || !is_script(runtime);
+
+    find_build(h, id, build);
+    put_text(place->folder, sizeof place->folder, is_built && build[0] ? build : s->real);
+    if (is_built) {
+        snprintf(path, sizeof path, "%s/bootstrap", s->real);
+        if (!build[0] && runtime[0] && !is_there(path) && !strstr(h->project.folder, "/.aws-sam/") && !command_given(&h->options, runtime))
+            snprintf(place->missing, sizeof place->missing, "%s is not built: run `sam build` beside the template", id);
+    } else if (build[0])
+        snprintf(place->packages, sizeof place->packages, "%.*s%s", PATH_MAX - 20, build, runtime[0] == 'n' ? "/node_modules" : "");
+    else if (has_packages(s, runtime[0]))
+        snprintf(place->note, sizeof place->note, "packages of its own come with `sam build`");
+}
+
+/* ---- the place as a whole, and its package */
+
+/* On the thread of the loop. NULL: errno says why. */
+static source *find_source(const host *h, const char *path)
+{
+    static source last;
+
+    if (last.look == h->n_looks && strcmp(last.path, path) == 0)
+        return &last;
+    last.look = 0;
+    last.asked = '\0';
+    if (!realpath(path, last.real) || stat(last.real, &last.info) != 0)
+        return NULL;
+    last.look = h->n_looks;
+    put_text(last.path, sizeof last.path, path);
+    return &last;
+}
+
+/* A file as all zips begin. */
+static int is_package(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    int is = file && getc(file) == 'P' && getc(file) == 'K';
+
+    if (file)
+        fclose(file);
+    return is;
+}
+
+static int place_path(const host *h, const char *id, const cJSON *input, const cJSON *code, const char *uri, code_place *place, char *why, size_t size)
+{
+    char path[2 * PATH_MAX];
+    const char *build;
+    source *s;
+
+    whole_path(h, uri, path);
+    put_text(place->says, sizeof place->says, uri);
+    s = find_source(h, path);
+    if (!s) {
+        snprintf(why, size, "CodeUri %s: %s", uri, strerror(errno));
+        return -1;
+    }
+    if (S_ISREG(s->info.st_mode) && !is_package(s->real)) {
+        snprintf(why, size, "CodeUri %s is a file, and no zip: name the folder that it is in", uri);
+        return -1;
+    }
+    if (!S_ISDIR(s->info.st_mode)) {
+        put_text(place->file, sizeof place->file, s->real);
+        place->changed_at = s->info.st_mtim;
+        return 0;
+    }
+    choose(h, id, input, code, s, place);
+    build = strstr(place->folder, "/.aws-sam/build/");
+    if (build)
+        put_text(place->says, sizeof place->says, build + 1);
+    return 0;
+}
+
+/* The path that STACK.assets.json has for a file of this hash. 0: none does. */
+static int find_asset(const host *h, const char *hash, size_t len, char out[PATH_MAX])
+{
+    DIR *folder = opendir(h->project.folder);
+    const struct dirent *each;
+    const cJSON *file;
+    char path[2 * PATH_MAX], *text, key[200];
+    const char *mark, *why;
+    cJSON *assets;
+    size_t size;
+
+    snprintf(key, sizeof key, "%.*s", (int)len, hash);
+    out[0] = '\0';
+    while (folder && !out[0] && (each = readdir(folder)) != NULL) {
+        mark = strstr(each->d_name, ".assets.json");
+        if (!mark || mark[12])
+            continue;
+        whole_path(h, each->d_name, path);
+        text = template_read_file(path, &size, &why);
+        assets = text ? cJSON_ParseWithLength(text, size) : NULL;
+        file = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(assets, "files"), key);
+        snprintf(out, PATH_MAX, "%s", template_text(cJSON_GetObjectItemCaseSensitive(file, "source"), "path"));
+        cJSON_Delete(assets);
+        free(text);
+    }
+    if (folder)
+        closedir(folder);
+    return out[0] != '\0';
+}
+
+/* S3 has it: CDK and the Serverless Framework leave a copy beside the template. */
+static int place_stored(const host *h, const char *id, const cJSON *input, const cJSON *code, code_place *place, char *why, size_t size)
+{
+    const char *key = template_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "S3Key"), *slash = strrchr(key, '/');
+    char path[2 * PATH_MAX], asset[PATH_MAX];
+
+    whole_path(h, slash ? slash + 1 : key, path);
+    if (key[0] && is_there(path))
+        return place_path(h, id, input, code, slash ? slash + 1 : key, place, why, size);
+    if (key[0] && find_asset(h, slash ? slash + 1 : key, strcspn(slash ? slash + 1 : key, "."), asset))
+        return place_path(h, id, input, code, asset, place, why, size);
+    snprintf(place->says, sizeof place->says, "S3");
+    snprintf(place->missing, sizeof place->missing, "The code of %s is in S3, and not here", id);
+    return 0;
+}
+
+int template_place(const host *h, const char *id, const cJSON *input, const cJSON *code, code_place *place, char *why, size_t size)
+{
+    const char *text = template_text(code, "InlineCode"), *uri = template_text(code, "CodeUri"), *asset = template_text(code, "AssetPath"), *given = NULL;
+    char path[PATH_MAX];
+    int i;
+
+    for (i = 0; i < h->options.n_codes; i++)
+        if (strncmp(h->options.codes[i], id, strlen(id)) == 0 && h->options.codes[i][strlen(id)] == '=')
+            given = h->options.codes[i] + strlen(id) + 1;
+    place->text = "";
+    place->folder[0] = place->packages[0] = place->file[0] = place->missing[0] = place->says[0] = place->note[0] = '\0';
+    place->changed_at = (struct timespec){ 0, 0 };
+    if (given)                   /* a path of who gives it, and not of the template */
+        return place_path(h, id, input, code, realpath(given, path) ? path : given, place, why, size);
+    place->text = text[0] ? text : template_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "ZipFile");
+    if (place->text[0]) {
+        snprintf(place->says, sizeof place->says, "the template");
+        return 0;
+    }
+    if (asset[0])
+        return place_path(h, id, input, code, asset, place, why, size);
+    if (strncmp(uri, "s3://", 5) == 0 || cJSON_GetObjectItemCaseSensitive(code, "Code") || cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(code, "CodeUri")))
+        return place_stored(h, id, input, code, place, why, size);
+    return place_path(h, id, input, code, uri[0] ? uri : ".", place, why, size);
+}
+
+/* What the package of a folder says, and what tells one place from another. The handler's file is a part of it where the template has the
+ * text. */
+void template_describe(const code_place *place, int turn, char out[PLACE_TEXT])
+{
+    const char *parts[] = { "This is run from ", place->folder, place->file, " ", place->packages, " ", place->missing, turn ? " " : "" };
+    size_t len = join(out, PLACE_TEXT, parts, sizeof parts / sizeof parts[0]);
+
+    snprintf(out + len, PLACE_TEXT - len, " %lld.%ld\n", (long long)place->changed_at.tv_sec, place->changed_at.tv_nsec);
+}
+
+/* The file that a handler is in: index.handler of Python is index.py. */
+static char *pack_inline(const cJSON *input, const char *text)
+{
+    const char *handler = template_text(input, "Handler");
+    char name[200];
+
+    snprintf(name, sizeof name, "%.*s.%s", handler[0] ? (int)strcspn(handler, ".") : 5, handler[0] ? handler : "index",
+             strncmp(template_text(input, "Runtime"), "python", 6) == 0 ? "py" : "js");
+    return template_zip(name, text);
+}
+
+char *template_pack(const cJSON *input, const code_place *place, const char *text, char *why, size_t size)
+{
+    char *zip, *packed;
+    const char *wrong = NULL;
+    size_t len = 0;
+
+    if (place->text[0])
+        return pack_inline(input, place->text);
+    if (!place->file[0])
+        return template_zip("README", text);
+    zip = template_read_file(place->file, &len, &wrong);
+    packed = zip ? template_base64((const unsigned char *)zip, len) : NULL;
+    free(zip);
+    if (!packed)
+        snprintf(why, size, "%s: %s", place->file, wrong ? wrong : "no memory");
+    return packed;
+}
+
+/* ---- what is run of it */
+
+static const template_code *find_locked(const host *h, const char *key)
+{
+    const template_code *c;
+
+    for (c = h->codes; c && strcmp(c->key, key) != 0; c = c->next)
+        ;
+    return c;
+}
+
+int template_trust(host *h, const char *key, const code_place *place)
+{
+    size_t sizes[] = { strlen(key) + 1, strlen(place->folder) + 1, strlen(place->packages) + 1, strlen(place->missing) + 1 };
+    template_code *c = malloc(sizeof *c + sizes[0] + sizes[1] + sizes[2] + sizes[3]);
+
+    if (!c)
+        return -1;
+    c->folder = memcpy(c->key + sizes[0], place->folder, sizes[1]);
+    c->packages = memcpy(c->folder + sizes[1], place->packages, sizes[2]);
+    c->missing = memcpy(c->packages + sizes[2], place->missing, sizes[3]);
+    memcpy(c->key, key, sizes[0]);
+    pthread_mutex_lock(&h->lock);
+    if (find_locked(h, key)) {   /* a package says where it is run, so that equal ones have one place */
+        free(c);
+    } else {
+        c->next = h->codes;
+        h->codes = c;
+    }
+    pthread_mutex_unlock(&h->lock);
+    return 0;
+}
+
+const template_code *template_find_code(host *h, const char *key)
+{
+    const template_code *c;
+
+    pthread_mutex_lock(&h->lock);
+    c = find_locked(h, key);
+    pthread_mutex_unlock(&h->lock);
+    return c;
+}

@@ -1,0 +1,198 @@
+/* feed.c - what a topic, a rule or a bucket tells a queue or a topic, and no function: a handler of the host stands between them, so that
+ * filters, retries and dead letters are those of any trigger. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/project/make.h"
+
+/* As long as the host: events for it may wait. */
+typedef struct feed {
+    struct feed *next;
+    li_engine *engine;
+    const host_options *options;
+    int is_raw;                  /* the message alone, without the notification around it */
+    char name[70];               /* of its function */
+    char target[];
+} feed;
+
+/* With --endpoint the queue is on that server. */
+static li_status send_to_server(const host_options *o, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
+{
+    cJSON *body = cJSON_CreateObject(), *list = cJSON_AddObjectToObject(body, "MessageAttributes"), *one;
+    char url[600], *sent, *got = NULL;
+    li_status status;
+    size_t i;
+
+    snprintf(url, sizeof url, "%s/%s/%s", endpoints_find(o, "sqs"), o->account, name);
+    cJSON_AddStringToObject(body, "QueueUrl", url);
+    cJSON_AddStringToObject(body, "MessageBody", text);
+    if (strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0)
+        cJSON_AddStringToObject(body, "MessageGroupId", group);
+    for (i = 0; i < n; i++) {
+        one = cJSON_AddObjectToObject(list, attributes[i].name.ptr);
+        cJSON_AddStringToObject(one, "DataType", attributes[i].type.ptr);
+        cJSON_AddStringToObject(one, strcmp(attributes[i].type.ptr, "Binary") == 0 ? "BinaryValue" : "StringValue", attributes[i].value.ptr);
+    }
+    sent = cJSON_PrintUnformatted(body);
+    status = sent ? endpoints_ask(o, "sqs", "AmazonSQS.SendMessage", sent, &got, NULL) : LI_E_NOMEM;
+    cJSON_free(sent);
+    cJSON_Delete(body);
+    free(got);
+    return status;
+}
+
+static li_status send(const feed *f, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
+{
+    li_local_send message = LI_LOCAL_SEND_INIT;
+    li_local_queue *queue;
+
+    if (endpoints_find(f->options, "sqs"))
+        return send_to_server(f->options, name, group, text, attributes, n);
+    message.body = li_z(text);
+    message.group = li_z(group);
+    message.attributes = attributes;
+    message.n_attributes = n;
+    return li_local_queue_find(f->engine, name, LI_Z, &queue) == LI_OK ? li_local_queue_send_message(queue, &message) : LI_E_NOT_FOUND;
+}
+
+static void rename_member(cJSON *map, const char *from, const char *to)
+{
+    cJSON *member = cJSON_DetachItemFromObjectCaseSensitive(map, from);
+
+    if (member)
+        cJSON_AddItemToObject(map, to, member);
+}
+
+/* A queue gets the notification; or its message, with what was said beside it. */
+static li_status send_notification(const feed *f, const char *name, cJSON *sns)
+{
+    enum { MOST = 10 };
+    li_record_attribute attributes[MOST];
+    const cJSON *each;
+    li_status status;
+    size_t n = 0;
+    char *text;
+
+    if (f->is_raw) {
+        cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(sns, "MessageAttributes"))
+            if (n < MOST) {
+                attributes[n].name = li_z(each->string);
+                attributes[n].type = li_z(template_text(each, "Type"));
+                attributes[n++].value = li_z(template_text(each, "Value"));
+            }
+        return send(f, name, "topic", template_text(sns, "Message"), attributes, n);
+    }
+    rename_member(sns, "SigningCertUrl", "SigningCertURL");
+    rename_member(sns, "UnsubscribeUrl", "UnsubscribeURL");
+    text = cJSON_PrintUnformatted(sns);
+    status = text ? send(f, name, "topic", text, NULL, 0) : LI_E_NOMEM;
+    cJSON_free(text);
+    return status;
+}
+
+static void published(void *invocation, const li_trigger_answer *a)
+{
+    if (a->refusal == LI_OK)
+        li_invocation_respond(invocation, NULL, 0);
+    else
+        li_invocation_fail(invocation, "Feed", li_strerror(a->refusal));
+    li_invocation_release(invocation);
+}
+
+/* LI_OK: the invocation is completed when the events for the topic's subscriptions are stored. */
+static li_status publish(const feed *f, li_invocation *invocation, const char *text)
+{
+    cJSON *message = cJSON_CreateObject();
+    char *json = cJSON_AddStringToObject(message, "topic", f->target) && cJSON_AddStringToObject(message, "message", text)
+                     ? cJSON_PrintUnformatted(message) : NULL;
+    li_status status = LI_E_NOMEM;
+
+    li_invocation_retain(invocation);
+    if (json)
+        status = li_trigger_publish(f->engine, "sns", LI_Z, json, LI_Z, published, invocation, NULL);
+    if (status != LI_OK)
+        li_invocation_release(invocation);
+    cJSON_free(json);
+    cJSON_Delete(message);
+    return status;
+}
+
+static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
+{
+    const feed *f = user;
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len), *name = strrchr(f->target, ':') + 1;
+    cJSON *event = cJSON_ParseWithLength(payload, len), *sns;
+    char *text = strndup(payload, len);
+    int is_topic = strstr(f->target, ":sns:") != NULL;
+    li_status status = LI_E_NOMEM;
+
+    (void)environment;
+    sns = cJSON_GetObjectItemCaseSensitive(cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(event, "Records"), 0), "Sns");
+    if (text && is_topic)
+        status = publish(f, invocation, text);
+    else if (text)
+        status = sns ? send_notification(f, name, sns) : send(f, name, "events", text, NULL, 0);
+    cJSON_Delete(event);
+    free(text);
+    if (status == LI_OK)
+        return is_topic ? LI_PENDING : LI_DONE;
+    li_invocation_fail(invocation, "Feed", li_strerror(status));
+    return LI_FAILED;
+}
+
+/* to-orders: one for each place. */
+static feed *find(host *h, li_engine *engine, const char *target, int is_raw)
+{
+    size_t len = strlen(target) + 1;
+    feed *f;
+    char *c;
+
+    for (f = h->feeds; f; f = f->next)
+        if (f->engine == engine && f->is_raw == is_raw && strcmp(f->target, target) == 0)
+            return f;
+    f = calloc(1, sizeof *f + len);
+    if (!f)
+        return NULL;
+    memcpy(f->target, target, len);
+    f->engine = engine;
+    f->options = &h->options;
+    f->is_raw = is_raw;
+    snprintf(f->name, sizeof f->name, "to-%.50s%s", strrchr(target, ':') + 1, is_raw ? "-raw" : strstr(target, ":sns:") ? "-topic" : "");
+    for (c = f->name; *c; c++)
+        if (*c == '.')
+            *c = '-';
+    f->next = h->feeds;
+    h->feeds = f;
+    return f;
+}
+
+int make_feed(work *w, const char *key, cJSON *entry, cJSON *input)
+{
+    const char *target = template_text(input, "TargetArn"), *name = strrchr(target, ':');
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    li_error err = LI_ERROR_INIT;
+    char queue[300];
+    feed *f;
+
+    snprintf(queue, sizeof queue, "CreateQueue %.200s", name ? name + 1 : "");
+    if (!strstr(target, ":sns:") && !template_has(w->g->made, queue)) {
+        snprintf(w->why, sizeof w->why, strstr(target, ":apigateway:") ? "routes lead to functions alone here, and not to %s" : "%s is not in this template",
+                 target);
+        return -1;
+    }
+    f = find(w->h, w->g->engine, target, template_text(input, "Raw")[0] != '\0');
+    if (!f)
+        return -1;
+    spec.name = li_z(f->name);
+    spec.handler = pass_on;
+    spec.user = f;
+    if (li_function_register(w->g->engine, &spec, NULL, &err) != LI_OK) {
+        snprintf(w->why, sizeof w->why, "%s", err.text);
+        return -1;
+    }
+    cJSON_DeleteItemFromObjectCaseSensitive(input, "FunctionName");
+    cJSON_AddStringToObject(input, "FunctionName", f->name);
+    return make_trigger(w, key, entry, input);
+}

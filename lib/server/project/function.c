@@ -1,0 +1,142 @@
+/* function.c - functions and layers of a template, which have code: sent where it, its place or their settings are other ones than before. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/project/make.h"
+
+static int is_below(const char *path, const char *folder)
+{
+    size_t len = strlen(folder);
+
+    return len > 1 && strncmp(path, folder, len) == 0 && (path[len] == '/' || path[len] == '\0');
+}
+
+/* `sam build` writes its template last: then all of the build is another one. */
+static int is_new_build(const char *path, const char *folder)
+{
+    size_t len = strlen(path);
+
+    return len > 14 && strcmp(path + len - 14, "/template.yaml") == 0 && strstr(path, "/.aws-sam/build/") && strncmp(path, folder, len - 13) == 0;
+}
+
+/* Was a file of it saved since the last look? */
+static int is_touched(const host *h, const code_place *place)
+{
+    const cJSON *path;
+
+    cJSON_ArrayForEach(path, h->touched)
+        if (!template_has(h->project.files, path->string) &&
+            (is_below(path->string, place->folder) || is_below(path->string, place->packages) || is_new_build(path->string, place->folder) ||
+             is_new_build(path->string, place->packages)))
+            return 1;
+    return 0;
+}
+
+static void describe_entry(cJSON *entry, const code_place *place, const char *text)
+{
+    entry_set(entry, "Code", text);
+    entry_set(entry, "Says", place->says);
+    entry_set(entry, "Note", place->missing[0] ? place->missing : place->note);
+    entry_set(entry, "File", place->file);
+}
+
+/* The hash of a package that another function has just brought; "": this one is another. Only at the start, when nobody can remove it meanwhile. */
+static const char *find_sent(const work *w, const char *text)
+{
+    return w->is_start && strcmp(template_text(w->sent, "Code"), text) == 0 ? template_text(w->sent, "CodeSha256") : "";
+}
+
+/* packed: its package, NULL: the code is known by its hash; or, without one, the same as before. */
+static int send_function(work *w, cJSON *entry, cJSON *input, const char *packed, const char *known)
+{
+    int is_new = !template_text(entry, "CodeSha256")[0], result = 0;
+    cJSON *code = cJSON_CreateObject(), *changed, *own;
+    char hash[HASH_SIZE] = "";
+    int32_t status;
+
+    cJSON_AddStringToObject(code, known[0] ? "CodeSha256" : "ZipFile", packed ? packed : known);
+    if (is_new) {
+        cJSON_AddItemToObjectCS(input, "Code", code);
+        result = make_ask_hash(w, w->op->make, input, hash, &status);
+        cJSON_DetachItemViaPointer(input, code);
+        if (status == 409) {                     /* it is there from a life that ended in the middle */
+            is_new = 0;
+            result = 0;
+        }
+    }
+    if (!is_new && (packed || known[0])) {
+        cJSON_AddStringToObject(code, "FunctionName", template_text(input, "FunctionName"));
+        result = make_ask_hash(w, "PUT /2015-03-31/functions/{FunctionName}/code", code, hash, &status);
+    }
+    if (result == 0 && hash[0])
+        entry_set(entry, "CodeSha256", hash);
+    if (!is_new && result == 0) {
+        changed = cJSON_Duplicate(input, 1);
+        make_defaults(entry_input(entry, &own), changed);
+        cJSON_Delete(own);
+        result = make_ask_hash(w, w->op->change, changed, hash, &status);
+        cJSON_Delete(changed);
+    }
+    cJSON_Delete(code);
+    return result;
+}
+
+static int send_layer(work *w, cJSON *entry, cJSON *input, const char *packed)
+{
+    cJSON *content = cJSON_AddObjectToObject(input, "Content");
+    int result;
+    answer a;
+
+    cJSON_AddStringToObject(content, "ZipFile", packed);
+    result = make_ask(w, w->op->make, input, "", &a);
+    cJSON_Delete(cJSON_DetachItemViaPointer(input, content));
+    if (result == 0)
+        entry_set(entry, "Id", template_text(a.body, "LayerVersionArn"));
+    cJSON_Delete(a.body);
+    return result;
+}
+
+/* Sent where its code, its place or its settings are other ones than before. */
+int make_coded(work *w, cJSON *entry, cJSON *input)
+{
+    cJSON *code = cJSON_Parse(w->call->code ? w->call->code : "{}"), *own = NULL;
+    int is_function = strcmp(w->op->name, "CreateFunction") == 0, turn = template_text(entry, "Turn")[0] == '1', is_new_code, is_same, result = 0;
+    char text[PLACE_TEXT], *packed = NULL;
+    const char *known = "";
+    code_place place;
+
+    if (template_place(w->h, w->call->logical_id, input, code, &place, w->why, sizeof w->why) != 0) {
+        cJSON_Delete(code);
+        return -1;
+    }
+    turn ^= !w->is_second && is_touched(w->h, &place);
+    template_describe(&place, turn, text);
+    is_new_code = place.text[0] != '\0' || strcmp(template_text(entry, "Code"), text) != 0;
+    if (place.text[0]) {
+        packed = template_pack(input, &place, text, w->why, sizeof w->why);
+        is_new_code = packed && strcmp(template_text(entry, "Code"), packed) != 0;
+    }
+    is_same = !is_new_code && cJSON_Compare(entry_input(entry, &own), input, 1);
+    cJSON_Delete(own);
+    if (is_new_code && !packed && is_function)
+        known = find_sent(w, text);
+    if (is_new_code && !packed && !known[0])
+        packed = template_pack(input, &place, text, w->why, sizeof w->why);
+    if (!is_same) {
+        result = is_new_code && !packed && !known[0] ? -1
+                 : is_function                       ? send_function(w, entry, input, is_new_code ? packed : NULL, known)
+                                                     : send_layer(w, entry, input, packed ? packed : "");
+        note_changed(w, input);
+        cJSON_AddTrueToObject(w->changed, template_text(input, is_function ? "FunctionName" : "LayerName"));
+    }
+    if (result == 0) {
+        describe_entry(entry, &place, place.text[0] && packed ? packed : text);
+        entry_set(entry, "Turn", turn ? "1" : "");
+        result = template_trust(w->h, template_text(entry, is_function ? "CodeSha256" : "Id"), &place);
+        w->sent = result == 0 && is_function ? entry : w->sent;
+    }
+    free(packed);
+    cJSON_Delete(code);
+    return result;
+}

@@ -1,0 +1,133 @@
+/* parse.c - what runtimes send: the head of a request, the chunks of its body, what stands behind them. */
+#include <string.h>
+#include <strings.h>
+
+#include "server/runtime/runtime.h"
+
+/* Where these bytes begin with CR, or NULL. memmem makes a table first, which costs more than a head is long. */
+static const char *find(const char *text, const char *end, const char *mark, size_t len)
+{
+    while (text && (size_t)(end - text) >= len && memcmp(text, mark, len) != 0)
+        text = memchr(text + 1, '\r', (size_t)(end - text) - 1);
+    return text && (size_t)(end - text) >= len ? text : NULL;
+}
+
+size_t runtime_head_size(const char *text, size_t len)
+{
+    const char *end = find(text, text + len, "\r\n\r\n", 4);
+
+    return end ? (size_t)(end - text) + 4 : 0;
+}
+
+static int is_blank(char c)
+{
+    return c == ' ' || c == '\t';
+}
+
+/* The lines up to the empty one, which is the last of these bytes. */
+static size_t read_lines(const char *at, const char *last, li_api_header *headers)
+{
+    size_t n = 0;
+
+    while (at < last - 2) {
+        const char *end = find(at, last, "\r\n", 2), *colon = end ? memchr(at, ':', (size_t)(end - at)) : NULL;
+        const char *value = colon ? colon + 1 : NULL, *stop = end;
+
+        if (!colon || colon == at || is_blank(at[0]) || is_blank(colon[-1]) || n == MAX_HEADERS_OF_RUNTIME)
+            return SIZE_MAX;
+        while (value < stop && is_blank(*value))
+            value++;
+        while (value < stop && is_blank(stop[-1]))
+            stop--;
+        headers[n].name = (li_slice){ at, (size_t)(colon - at) };
+        headers[n++].value = (li_slice){ value, (size_t)(stop - value) };
+        at = end + 2;
+    }
+    return n;
+}
+
+size_t runtime_trailers_read(const char *text, size_t size, li_api_header *headers)
+{
+    return read_lines(text, text + size, headers);
+}
+
+static int is_word(li_slice text, const char *word)
+{
+    return text.len == strlen(word) && strncasecmp(text.ptr, word, text.len) == 0;
+}
+
+/* Digits alone; -1: it is none, or too large. */
+static int read_number(li_slice text, int base, uint64_t *number)
+{
+    size_t i;
+
+    *number = 0;
+    for (i = 0; i < text.len; i++) {
+        const char *digits = "0123456789abcdef", *digit = memchr(digits, text.ptr[i] | (text.ptr[i] > '9' ? 32 : 0), (size_t)base);
+
+        if (!digit || *number >> 48 != 0)
+            return -1;
+        *number = *number * (uint64_t)base + (uint64_t)(digit - digits);
+    }
+    return text.len > 0 ? 0 : -1;
+}
+
+/* What the headers say of the body and of the connection. */
+static int read_framing(runtime_head *head)
+{
+    int n_lengths = 0;
+    size_t i;
+
+    for (i = 0; i < head->request.n_headers; i++) {
+        li_slice name = head->headers[i].name, value = head->headers[i].value;
+
+        if (is_word(name, "Content-Length")) {
+            n_lengths++;
+            if (read_number(value, 10, &head->length) != 0)
+                return -1;
+        } else if (is_word(name, "Transfer-Encoding")) {
+            n_lengths++;
+            head->is_chunked = is_word(value, "chunked");
+            if (!head->is_chunked)
+                return -1;
+        } else if (is_word(name, "Connection")) {
+            head->is_last |= is_word(value, "close");
+        } else if (is_word(name, "Expect")) {
+            head->wants_continue = is_word(value, "100-continue");
+        }
+    }
+    return n_lengths > 1 ? -1 : 0;
+}
+
+int runtime_head_read(const char *text, size_t size, runtime_head *head)
+{
+    const char *end = find(text, text + size, "\r\n", 2);
+    const char *first = memchr(text, ' ', (size_t)(end - text));
+    const char *second = first ? memchr(first + 1, ' ', (size_t)(end - first - 1)) : NULL;
+
+    memset(head, 0, offsetof(runtime_head, headers));
+    head->length = 0;
+    head->is_chunked = head->is_last = head->wants_continue = 0;
+    if (!second || end - second != 9 || memcmp(second + 1, "HTTP/1.", 7) != 0 || memchr(text, '\0', size))
+        return -1;
+    head->is_last = second[8] == '0';
+    head->request.size = sizeof head->request;
+    head->request.method = (li_slice){ text, (size_t)(first - text) };
+    head->request.target = (li_slice){ first + 1, (size_t)(second - first - 1) };
+    head->request.headers = head->headers;
+    head->request.n_headers = read_lines(end + 2, text + size, head->headers);
+    return head->request.n_headers == SIZE_MAX ? -1 : read_framing(head);
+}
+
+size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size)
+{
+    enum { LONGEST = 256 };
+    const char *end = find(text, text + len, "\r\n", 2), *stop;
+
+    if (!end)
+        return len > LONGEST ? SIZE_MAX : 0;
+    stop = memchr(text, ';', (size_t)(end - text));
+    if (read_number((li_slice){ text, (size_t)((stop ? stop : end) - text) }, 16, size) != 0)
+        return SIZE_MAX;
+    return (size_t)(end - text) + 2;
+}

@@ -1,0 +1,370 @@
+/* ports.c - ports for runtimes: opened, given away, closed; and the thread that serves them. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "server/runtime/process.h"
+#include "server/runtime/runtime.h"
+
+enum { DAEMON = N_PORTS + 1, NO_ADDRESS }; /* for epoll, beside ports */
+
+enum { CONNECTIONS = 4,          /* of a runtime: most have one, Node has another for a stream */
+       BACKLOG = 64 };           /* beyond it a client waits a second for its connection */
+
+/* ---- ports */
+
+/* A socket on a port of loopback; number 0: any. -1 with errno. */
+static int open_port(uint16_t *number)
+{
+    struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(*number), .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = *number != 0, failed;
+    socklen_t size = sizeof address;
+
+    if (fd < 0)
+        return -1;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (bind(fd, (struct sockaddr *)&address, size) == 0 && listen(fd, BACKLOG) == 0 &&
+        getsockname(fd, (struct sockaddr *)&address, &size) == 0) {
+        *number = ntohs(address.sin_port);
+        return fd;
+    }
+    failed = errno;
+    close(fd);
+    errno = failed;
+    return -1;
+}
+
+/* A runtime gets a port. NULL: there is none, and errno says why. */
+static runtime_port *port_new(struct runtimes *all, li_runtime *runtime, uint16_t number)
+{
+    runtime_port *port = calloc(1, sizeof *port);
+    struct epoll_event event = { .events = EPOLLIN | EPOLLET };      /* once: without descriptors nobody can come in, and we rest */
+
+    if (!port)
+        return NULL;
+    port->all = all;
+    port->fd = open_port(&number);
+    if (port->fd < 0) {
+        free(port);
+        return NULL;
+    }
+    li_runtime_retain(runtime);
+    port->runtime = runtime;
+    port->number = number;
+    event.data.u64 = number;
+    pthread_mutex_lock(&all->lock);
+    all->ports[number] = port;
+    all->n_ports++;
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, port->fd, &event);
+    pthread_mutex_unlock(&all->lock);
+    return port;
+}
+
+static void port_free(runtime_port *port)
+{
+    struct runtimes *all = port->all;
+
+    pthread_mutex_lock(&all->lock);
+    all->ports[port->number] = NULL;
+    all->n_ports--;
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, port->fd, NULL); /* a child that has not come to its program yet keeps it open */
+    close(port->fd);
+    pthread_mutex_unlock(&all->lock);
+    li_runtime_release(port->runtime);
+    free(port);
+}
+
+/* ---- the thread */
+
+/* Take in one that has come to a port. 0: there is none. With the lock the port stays open, and no other file has its descriptor. */
+static int take_in(struct runtimes *all, uint32_t number)
+{
+    li_runtime *runtime = NULL;
+    int fd = -1, on = 1;
+
+    pthread_mutex_lock(&all->lock);
+    if (all->ports[number])
+        fd = accept4(all->ports[number]->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd >= 0) {
+        runtime = all->ports[number]->runtime;
+        li_runtime_retain(runtime);
+    }
+    pthread_mutex_unlock(&all->lock);
+    if (fd < 0)
+        return 0;
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    visitor_new(all, runtime, fd);
+    return 1;
+}
+
+/* Some turns together: the next request has often come with the answer to the last. */
+static void serve_daemon(struct runtimes *all)
+{
+    enum { TURNS = 8 };
+    int i;
+
+    all->is_with_daemon = 1;
+    for (i = 0; i < TURNS && atomic_exchange(&all->is_daemon_due, 0); i++)
+        if (http_turn(all->host))
+            all->is_daemon_due = 1;
+    all->is_with_daemon = 0;
+}
+
+/* What epoll tells of: a port by its number, N_PORTS for wake_fd, DAEMON, or the address of a connection. */
+static void serve_runtimes(struct runtimes *all, int timeout)
+{
+    enum { N_EVENTS = 64 };
+    struct epoll_event events[N_EVENTS];
+    int i, n = epoll_wait(all->epoll_fd, events, N_EVENTS, timeout);
+
+    for (i = 0; i < n; i++)
+        if (events[i].data.u64 >= NO_ADDRESS)
+            visitor_come(events[i].data.ptr);
+    for (i = 0; i < n; i++) {
+        eventfd_t count;
+
+        while (events[i].data.u64 < N_PORTS && take_in(all, events[i].data.u32)) {
+        }
+        if (events[i].data.u64 == N_PORTS)
+            eventfd_read(all->wake_fd, &count);
+        if (events[i].data.u64 == DAEMON)
+            all->is_daemon_due = 1;
+    }
+    visitors_again(all);
+}
+
+static int is_set(struct runtimes *all, const int *flag)
+{
+    int is;
+
+    pthread_mutex_lock(&all->lock);
+    is = *flag;
+    pthread_mutex_unlock(&all->lock);
+    return is;
+}
+
+static void *serve(void *user)
+{
+    struct runtimes *all = user;
+
+    while (!is_set(all, &all->is_over)) {
+        serve_runtimes(all, all->is_daemon_due ? 0 : -1);
+        serve_daemon(all);
+    }
+    return NULL;
+}
+
+/* ---- its deputy */
+
+static void *stand_in(void *user)
+{
+    struct runtimes *all = user;
+
+    while (is_set(all, &all->has_deputy))
+        serve_runtimes(all, -1);
+    return NULL;
+}
+
+int runtimes_step_aside(struct runtimes *all)
+{
+    if (!pthread_equal(pthread_self(), all->thread) || !all->is_with_daemon || all->has_deputy)
+        return 0;
+    all->has_deputy = 1;
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, all->daemon_fd, NULL);       /* it waits for us */
+    if (pthread_create(&all->deputy, NULL, stand_in, all) == 0)
+        return 1;
+    all->has_deputy = 0;
+    runtimes_join(all, all->daemon_fd);
+    return 0;
+}
+
+void runtimes_come_back(struct runtimes *all)
+{
+    pthread_mutex_lock(&all->lock);
+    all->has_deputy = 0;
+    pthread_mutex_unlock(&all->lock);
+    eventfd_write(all->wake_fd, 1);
+    pthread_join(all->deputy, NULL);
+    runtimes_join(all, all->daemon_fd);
+}
+
+/* ---- its life */
+
+int runtimes_start(host *h)
+{
+    struct runtimes *all = calloc(1, sizeof *all);
+    struct epoll_event wake = { .events = EPOLLIN, .data.u64 = N_PORTS };
+
+    if (!all)
+        return -1;
+    h->runtimes = all;
+    h->is_joined = !h->is_one_loop && h->options.n_modules == 0;
+    all->host = h;
+    pthread_mutex_init(&all->lock, NULL);
+    all->max_visitors = h->options.max_programs * CONNECTIONS;
+    /* Pages that nobody touches take no memory; calloc may clear what was in use before, and so touch all. */
+    all->ports = mmap(NULL, N_PORTS * sizeof(runtime_port *), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    all->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (all->ports != MAP_FAILED && epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, all->wake_fd, &wake) == 0 &&
+        pthread_create(&all->thread, NULL, serve, all) == 0)
+        return 0;
+    log_line(LI_LOG_ERROR, "cannot serve runtimes: %s", strerror(errno));
+    return -1;
+}
+
+void runtimes_join(struct runtimes *all, int daemon_fd)
+{
+    struct epoll_event event = { .events = EPOLLIN, .data.u64 = DAEMON };
+
+    all->daemon_fd = daemon_fd;
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, daemon_fd, &event);
+}
+
+/* The thread itself finds out before it sleeps. */
+void runtimes_serve_daemon(struct runtimes *all)
+{
+    if (!atomic_exchange(&all->is_daemon_due, 1) && !pthread_equal(pthread_self(), all->thread))
+        eventfd_write(all->wake_fd, 1);
+}
+
+void runtimes_stop(host *h)
+{
+    struct runtimes *all = h->runtimes;
+    uint32_t i;
+
+    pthread_mutex_lock(&all->lock);
+    all->is_over = 1;
+    pthread_mutex_unlock(&all->lock);
+    eventfd_write(all->wake_fd, 1);
+    pthread_join(all->thread, NULL);
+    visitors_free(all);
+    for (i = 0; i < N_PORTS && all->n_ports > 0; i++)
+        if (all->ports[i])
+            port_free(all->ports[i]);
+    close(all->epoll_fd);
+    close(all->wake_fd);
+    pthread_mutex_destroy(&all->lock);
+    munmap(all->ports, N_PORTS * sizeof(runtime_port *));
+    free(all);
+}
+
+/* ---- what the library asks for */
+
+static int32_t start(void *user, li_runtime *runtime, li_init *init, void **program)
+{
+    host *h = user;
+    struct runtimes *all = h->runtimes;
+    runtime_port *port = NULL;
+    char address[32], why[128];
+    int is_full, is_aside;
+    int32_t verdict;
+
+    pthread_mutex_lock(&all->lock);
+    is_full = all->n_ports >= h->options.max_programs;
+    pthread_mutex_unlock(&all->lock);
+    errno = EMFILE;
+    if (!is_full)
+        port = port_new(all, runtime, 0);
+    if (!port) {
+        snprintf(why, sizeof why, "There is no place for another runtime: %s; --programs is %u", strerror(errno), h->options.max_programs);
+        li_init_fail(init, "Runtime.StartError", why);
+        return LI_FAILED;
+    }
+    snprintf(address, sizeof address, "127.0.0.1:%u", port->number);
+    *program = port;
+    is_aside = runtimes_step_aside(all);         /* its code may have to be unpacked first */
+    verdict = program_start(h, runtime, init, address, &port->program);
+    if (is_aside)
+        runtimes_come_back(all);
+    if (verdict != LI_DONE)
+        port_free(port);
+    return verdict;
+}
+
+static void stop(void *user, void *program, int32_t reason)
+{
+    runtime_port *port = program;
+
+    (void)user;
+    program_stop(port->program, reason);
+    port_free(port);
+}
+
+static void drain(void *user, void *program)
+{
+    (void)user;
+    program_drain(((runtime_port *)program)->program);
+}
+
+/* ---- attached ones */
+
+/* NAME=PORT: the function is there for who attaches to it, whether it has code or not. */
+static li_status attach(host *h, generation *g, const char *text, li_error *err)
+{
+    size_t len = strcspn(text, "=");
+    uint16_t number = (uint16_t)strtoul(text + len + 1, NULL, 10);
+    runtime_port *port = h->runtimes->ports[number];
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    li_function_info info = { .size = sizeof info };
+    li_runtime *runtime;
+    li_status status;
+
+    spec.name = (li_slice){ text, len };
+    spec.binding = li_z("proc:");
+    status = li_function_create(g->engine, &spec, NULL, err);
+    if (status == LI_E_CONFLICT)
+        status = li_function_describe(g->engine, text, len, NULL, 0, &info, err);
+    if (status == LI_OK && info.binding[0] && strcmp(info.binding, "proc:") != 0) {
+        snprintf(err->text, sizeof err->text, "--attach %s: this function is C code in the host, which no runtime can take the place of", text);
+        return LI_E_INVALID;
+    }
+    if (status == LI_OK)
+        status = li_runtimes_attach(g->runtimes, text, len, &runtime, err);
+    if (status != LI_OK)
+        return status;
+    if (port) {                  /* after a reset: its next connections are the new engine's */
+        pthread_mutex_lock(&h->runtimes->lock);
+        li_runtime_release(port->runtime);
+        port->runtime = runtime;
+        pthread_mutex_unlock(&h->runtimes->lock);
+        return LI_OK;
+    }
+    port = port_new(h->runtimes, runtime, number);
+    li_runtime_release(runtime);
+    if (port)
+        return LI_OK;
+    snprintf(err->text, sizeof err->text, "--attach %s: %s", text, strerror(errno));
+    return LI_E_IO;
+}
+
+li_status runtimes_open(host *h, generation *g, li_error *err)
+{
+    li_runtimes_options options = LI_RUNTIMES_OPTIONS_INIT;
+
+    options.start = start;
+    options.stop = stop;
+    options.drain = drain;
+    options.is_there = visitor_is_there;
+    options.user = h;
+    return li_runtimes_new(g->engine, &options, &g->runtimes, err);
+}
+
+li_status runtimes_attach(host *h, generation *g, li_error *err)
+{
+    li_status status = LI_OK;
+    int i;
+
+    for (i = 0; status == LI_OK && i < h->options.n_attached; i++)
+        status = attach(h, g, h->options.attached[i], err);
+    return status;
+}

@@ -1,0 +1,271 @@
+/* process.c - programs that run functions: started for a runtime, heard, ended. */
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/runtime/process.h"
+#include "server/project/project.h"
+
+enum { GRACE_MS = 300 }; /* to end in good order (INV-334) */
+
+typedef struct program {
+    li_runtime *runtime;         /* retained */
+    li_process *process;
+    program_code code;
+    int wants_advice;            /* it runs Node, and none was given yet */
+    _Atomic int n_users;         /* whoever will say stop, and the process */
+} program;
+
+void program_forget(program_code *code)
+{
+    int i;
+
+    li_api_code_close(code->code);
+    for (i = 0; i < MAX_LAYERS; i++)
+        li_api_code_close(code->layers[i]);
+}
+
+static void release(program *p)
+{
+    if (atomic_fetch_sub(&p->n_users, 1) > 1)
+        return;
+    li_process_free(p->process);
+    li_runtime_release(p->runtime);
+    program_forget(&p->code);
+    free(p);
+}
+
+/* AWS's clients send texts of several lines with carriage returns between them, which are ends of lines in the service's log. */
+static void on_output(void *user, const char *text, size_t len)
+{
+    program *p = user;
+    const char *advice = p->wants_advice ? command_advice(text, len) : NULL;
+    char *lines = memchr(text, '\r', len) ? malloc(len) : NULL;
+    size_t i, n = 0;
+
+    for (i = 0; lines && i < len; i++)
+        if (text[i] != '\r')
+            lines[n++] = text[i];
+        else if (i + 1 == len || text[i + 1] != '\n')
+            lines[n++] = '\n';
+    li_runtime_log(p->runtime, lines ? lines : text, lines ? n : len);
+    free(lines);
+    if (advice) {
+        p->wants_advice = 0;
+        log_line(LI_LOG_WARN, "%s", advice);
+    }
+}
+
+static void tell_memory(const program *p)
+{
+    li_runtime_set_memory_used(p->runtime, li_process_get_memory(p->process));
+}
+
+static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
+{
+    program *p = user;
+
+    if (is_out_of_memory && p->process)
+        tell_memory(p);
+    li_runtime_exited(p->runtime, status, is_out_of_memory);
+    release(p);
+}
+
+/* ---- start */
+
+static int32_t refuse(li_init *init, const char *why)
+{
+    li_init_fail(init, "Runtime.InvalidEntrypoint", why);
+    return LI_FAILED;
+}
+
+li_processes *programs_watch(host *h, li_error *err)
+{
+    pthread_mutex_lock(&h->lock);
+    if (!h->processes)
+        li_processes_new(&h->processes, err);
+    pthread_mutex_unlock(&h->lock);
+    return h->processes;
+}
+
+static li_status open_code(host *h, const char *sha256, li_api_code **code, li_error *err)
+{
+    generation *g = generation_take(h);
+    li_status status;
+
+    status = li_api_code_open(g->api, sha256, LI_Z, code, err);
+    g->n_requests--;
+    return status;
+}
+
+/* The folder with all code goes with this process, also when that is killed. */
+static void clean(host *h, const char *folder)
+{
+    char all[PROGRAM_TEXT];
+    int is_new;
+
+    snprintf(all, sizeof all, "%.*s", (int)(strrchr(folder, '/') - folder), folder);
+    pthread_mutex_lock(&h->lock);
+    is_new = strcmp(h->code_folder, all) != 0;
+    memcpy(h->code_folder, all, sizeof all);
+    pthread_mutex_unlock(&h->lock);
+    if (is_new)
+        li_processes_clean(h->processes, all, NULL);
+}
+
+li_process_options program_options(const program_of *of, const program_command *command, char **variables)
+{
+    li_process_options options = LI_PROCESS_OPTIONS_INIT;
+
+    options.arguments = command->arguments;
+    options.environment = (const char *const *)variables;
+    options.directory = of->folder;
+    options.memory_bytes = (uint64_t)of->info.memory_mb << 20;
+    return options;
+}
+
+static int32_t run(host *h, program *p, const program_of *of, li_init *init)
+{
+    li_process_options options;
+    li_error err = LI_ERROR_INIT;
+    li_processes *processes = programs_watch(h, &err);
+    program_command command;
+    char why[PROGRAM_TEXT], **variables;
+    li_status status = LI_E_NOMEM;
+
+    if (!processes)
+        return refuse(init, err.text);
+    if (command_make(of, &command, why, sizeof why) != 0)
+        return refuse(init, why);
+    variables = variables_make(of);
+    options = program_options(of, &command, variables);
+    p->wants_advice = strncmp(of->runtime, "nodejs", 6) == 0;
+    options.on_output = on_output;
+    options.on_end = on_end;
+    options.user = p;
+    if (variables)
+        status = li_process_start(processes, &options, &p->process, &err);
+    variables_free(variables);
+    if (status == LI_OK)
+        return LI_DONE;
+    snprintf(why, sizeof why, "Error: fork/exec %s", err.text);
+    return refuse(init, why);
+}
+
+static const char *text_of(const cJSON *attributes, const char *name)
+{
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(attributes, name));
+
+    return text ? text : "";
+}
+
+/* Those of AWS and of other accounts are not here: the log says so, and the function may do without. */
+static void open_layers(host *h, program_code *code, program_of *of, li_runtime *log)
+{
+    li_error err = LI_ERROR_INIT;
+    const template_code *named;
+    const cJSON *layer;
+
+    cJSON_ArrayForEach(layer, cJSON_GetObjectItemCaseSensitive(of->attributes, "Layers"))
+    {
+        if (of->n_layers == MAX_LAYERS)
+            return;
+        named = template_find_code(h, text_of(layer, "Arn"));
+        if (named && named->folder[0])
+            of->layers[of->n_layers++] = named->folder;
+        else if (open_code(h, text_of(layer, "Arn"), &code->layers[of->n_layers], &err) == LI_OK) {
+            of->layers[of->n_layers] = li_api_code_get_path(code->layers[of->n_layers]);
+            of->n_layers++;
+        } else if (log) {
+            li_runtime_log(log, err.text, strlen(err.text));
+        }
+    }
+}
+
+const char *program_find(host *h, program_of *of, program_code *code, li_runtime *log, li_error *err)
+{
+    const template_code *named = template_find_code(h, text_of(of->attributes, "CodeSha256"));
+
+    of->host = h;
+    of->runtime = text_of(of->attributes, "Runtime");
+    of->handler = text_of(of->attributes, "Handler");
+    if (!h->options.allow_code && !named)
+        return "This host runs no code that came over the network: start it with --allow-code";
+    if (named && named->missing[0])
+        return named->missing;
+    if (strcmp(text_of(of->attributes, "PackageType"), "Image") == 0)
+        return "This host runs no images: give the function a zip";
+    if (!(named && named->folder[0]) && open_code(h, text_of(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
+        return err->text;
+    of->folder = named && named->folder[0] ? named->folder : li_api_code_get_path(code->code);
+    if (code->code && programs_watch(h, err))
+        clean(h, of->folder);
+    of->packages = named ? named->packages : "";
+    of->is_of_template = named != NULL;
+    open_layers(h, code, of, log);
+    return NULL;
+}
+
+static int32_t start(host *h, li_runtime *runtime, li_init *init, const char *address, const cJSON *attributes, program **out)
+{
+    program_of of = { .attributes = attributes, .address = address };
+    program *p = calloc(1, sizeof *p);
+    li_error err = LI_ERROR_INIT;
+    const char *why;
+
+    if (!p)
+        return refuse(init, "There is no memory for a program");
+    of.info.size = sizeof of.info;
+    li_init_describe(init, &of.info);
+    of.initialization = li_init_get_initialization_type(init);
+    li_runtime_retain(runtime);
+    p->runtime = runtime;
+    why = program_find(h, &of, &p->code, runtime, &err);
+    p->n_users = 2;
+    if (why)
+        refuse(init, why);
+    else if (run(h, p, &of, init) == LI_DONE) {
+        *out = p;
+        return LI_DONE;
+    }
+    p->n_users = 1;
+    release(p);
+    return LI_FAILED;
+}
+
+int32_t program_start(host *h, li_runtime *runtime, li_init *init, const char *address, void **out)
+{
+    size_t len;
+    const char *json = li_init_get_attributes(init, &len);
+    cJSON *attributes = cJSON_ParseWithLength(json, len);
+    program *started = NULL;
+    int32_t verdict = start(h, runtime, init, address, attributes, &started);
+
+    cJSON_Delete(attributes);
+    *out = started;
+    return verdict;
+}
+
+/* ---- end */
+
+void program_stop(void *of, int32_t reason)
+{
+    program *p = of;
+
+    li_process_end(p->process, reason == LI_RETIRE_SPINDOWN || reason == LI_RETIRE_UPDATED ? GRACE_MS : 0);
+    release(p);
+}
+
+void program_drain(void *of)
+{
+    li_process_read(((program *)of)->process);
+    tell_memory(of);
+}
+
+void programs_close(host *h)
+{
+    workers_free(h);
+    li_processes_free(h->processes);
+    h->processes = NULL;
+}

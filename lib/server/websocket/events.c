@@ -1,0 +1,208 @@
+/* events.c - what a client does becomes an event of its API's route, and what the function answers goes back to it. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/project/project.h"
+#include "server/websocket/websocket.h"
+
+enum { COMMON = 7, ROUTE_MAX = 128 };
+
+/* What all events have. */
+static void describe(const websocket *w, const char *route, const char *type, li_member m[COMMON + 1])
+{
+    m[0] = li_member_text("apiId", w->api);
+    m[1] = li_member_text("eventType", type);
+    m[2] = li_member_text("connectionId", w->id);
+    m[3] = li_member_integer("connectedAt", (int64_t)w->about.connected_ms);
+    m[4] = li_member_text("sourceIp", w->about.source_ip[0] ? w->about.source_ip : "127.0.0.1");
+    m[5] = li_member_text("userAgent", w->about.user_agent);
+    m[6] = li_member_text("domainName", w->domain);
+    m[COMMON] = li_member_text("routeKey", route);
+}
+
+/* ---- $connect */
+
+/* A name with its last value, and with all of them. */
+static void add(cJSON *single, cJSON *multi, const char *name, const char *value)
+{
+    cJSON *all = cJSON_GetObjectItemCaseSensitive(multi, name);
+
+    cJSON_DeleteItemFromObjectCaseSensitive(single, name);
+    cJSON_AddStringToObject(single, name, value);
+    cJSON_AddItemToArray(all ? all : cJSON_AddArrayToObject(multi, name), cJSON_CreateString(value));
+}
+
+static void add_headers(const li_api_request *given, cJSON *single, cJSON *multi)
+{
+    size_t i;
+
+    for (i = 0; i < given->n_headers; i++)
+        add(single, multi, given->headers[i].name.ptr, given->headers[i].value.ptr);
+}
+
+static void decode(char *text)
+{
+    char *c;
+
+    for (c = text; *c; c++)
+        *c = *c == '+' ? ' ' : *c;
+    MHD_http_unescape(text);
+}
+
+static void add_query(const li_api_request *given, cJSON *single, cJSON *multi)
+{
+    const char *mark = memchr(given->target.ptr, '?', given->target.len);
+    char *query = mark ? strdup(mark + 1) : NULL, *rest = query, *name, *value;
+
+    while ((name = strsep(&rest, "&")) != NULL) {
+        value = name + strcspn(name, "=");
+        if (*value)
+            *value++ = '\0';
+        decode(name);
+        decode(value);
+        if (name[0])
+            add(single, multi, name, value);
+    }
+    free(query);
+}
+
+li_status event_connect(websocket *w, const li_api_request *given, li_trigger_answered done, li_error *err)
+{
+    static const char *const names[4] = { "headers", "multiValueHeaders", "queryStringParameters", "multiValueQueryStringParameters" };
+    li_member m[COMMON + 5];
+    cJSON *maps[4];
+    char *texts[4];
+    li_status status;
+    int i;
+
+    describe(w, "$connect", "CONNECT", m);
+    for (i = 0; i < 4; i++)
+        maps[i] = cJSON_CreateObject();
+    add_headers(given, maps[0], maps[1]);
+    add_query(given, maps[2], maps[3]);
+    for (i = 0; i < 4; i++) {
+        texts[i] = maps[i] && maps[i]->child ? cJSON_PrintUnformatted(maps[i]) : NULL;
+        m[COMMON + 1 + i] = li_member_json(names[i], texts[i]);
+        cJSON_Delete(maps[i]);
+    }
+    status = li_trigger_occur_with(w->asked->generation->engine, "apigw-ws", LI_Z, m, COMMON + 5, done, w, NULL, err);
+    for (i = 0; i < 4; i++)
+        cJSON_free(texts[i]);
+    return status;
+}
+
+/* ---- messages, and the end */
+
+/* RouteSelectionExpression of the API, as the template has it; the loop alone changes that. */
+static void find_expression(const host *h, const char *api, char out[300])
+{
+    const li_template_call *call;
+    call_place at = { 0, 0 };
+
+    strcpy(out, "$request.body.action");
+    while ((call = template_next(&h->project, &at)) != NULL) {
+        cJSON *input = strcmp(call->name, "CreateApi") == 0 ? cJSON_Parse(call->input) : NULL;
+        const char *text = template_text(input, "RouteSelectionExpression");
+
+        if (text[0] && strcmp(template_text(input, "ApiId"), api) == 0)
+            snprintf(out, 300, "%s", text);
+        cJSON_Delete(input);
+    }
+}
+
+/* $request.body.a.b, also in braces: the text at that place of the message. $default: there is none, or the message is no JSON. */
+static void choose_route(const websocket *w, const char *text, size_t len, char out[ROUTE_MAX + 1])
+{
+    char expression[300], *rest = expression, *name;
+    cJSON *body = cJSON_ParseWithLength(text, len);
+    const cJSON *at = body;
+    const char *found;
+
+    find_expression(w->all->host, w->api, expression);
+    rest += strspn(rest, "${");
+    rest[strcspn(rest, "}")] = '\0';
+    if (strncmp(rest, "request.body.", 13) != 0)
+        at = NULL;
+    rest += at ? 13 : 0;
+    while (at && (name = strsep(&rest, ".")) != NULL)
+        at = cJSON_GetObjectItemCaseSensitive(at, name);
+    found = cJSON_GetStringValue(at);
+    snprintf(out, ROUTE_MAX + 1, "%s", found && found[0] && found[0] != '$' && strlen(found) <= ROUTE_MAX ? found : "$default");
+    cJSON_Delete(body);
+}
+
+typedef struct asked {
+    websocket *socket;
+    generation *generation;
+    int is_end;
+    char id[20];                 /* of the message */
+} asked;
+
+static void tell(websocket *w, const char *text, size_t len)
+{
+    if (len > MESSAGE_MAX)
+        log_line(LI_LOG_WARN, "an answer of %zu bytes is not sent: a message of a WebSocket has up to %d", len, MESSAGE_MAX);
+    else if (len > 0 && link_send(w, text, len) == LI_E_FULL)
+        link_close(w, WSLAY_CODE_POLICY_VIOLATION, "What was sent is not read");
+}
+
+static void answered(void *user, const li_trigger_answer *a)
+{
+    asked *one = user;
+    websocket *w = one->socket;
+    generation *g = one->generation;
+    char text[200];
+
+    pthread_mutex_lock(&w->all->lock);
+    w->n_running--;              /* from here on the loop may take it away */
+    if (!one->is_end && a->n_matched == 0)
+        tell(w, text, (size_t)snprintf(text, sizeof text, "{\"message\": \"Forbidden\", \"connectionId\":\"%s\", \"requestId\":\"%s\"}", w->id, one->id));
+    else if (!one->is_end)
+        tell(w, a->body, a->body ? a->body_len : 0);
+    link_watch(w);               /* it may be read again */
+    pthread_mutex_unlock(&w->all->lock);
+    free(one);
+    g->n_requests--;
+}
+
+static li_status begin(const deed *d, asked *one)
+{
+    static const char headers[] = "{\"Host\":\"%s\",\"x-api-key\":\"\",\"X-Forwarded-For\":\"\",\"x-restapi\":\"\"}";
+    li_member m[COMMON + 4];
+    const websocket *w = d->socket;
+    char route[ROUTE_MAX + 1], text[300];
+
+    if (d->is_end) {
+        snprintf(text, sizeof text, headers, w->domain);
+        describe(w, "$disconnect", "DISCONNECT", m);
+        m[COMMON + 1] = li_member_integer("disconnectStatusCode", w->code);
+        m[COMMON + 2] = li_member_text("disconnectReason", w->reason);
+        m[COMMON + 3] = li_member_json("headers", text);
+    } else {
+        choose_route(w, d->text, d->len, route);
+        describe(w, route, "MESSAGE", m);
+        m[COMMON + 1] = li_member_text("messageId", one->id);
+        m[COMMON + 2] = li_member_text("body", "");
+        m[COMMON + 2].value = (li_slice){ d->text, d->len };
+        m[COMMON + 3] = li_member_bool("isBase64Encoded", 0);
+    }
+    return li_trigger_occur_with(one->generation->engine, "apigw-ws", LI_Z, m, COMMON + 4, answered, one, NULL, NULL);
+}
+
+void event_of_deed(deed *d)
+{
+    static const li_trigger_answer failed = { .size = sizeof failed, .n_matched = 1 };
+    asked *one = calloc(1, sizeof *one);
+    host *h = d->socket->all->host;
+
+    if (one) {
+        one->socket = d->socket;
+        one->is_end = d->is_end;
+        one->generation = generation_take(h);
+        socket_name(one->id, (uint32_t)d->len);
+        if (begin(d, one) != LI_OK)
+            answered(one, &failed);
+    }
+    free(d);
+}

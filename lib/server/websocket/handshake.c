@@ -1,0 +1,313 @@
+/* handshake.c - the handshake: a request for a WebSocket API is asked of $connect, and becomes a connection or is refused. */
+#include <fcntl.h>
+#include <netinet/tcp.h>
+#include <nettle/base64.h>
+#include <nettle/sha1.h>
+#include <nettle/version.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "server/websocket/websocket.h"
+
+static const char DOOR[] = "/_aws/execute-api/";
+
+const char *websocket_missing(void)
+{
+    return NULL;
+}
+
+int websockets_open(host *h)
+{
+    sockets *all = calloc(1, sizeof *all);
+
+    if (!all || (all->places = calloc((size_t)h->n_places, sizeof(websocket *))) == NULL) {
+        free(all);
+        return -1;
+    }
+    all->host = h;
+    all->n_places = (unsigned)h->n_places;
+    all->last = &all->deeds;
+    all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    pthread_mutex_init(&all->lock, NULL);
+    h->sockets = all;
+    return 0;
+}
+
+/* ---- what a request says */
+
+static const char *header(const request *r, const char *name)
+{
+    const char *value = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
+
+    return value ? value : "";
+}
+
+static int has_word(const char *list, const char *word)
+{
+    size_t len = strlen(word);
+
+    for (; *list; list += strcspn(list, ","), list += strspn(list, ", \t"))
+        if (strncasecmp(list, word, len) == 0 && strchr(", \t", list[len]))
+            return 1;
+    return 0;
+}
+
+int websocket_is_asked(const request *r)
+{
+    return r->host->sockets && strncmp(r->target, DOOR, sizeof DOOR - 1) == 0 && has_word(header(r, "Upgrade"), "websocket");
+}
+
+static const char *find_fault(const request *r, const char *method)
+{
+    if (strcmp(method, "GET") != 0 || !has_word(header(r, "Connection"), "upgrade"))
+        return "A WebSocket begins with a GET that has the headers Connection: Upgrade and Upgrade: websocket.";
+    if (strcmp(header(r, "Sec-WebSocket-Version"), "13") != 0)
+        return "This host speaks version 13 of WebSocket: Sec-WebSocket-Version: 13.";
+    return strlen(header(r, "Sec-WebSocket-Key")) == 24 ? NULL : "Sec-WebSocket-Key is 16 bytes in base64.";
+}
+
+static void find_kind(void *user, const li_trigger_info *info)
+{
+    *(int *)user |= strcmp(info->kind, "apigw-ws") == 0;
+}
+
+/* ---- the place of a client */
+
+/* As API Gateway has them: 11 bytes in base64, which stand in paths. The last four are the place, by the first four. */
+void socket_name(char id[20], uint32_t place)
+{
+    uint8_t bytes[11];
+    char *c;
+    int i;
+
+    while (getrandom(bytes, 7, 0) != 7) {
+    }
+    memcpy(bytes + 7, &place, sizeof place);
+    for (i = 0; i < 4; i++)
+        bytes[7 + i] ^= bytes[i];
+    base64_encode_raw(id, sizeof bytes, bytes);
+    id[BASE64_ENCODE_RAW_LENGTH(sizeof bytes)] = '\0';
+    for (c = id; *c; c++)
+        *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
+}
+
+static int take_place(sockets *all, websocket *w)
+{
+    unsigned i, at = 0;
+    int is_found = 0;
+
+    pthread_mutex_lock(&all->lock);
+    for (i = 0; i < all->n_places && !is_found; i++) {
+        at = (all->next + i) % all->n_places;
+        is_found = !all->places[at];
+    }
+    if (is_found) {
+        socket_name(w->id, at);  /* its place is in its id */
+        w->place = at;
+        all->places[at] = w;
+        all->next = at + 1;
+        all->n_taken++;
+    }
+    pthread_mutex_unlock(&all->lock);
+    return is_found ? 0 : -1;
+}
+
+static websocket *find_locked(const sockets *all, const char *id)
+{
+    struct base64_decode_ctx ctx;
+    uint8_t bytes[BASE64_DECODE_LENGTH(20)];
+    size_t n = sizeof bytes;
+    uint32_t place;
+    int i;
+
+    base64url_decode_init(&ctx);
+    if (strlen(id) != 16 || !base64_decode_update(&ctx, &n, bytes, 16, id) || n != 11)
+        return NULL;
+    for (i = 0; i < 4; i++)
+        bytes[7 + i] ^= bytes[i];
+    memcpy(&place, bytes + 7, sizeof place);
+    return place < all->n_places && all->places[place] && strcmp(all->places[place]->id, id) == 0 ? all->places[place] : NULL;
+}
+
+/* RFC 6455, 4.2.2 */
+static void write_accept(const request *r, char out[ACCEPT + 1])
+{
+    static const char end[] = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+    const char *key = header(r, "Sec-WebSocket-Key");
+    uint8_t digest[SHA1_DIGEST_SIZE];
+    struct sha1_ctx sum;
+
+    sha1_init(&sum);
+    sha1_update(&sum, strlen(key), (const uint8_t *)key);
+    sha1_update(&sum, sizeof end - 1, (const uint8_t *)end);
+#if NETTLE_VERSION_MAJOR >= 4
+    sha1_digest(&sum, digest);
+#else
+    sha1_digest(&sum, sizeof digest, digest);
+#endif
+    base64_encode_raw(out, sizeof digest, digest);
+    out[ACCEPT] = '\0';
+}
+
+static websocket *make_socket(request *r)
+{
+    sockets *all = r->host->sockets;
+    const char *name = r->target + sizeof DOOR - 1;
+    websocket *w = calloc(1, sizeof *w);
+    char address[100];
+
+    if (!w)
+        return NULL;
+    w->all = all;
+    w->asked = r;
+    w->fd = -1;
+    write_accept(r, w->accept);
+    w->about.connected_ms = w->about.active_ms = sockets_now(all);
+    snprintf(w->about.source_ip, sizeof w->about.source_ip, "%s", r->peer->address);
+    snprintf(w->about.user_agent, sizeof w->about.user_agent, "%s", header(r, "User-Agent"));
+    snprintf(w->api, sizeof w->api, "%.*s", (int)strcspn(name, "/?"), name);
+    if (r->peer->door && websocket_back_domain(r->host))
+        snprintf(address, sizeof address, "https://%s", websocket_back_domain(r->host));
+    else if (r->peer->door)
+        snprintf(address, sizeof address, "%s", r->peer->door->address);
+    else
+        listen_name(&r->host->options, r->host->options.address, r->host->options.port, address);
+    snprintf(w->domain, sizeof w->domain, "%s", strstr(address, "//") + 2);
+    if (take_place(all, w) == 0)
+        return w;
+    free(w);
+    return NULL;
+}
+
+int websockets_fd(const host *h)
+{
+    return h->sockets && h->sockets->n_taken > 0 ? h->sockets->epoll_fd : -1;
+}
+
+void websocket_forget(websocket *w)
+{
+    pthread_mutex_lock(&w->all->lock);
+    w->asked = NULL;
+    w->state = SOCKET_OVER;      /* the loop takes it away, and tells $disconnect if $connect had let it in */
+    pthread_mutex_unlock(&w->all->lock);
+}
+
+/* ---- it is let in */
+
+/* Called by the daemon when its answer is out: the connection is ours. */
+static void begin(void *user, struct MHD_Connection *connection, void *state, const char *early, size_t n_early, MHD_socket fd,
+                  struct MHD_UpgradeResponseHandle *handle)
+{
+    websocket *w = user;
+    request *r = state;
+    int on = 1;
+
+    (void)connection;
+    r->socket = NULL;
+    r->generation->n_requests--; /* the request lives as long as the connection, which outlives a reset */
+    r->generation = NULL;
+    peer_does(r->peer, PEER_WAITS);
+    fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
+    setsockopt(r->peer->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);   /* which is not fd with TLS: there an answer took 40 ms */
+    pthread_mutex_lock(&w->all->lock);
+    w->asked = NULL;
+    w->fd = fd;
+    w->handle = handle;
+    w->early = n_early > 0 ? malloc(n_early) : NULL;
+    if (w->early)
+        memcpy(w->early, early, w->n_early = n_early);
+    w->state = link_open(w) == 0 && (n_early == 0 || w->early) ? SOCKET_OPEN : SOCKET_OVER;
+    link_watch(w);
+    pthread_mutex_unlock(&w->all->lock);
+    eventfd_write(r->host->wake_fd, 1);  /* the loop did not wait for any, perhaps */
+}
+
+static void let_in(websocket *w, const li_trigger_answer *a)
+{
+    struct MHD_Response *response = MHD_create_response_for_upgrade(begin, w);
+    size_t i;
+
+    if (response) {
+        MHD_add_response_header(response, "Upgrade", "websocket");
+        MHD_add_response_header(response, "Sec-WebSocket-Accept", w->accept);
+        for (i = 0; i < a->n_headers; i++)
+            if (strcasecmp(a->headers[i].name.ptr, "Sec-WebSocket-Protocol") == 0)
+                MHD_add_response_header(response, "Sec-WebSocket-Protocol", a->headers[i].value.ptr);
+    }
+    w->is_connected = 1;
+    answer_tell(w->asked, response, 101);
+}
+
+/* What $connect says; an API without that route lets everybody in. */
+static void answered(void *user, const li_trigger_answer *a)
+{
+    static const li_api_header type = { { "Content-Type", 12 }, { "application/json", 16 } };
+    li_api_response refusal = { .size = sizeof refusal, .status = a->status, .n_headers = 1, .headers = &type };
+    websocket *w = user;
+
+    if (a->n_matched == 0 || (a->status >= 200 && a->status < 300)) {
+        let_in(w, a);
+        return;
+    }
+    refusal.status = a->status < 400 ? 403 : a->status;
+    refusal.body = (li_slice){ a->body ? a->body : "", a->body_len };
+    answer_give(w->asked, &refusal);
+}
+
+li_status websocket_connect(request *r, const li_api_request *given)
+{
+    li_api *api = r->generation->api;
+    li_error err = LI_ERROR_INIT;
+    char method[8];
+    const char *why;
+    uint64_t most;
+    int is_there = 0;
+    li_status status = li_api_check(api, given, 0, &most, answer_give, r);       /* whether it may ask here at all */
+
+    if (status != LI_OK)
+        return status == LI_E_NOMEM ? status : LI_OK;
+    snprintf(method, sizeof method, "%.7s", given->method.ptr);
+    why = find_fault(r, method);
+    if (why)
+        return li_api_refuse(api, 400, why, answer_give, r);
+    r->socket = make_socket(r);
+    if (!r->socket)
+        return li_api_refuse(api, 503, "There is no place for another client just now: ask again in a moment.", answer_give, r);
+    li_trigger_each_at(r->generation->engine, r->socket->api, LI_Z, find_kind, &is_there);
+    if (!is_there)
+        return li_api_refuse(api, 404, "There is no WebSocket API of this name.", answer_give, r);
+    status = event_connect(r->socket, given, answered, &err);
+    return status == LI_OK || status == LI_E_NOMEM ? status : li_api_refuse(api, 400, err.text, answer_give, r);
+}
+
+/* ---- what functions ask: /@connections/ID */
+
+li_status websocket_ask(void *user, int32_t what, const char *id, li_slice message, li_api_connection *found)
+{
+    sockets *all = ((host *)user)->sockets;
+    li_status status = LI_OK;
+    websocket *w;
+
+    if (!all)
+        return LI_E_NOT_FOUND;
+    pthread_mutex_lock(&all->lock);
+    w = find_locked(all, id);
+    if (!w || w->state != SOCKET_OPEN || w->code != 0)
+        status = LI_E_NOT_FOUND;
+    else if (what == LI_API_CONNECTION_SEND)
+        status = link_send(w, message.ptr, message.len);
+    else if (what == LI_API_CONNECTION_END)
+        link_close(w, WSLAY_CODE_NORMAL_CLOSURE, "Connection Closed Normally");
+    else {
+        w->about.size = found->size;
+        *found = w->about;
+    }
+    pthread_mutex_unlock(&all->lock);
+    return status;
+}

@@ -1,0 +1,69 @@
+/* none.c - in place of websocket*.c where the host is built without what they need: WebSocket APIs are not served. */
+#include "server/http/http.h"
+
+const char *websocket_missing(void)
+{
+    return "this lambdainvoked was built without libwslay, nettle or GnuTLS";
+}
+
+int websockets_open(host *h)
+{
+    (void)h;
+    return 0;
+}
+
+int websockets_fd(const host *h)
+{
+    (void)h;
+    return -1;
+}
+
+void websockets_work(host *h, int is_readable)
+{
+    (void)h, (void)is_readable;
+}
+
+li_status websocket_ask(void *user, int32_t what, const char *id, li_slice message, li_api_connection *found)
+{
+    (void)user, (void)what, (void)id, (void)message, (void)found;
+    return LI_E_NOT_FOUND;
+}
+
+int websocket_is_asked(const request *r)
+{
+    (void)r;
+    return 0;
+}
+
+li_status websocket_connect(request *r, const li_api_request *given)
+{
+    (void)r, (void)given;
+    return LI_E_NOTSUP;
+}
+
+void websocket_forget(struct websocket *w)
+{
+    (void)w;
+}
+
+void websocket_back_open(host *h)
+{
+    (void)h;
+}
+
+void websocket_back_close(host *h)
+{
+    (void)h;
+}
+
+const char *websocket_back_domain(const host *h)
+{
+    (void)h;
+    return NULL;
+}
+
+const char *websocket_back_trust(const host *h)
+{
+    (void)h;
+    return NULL;
+}
