@@ -8,9 +8,9 @@ enum { MAX_OLD = 4 };            /* engines that end while another is made */
 
 void admin_reset(void *user, void (*done)(void *done_user, li_status status), void *done_user)
 {
-    host *h = user;
+    server *h = user;
 
-    if (h->is_kept) {
+    if (h->is_persistent) {
         done(done_user, LI_E_CONFLICT);
         return;
     }
@@ -27,7 +27,7 @@ void admin_reset(void *user, void (*done)(void *done_user, li_status status), vo
 /* Clocks that can be advanced have one loop, and this is called by it. */
 void admin_advance(void *user, uint64_t delta_ns, void (*done)(void *done_user, li_status status), void *done_user)
 {
-    host *h = user;
+    server *h = user;
 
     if (h->advance.is_taken) {
         done(done_user, LI_E_STATE);
@@ -39,7 +39,7 @@ void admin_advance(void *user, uint64_t delta_ns, void (*done)(void *done_user, 
     h->advance.user = done_user;
 }
 
-static void advance(host *h)
+static void advance(server *h)
 {
     admin_job *job = &h->advance;
     li_status status = clock_move(h, job->left_ns, &job->left_ns);
@@ -50,7 +50,7 @@ static void advance(host *h)
     job->done(job->user, status);
 }
 
-static void reset(host *h)
+static void reset(server *h)
 {
     void (*done)(void *user, li_status status) = h->reset.done;
     void *user = h->reset.user;
@@ -65,7 +65,7 @@ static void reset(host *h)
 
 li_status admin_cluster(void *user, li_status (*write)(void *to, const char *text, size_t text_len), void *to, li_error *err)
 {
-    const host *h = user;
+    const server *h = user;
     const postgres_part *part = parts_postgres(h);
 
     return part ? part->cluster(&h->current->store, write, to, err) : LI_E_NOTSUP;
@@ -73,13 +73,13 @@ li_status admin_cluster(void *user, li_status (*write)(void *to, const char *tex
 
 li_status admin_metrics(void *user, li_status (*write)(void *to, const char *text, size_t text_len), void *to)
 {
-    const host *h = user;
+    const server *h = user;
     const postgres_part *part = parts_postgres(h);
 
     return part ? part->metrics(&h->current->store, write, to) : LI_E_NOTSUP;
 }
 
-void admin_leave(const host *h)
+void admin_leave(const server *h)
 {
     const postgres_part *part = parts_postgres(h);
 
@@ -88,7 +88,7 @@ void admin_leave(const host *h)
 }
 
 /* Another host has changed settings: an engine that has read them takes over. What runs in the old one ends there. */
-static void follow(host *h)
+static void follow(server *h)
 {
     const postgres_part *part = parts_postgres(h);
     generation *old = h->old;
@@ -98,7 +98,7 @@ static void follow(host *h)
 
     for (; old; old = old->next)
         n++;
-    if (n >= MAX_OLD || h->is_ending || now < h->follow_after || !part || !part->is_changed(&h->current->store))
+    if (n >= MAX_OLD || h->shutdown_phase || now < h->follow_after || !part || !part->is_changed(&h->current->store))
         return;
     log_line(LI_LOG_INFO, "another host has changed settings: they are read again");
     g = generation_new(h);
@@ -112,7 +112,7 @@ static void follow(host *h)
     }
 }
 
-void admin_work(host *h)
+void admin_work(server *h)
 {
     if (h->is_shared)
         follow(h);

@@ -8,7 +8,7 @@
 
 #include "server/server.h"
 
-static int open_kept(const host *h)
+static int open_kept(const server *h)
 {
     char path[4096];
 
@@ -19,7 +19,7 @@ static int open_kept(const host *h)
 }
 
 /* A folder that is not there yet is made with the engine, which says what is wrong with it. */
-int clock_start(host *h)
+int clock_start(server *h)
 {
     li_clock_virtual_options options = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
     char text[24] = "";
@@ -36,7 +36,7 @@ int clock_start(host *h)
     return li_clock_virtual_new(NULL, &options, &h->clock) == LI_OK ? 0 : -1;
 }
 
-li_status clock_move(host *h, uint64_t ns, uint64_t *left)
+li_status clock_move(server *h, uint64_t ns, uint64_t *left)
 {
     li_status status = li_clock_advance(h->clock, ns, left);
     char text[24];

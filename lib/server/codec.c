@@ -1,7 +1,7 @@
 /* codec.c - the hashes that events of queues carry (md5OfBody), by GnuTLS where it is there. */
 #include "server/server.h"
 
-#ifdef HOST_TLS
+#ifdef SERVER_TLS
 #include <gnutls/crypto.h>
 
 static void md5(const void *data, size_t len, uint8_t digest[16])

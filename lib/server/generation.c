@@ -8,7 +8,7 @@
 #include "server/project/project.h"
 
 /* An engine takes any word for its region, but reads only such ARNs as the service has. */
-static li_status check_region(const host_options *o, li_engine *engine, li_error *err)
+static li_status check_region(const server_options *o, li_engine *engine, li_error *err)
 {
     char arn[200];
     li_function_info info = { .size = sizeof info };
@@ -21,7 +21,7 @@ static li_status check_region(const host_options *o, li_engine *engine, li_error
 }
 
 /* The URI of a database, for the engine that takes over from one that still has our name there: "name=a" becomes "name=a.2". */
-static const char *uri_of_next(const host *h, char *out, size_t size)
+static const char *uri_of_next(const server *h, char *out, size_t size)
 {
     const char *uri = h->options.queue, *name = strstr(uri, "name=");
     size_t len;
@@ -34,9 +34,9 @@ static const char *uri_of_next(const host *h, char *out, size_t size)
 }
 
 /* A database keeps the settings, too, unless --data says where. */
-static li_status open_data(host *h, li_engine_options *options, li_error *err)
+static li_status open_data(server *h, li_engine_options *options, li_error *err)
 {
-    const host_options *o = &h->options;
+    const server_options *o = &h->options;
     char next[4096];
     const li_part *parts[8];
     size_t n_parts = parts_list(o, parts);
@@ -46,7 +46,7 @@ static li_status open_data(host *h, li_engine_options *options, li_error *err)
     return li_part_open_data(parts, n_parts, o->queue, o->data, NULL, &options->queue, &options->store, err);
 }
 
-static li_status make_engine(host *h, generation *g, li_error *err)
+static li_status make_engine(server *h, generation *g, li_error *err)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     const li_part *parts[8];
@@ -68,7 +68,7 @@ static li_status make_engine(host *h, generation *g, li_error *err)
 }
 
 /* Settings come before the modules, which may need them, and after them, since they may have set others. */
-static li_status furnish(host *h, generation *g, li_error *err)
+static li_status furnish(server *h, generation *g, li_error *err)
 {
     li_status status = li_services_add(g->engine, err);
     int i;
@@ -84,7 +84,7 @@ static li_status furnish(host *h, generation *g, li_error *err)
         status = h->modules[i](g->engine, err);
         if (status != LI_OK)
             log_line(LI_LOG_ERROR, "%s cannot set up its functions:", h->options.modules[i]);
-        if (status == LI_OK && h->options.is_apart)
+        if (status == LI_OK && h->options.handlers_in_processes)
             status = workers_take(h, g->engine, h->options.modules[i], err);
     }
     if (status == LI_OK)
@@ -94,7 +94,7 @@ static li_status furnish(host *h, generation *g, li_error *err)
     return status;
 }
 
-static li_status make_api(host *h, li_engine *engine, li_api **api)
+static li_status make_api(server *h, li_engine *engine, li_api **api)
 {
     li_api_options options = LI_API_OPTIONS_INIT;
     char code[4096] = "", names[4096];
@@ -119,7 +119,7 @@ static li_status make_api(host *h, li_engine *engine, li_api **api)
     return li_api_new(engine, &options, api);
 }
 
-static li_status set_up(host *h, generation *g, li_error *err)
+static li_status set_up(server *h, generation *g, li_error *err)
 {
     li_status status = make_engine(h, g, err);
 
@@ -129,7 +129,7 @@ static li_status set_up(host *h, generation *g, li_error *err)
         status = runtimes_open(h, g, err);
     if (status == LI_OK)
         status = make_api(h, g->engine, &g->api);
-    if (status == LI_OK && h->options.template && h->is_kept && generation_try(h) != 0) {        /* else a half would be kept */
+    if (status == LI_OK && h->options.template && h->is_persistent && generation_try(h) != 0) {        /* else a half would be kept */
         snprintf(err->text, sizeof err->text, "%s: nothing is started", h->options.template);
         status = LI_E_INVALID;
     }
@@ -145,7 +145,7 @@ static li_status set_up(host *h, generation *g, li_error *err)
 }
 
 /* An engine of its own, in memory, which never starts. */
-int generation_try(host *h)
+int generation_try(server *h)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_api_options of_api = LI_API_OPTIONS_INIT;
@@ -174,7 +174,7 @@ int generation_try(host *h)
     return status == LI_OK ? 0 : -1;
 }
 
-generation *generation_new(host *h)
+generation *generation_new(server *h)
 {
     li_error err = LI_ERROR_INIT;
     generation *g = calloc(1, sizeof *g);
@@ -191,7 +191,7 @@ generation *generation_new(host *h)
     return NULL;
 }
 
-generation *generation_take(host *h)
+generation *generation_take(server *h)
 {
     generation *g;
 
@@ -202,7 +202,7 @@ generation *generation_take(host *h)
     return g;
 }
 
-void generation_count_on(const host *h, const generation *old)
+void generation_count_on(const server *h, const generation *old)
 {
     const postgres_part *part = parts_postgres(h);
 
@@ -211,7 +211,7 @@ void generation_count_on(const host *h, const generation *old)
         part->go_on(&h->current->store, &old->store);
 }
 
-int generation_free(const host *h, generation *g, uint64_t deadline_ms)
+int generation_free(const server *h, generation *g, uint64_t deadline_ms)
 {
     if (li_api_free(g->api) != LI_OK)
         return 0;
@@ -232,7 +232,7 @@ int generation_free(const host *h, generation *g, uint64_t deadline_ms)
     return 1;
 }
 
-void generations_step(host *h)
+void generations_step(server *h)
 {
     generation *g;
 
@@ -243,7 +243,7 @@ void generations_step(host *h)
     li_engine_run_until_idle(h->current->engine, NULL);
 }
 
-void generations_switch(host *h, generation *g)
+void generations_switch(server *h, generation *g)
 {
     pthread_mutex_lock(&h->lock);
     h->current->next = h->old;
@@ -252,7 +252,7 @@ void generations_switch(host *h, generation *g)
     pthread_mutex_unlock(&h->lock);
 }
 
-void generations_free_old(host *h)
+void generations_free_old(server *h)
 {
     generation **link = &h->old, *g;
 

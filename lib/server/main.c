@@ -11,7 +11,7 @@
 #include "server/runtime/runtime.h"
 #include "server/project/project.h"
 
-static int print_address(FILE *file, const host_options *o)
+static int print_address(FILE *file, const server_options *o)
 {
     const char *format = strchr(o->address, ':') ? "[%s]:%u" : "%s:%u";
 
@@ -19,7 +19,7 @@ static int print_address(FILE *file, const host_options *o)
 }
 
 /* Written beside its place and moved there: who waits for the file finds a whole one. */
-static int write_port_file(const host_options *o)
+static int write_port_file(const server_options *o)
 {
     char beside[4096];
     FILE *file;
@@ -48,16 +48,16 @@ static int take_signals(void)
 }
 
 /* 0, or -1 and said on stderr. */
-static int start(host *h)
+static int start(server *h)
 {
-    const host_options *o = &h->options;
+    const server_options *o = &h->options;
 
-    h->is_kept = o->data || (o->queue && strncmp(o->queue, "memory", 6) != 0);
+    h->is_persistent = o->data || (o->queue && strncmp(o->queue, "memory", 6) != 0);
     h->is_shared = o->queue && strncmp(o->queue, "postgres", 8) == 0 && !o->data;
-    h->is_one_loop = h->is_kept || o->clock != CLOCK_REAL;
+    h->is_one_loop = h->is_persistent || o->clock != CLOCK_REAL;
     h->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pthread_mutex_init(&h->lock, NULL);
-    pthread_mutex_init(&h->turn, NULL);
+    pthread_mutex_init(&h->run_lock, NULL);
     if (http_listen(h) != 0 || (o->template && template_load(h) != 0) || modules_load(h) != 0)
         return -1;
     if (clock_start(h) != 0 || runtimes_start(h) != 0)
@@ -67,7 +67,7 @@ static int start(host *h)
     return o->port_file ? write_port_file(o) : 0;
 }
 
-static void greet(const host_options *o)
+static void print_banner(const server_options *o)
 {
     int i;
 
@@ -86,7 +86,7 @@ static void greet(const host_options *o)
 
 int main(int argc, char **argv)
 {
-    static host h;
+    static server h;
     int exit_status = argc == 5 && strcmp(argv[1], "--worker") == 0 ? worker_run(argv) : options_read(&h.options, argc, argv);
     int signal_fd;
     uint64_t left_ms;
@@ -99,9 +99,9 @@ int main(int argc, char **argv)
     signal_fd = take_signals();
     if (start(&h) != 0)
         return 1;
-    greet(&h.options);
+    print_banner(&h.options);
     if (h.options.template)
-        template_greet(&h, NULL);
+        project_print_summary(&h, NULL);
     notify("READY=1");
     left_ms = loop_run(&h, signal_fd);
     if (!stop_engines(&h, left_ms) || h.n_waiting > 0)
@@ -109,7 +109,7 @@ int main(int argc, char **argv)
     http_stop(&h);
     if (generation_free(&h, h.current, left_ms))
         runtimes_stop(&h);
-    programs_close(&h);
+    processes_close(&h);
     li_clock_free(h.clock);
     return 0;
 }

@@ -27,12 +27,12 @@ static int contains(li_slice text, const char *part)
 
 /* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. An attached runtime or a
  * function with the user's own credentials may do neither, so every SDK call from this machine could be one of theirs. */
-int stop_admits(const host *h, const li_api_request *given)
+int stop_admits(const server *h, const li_api_request *given)
 {
     li_slice signature = header_of(given, "Authorization");
     const char *address = given->peer.ptr;
 
-    if (h->is_ending == ENDS_CLOSED)
+    if (h->shutdown_phase == SHUTDOWN_CLOSED)
         return 0;
     if (contains(signature, "Credential=" KEY_OF_FUNCTIONS "/") || contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=") ||
         contains(given->target, "/_lambdainvoke/responses/"))
@@ -44,7 +44,7 @@ int stop_admits(const host *h, const li_api_request *given)
 /* ---- while work finishes */
 
 /* A virtual clock does not advance any more, so only work outside of the engine can still finish. */
-static int has_work(const host *h, const generation *g)
+static int has_work(const server *h, const generation *g)
 {
     int is_busy = li_engine_drain(g->engine) == LI_E_BUSY;
 
@@ -53,7 +53,7 @@ static int has_work(const host *h, const generation *g)
     return li_engine_external(g->engine) > 0 || li_engine_next_deadline(g->engine) <= li_clock_now_ns(h->clock);
 }
 
-static int is_busy(host *h)
+static int is_busy(server *h)
 {
     const generation *g;
     int has_any = has_work(h, h->current);
@@ -63,28 +63,28 @@ static int is_busy(host *h)
     return has_any || (h->options.clock == CLOCK_REAL && peers_count_served(h) > 0);
 }
 
-void stop_begin(host *h, int signal_number)
+void stop_begin(server *h, int signal_number)
 {
-    h->is_ending = ENDS_DRAINING;
+    h->shutdown_phase = SHUTDOWN_DRAINING;
     is_busy(h);                  /* this starts the drain of every engine */
     admin_leave(h);
-    doors_close(h);
+    api_ports_close(h);
     notify("STOPPING=1");
     log_line(LI_LOG_INFO, "%s: shutting down; running work has %u seconds to finish (--stop-time)", strsignal(signal_number),
              h->options.stop_time);
 }
 
-int stop_advance(host *h, uint64_t elapsed_ms)
+int stop_advance(server *h, uint64_t elapsed_ms)
 {
     enum { GRACE_MS = 300 };     /* a client that is connected and about to send gets 503 instead of a connection reset */
     int is_late = elapsed_ms >= (uint64_t)h->options.stop_time * 1000;
 
     if (!is_late && is_busy(h))
         return 0;
-    if (h->is_ending == ENDS_CLOSED)
+    if (h->shutdown_phase == SHUTDOWN_CLOSED)
         return is_late || h->options.clock != CLOCK_REAL || h->n_peers == 0 || elapsed_ms >= GRACE_MS;
-    if (++h->is_ending == ENDS_CLOSED)
-        http_close_door(h);
+    if (++h->shutdown_phase == SHUTDOWN_CLOSED)
+        http_close_listener(h);
     return 0;
 }
 
@@ -126,9 +126,9 @@ static void log_lost_records(void *user, const li_local_stream_info *stream)
     log_lost(stream->is_log ? "Kafka topic" : "stream", stream->name, stream->n_unread, "unread records");
 }
 
-static void log_losses(const host *h, li_engine *engine)
+static void log_losses(const server *h, li_engine *engine)
 {
-    const host_options *o = &h->options;
+    const server_options *o = &h->options;
 
     if (o->queue ? strncmp(o->queue, "memory", 6) == 0 : !o->data)
         li_function_each(engine, NULL, 0, SIZE_MAX, log_lost_events, engine);
@@ -138,7 +138,7 @@ static void log_losses(const host *h, li_engine *engine)
         li_local_stream_each(engine, log_lost_records, NULL);
 }
 
-int stop_engines(host *h, uint64_t left_ms)
+int stop_engines(server *h, uint64_t left_ms)
 {
     enum { LEAST_MS = 100 };     /* for idle threads to exit. With 0, an engine would not prepare its queue for our exit */
     int n_cut = 0, is_stopped = 1;

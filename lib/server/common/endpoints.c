@@ -52,7 +52,7 @@ static void refuse_all(const li_part *const *parts, size_t n_parts, li_slice ser
 }
 
 /* A service that only functions call: they get its address. */
-static int is_for_functions(const host_options *o, const char *text)
+static int is_for_functions(const server_options *o, const char *text)
 {
     return (o->template || o->allow_code) && strncmp(text, "arn:", 4) != 0 && strncmp(strchr(text, '=') + 1, "http", 4) == 0;
 }
@@ -63,7 +63,7 @@ static int gets_keys(li_slice uri)
     return strncmp(uri.ptr, "http", 4) == 0 || strncmp(uri.ptr, "kafka", 5) == 0;
 }
 
-li_status endpoints_connect(const host_options *o, li_engine *engine, const li_part *const *parts, size_t n_parts, li_error *err)
+li_status endpoints_connect(const server_options *o, li_engine *engine, const li_part *const *parts, size_t n_parts, li_error *err)
 {
     li_endpoint endpoints[MAX_ENDPOINTS], its[MAX_ENDPOINTS];
     char targets[MAX_ENDPOINTS][TARGET];
@@ -106,7 +106,7 @@ li_status endpoints_connect(const host_options *o, li_engine *engine, const li_p
     return status;
 }
 
-const char *endpoints_find(const host_options *o, const char *service)
+const char *endpoints_find(const server_options *o, const char *service)
 {
     size_t len = strlen(service);
     int i;
@@ -126,7 +126,7 @@ static li_status take_answer(void *self, const char *data, size_t len)
     return *answer ? LI_OK : LI_E_NOMEM;
 }
 
-li_status endpoints_ask(const host_options *o, const char *service, const char *action, const char *body, char **answer, li_error *err)
+li_status endpoints_ask(const server_options *o, const char *service, const char *action, const char *body, char **answer, li_error *err)
 {
     const char *uri = endpoints_find(o, service);
     li_endpoint e = { .size = sizeof e, .service = measured(service), .target = measured(service), .uri = measured(uri ? uri : "") };

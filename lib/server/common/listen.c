@@ -48,9 +48,9 @@ int listen_at(const char *address, uint16_t *port)
     return fd;
 }
 
-int http_listen(host *h)
+int http_listen(server *h)
 {
-    host_options *o = &h->options;
+    server_options *o = &h->options;
 
     h->listen_fd = listen_at(o->address, &o->port);
     if (h->listen_fd < 0)
@@ -58,7 +58,7 @@ int http_listen(host *h)
     return h->listen_fd < 0 ? -1 : 0;
 }
 
-void listen_name(const host_options *o, const char *address, uint16_t port, char out[100])
+void listen_name(const server_options *o, const char *address, uint16_t port, char out[100])
 {
     if (strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0)
         address = "127.0.0.1";

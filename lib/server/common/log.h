@@ -1,4 +1,4 @@
-/* log.h - lines on standard error for whoever runs the host. */
+/* log.h - lines on standard error for whoever runs the server. */
 #ifndef LOG_H
 #define LOG_H
 

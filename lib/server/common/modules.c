@@ -23,7 +23,7 @@ int module_load(const char *file, li_module *module)
     return 0;
 }
 
-int modules_load(host *h)
+int modules_load(server *h)
 {
     int i;
 

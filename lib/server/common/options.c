@@ -69,12 +69,12 @@ enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, ATTACH, CLOCK, QUEUE, D
 /* Options that are a number: NUMBER and its place here. */
 static const struct number {
     const char *name;
-    size_t at;                   /* in host_options; an unsigned */
+    size_t at;                   /* in server_options; an unsigned */
     unsigned standard, lowest, highest;
 } numbers[] = {
-#define AT(member) offsetof(host_options, member)
+#define AT(member) offsetof(server_options, member)
     { "workers", AT(workers), 0, 1, 256 },
-    { "programs", AT(max_programs), 1000, 1, 60000 },
+    { "programs", AT(max_processes), 1000, 1, 60000 },
     { "idle", AT(idle), 60, 1, 86400 },
     { "head-time", AT(head_time), 10, 1, 86400 },
     { "head-bytes", AT(head_bytes), 16384, 2048, 1 << 20 },
@@ -180,7 +180,7 @@ static int find_word(const char *const *words, const char *text)
     return words[i] ? i : -1;
 }
 
-static int take_number(host_options *o, const struct number *n, const char *value)
+static int take_number(server_options *o, const struct number *n, const char *value)
 {
     char right[100];
 
@@ -191,7 +191,7 @@ static int take_number(host_options *o, const struct number *n, const char *valu
 }
 
 /* NAME=PORT */
-static int take_attached(host_options *o, const char *value)
+static int take_attached(server_options *o, const char *value)
 {
     const char *mark = strchr(value, '='), **grown;
     unsigned port;
@@ -207,7 +207,7 @@ static int take_attached(host_options *o, const char *value)
 }
 
 /* An option that has a value: 0, or the exit status. */
-static int take(host_options *o, int option, const char *value)
+static int take(server_options *o, int option, const char *value)
 {
     static const char *const clocks[] = { "real", "virtual", "virtual-auto", NULL };     /* by CLOCK_* */
     static const char *const logs[] = { "text", "json", NULL };
@@ -242,7 +242,7 @@ static int take(host_options *o, int option, const char *value)
         o->parameters[o->n_parameters++] = value;
         return strchr(value, '=') ? 0 : refuse("--parameter takes NAME=VALUE, not", value);
     case API_LISTEN:
-        return read_listen(o->api_address, &o->api_port, value) == 0 ? 0 : refuse("--api-listen takes ADDRESS:PORT, not", value);
+        return read_listen(o->api_address, &o->first_api_port, value) == 0 ? 0 : refuse("--api-listen takes ADDRESS:PORT, not", value);
     case ENV_VARS:
         o->env_vars = value;
         return 0;
@@ -310,14 +310,14 @@ static int take(host_options *o, int option, const char *value)
     }
 }
 
-static void set_defaults(host_options *o)
+static void set_defaults(server_options *o)
 {
     long cores = sysconf(_SC_NPROCESSORS_ONLN);
     int i;
 
     memset(o, 0, sizeof *o);
     read_listen(o->address, &o->port, "127.0.0.1:9001");
-    read_listen(o->api_address, &o->api_port, "127.0.0.1:3000");
+    read_listen(o->api_address, &o->first_api_port, "127.0.0.1:3000");
     o->config_env = "default";
     o->account = "000000000000";
     o->region = "us-east-1";
@@ -328,7 +328,7 @@ static void set_defaults(host_options *o)
 }
 
 /* Nobody is authenticated: who listens beyond loopback has to say that he knows. */
-static int check_address(const host_options *o, const char *address)
+static int check_address(const server_options *o, const char *address)
 {
     if (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0)
         return -1;
@@ -340,7 +340,7 @@ static int check_address(const host_options *o, const char *address)
 }
 
 /* What is wrong with the whole: the exit status, or -1. */
-static int check(const host_options *o)
+static int check(const server_options *o)
 {
     li_error err = LI_ERROR_INIT;
     const char *why;
@@ -361,7 +361,7 @@ static int check(const host_options *o)
     return status < 0 && o->template ? check_address(o, o->api_address) : status;
 }
 
-int options_read(host_options *o, int argc, char **argv)
+int options_read(server_options *o, int argc, char **argv)
 {
     struct option table[43 + N_NUMBERS] = {
         { "listen", required_argument, NULL, LISTEN },
@@ -392,7 +392,7 @@ int options_read(host_options *o, int argc, char **argv)
         { "credentials", required_argument, NULL, CREDENTIALS },
         { "tls-cert", required_argument, NULL, TLS_CERT },
         { "tls-key", required_argument, NULL, TLS_KEY },
-        { "handlers-in-processes", no_argument, &o->is_apart, 1 },
+        { "handlers-in-processes", no_argument, &o->handlers_in_processes, 1 },
         { "allow-code", no_argument, &o->allow_code, 1 },
         { "names", required_argument, NULL, NAMES },
         { "admin", no_argument, &o->admin, 1 },

@@ -1,5 +1,5 @@
 /* parts.c - the parts that open queues and stores, have clients of services, or read templates. They are loaded when an option wants what they
- * have: with all of them an idle host takes more than twice as much memory, and starts later. */
+ * have: with all of them an idle server takes more than twice as much memory, and starts later. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "server/project/project.h"
 
 /* The build says which there are, each with a comma behind it. */
-static const char *const names[] = { HOST_PARTS NULL };
+static const char *const names[] = { SERVER_PARTS NULL };
 
 /* Parts lie beside the library. By its name alone one is looked for on the paths of who calls dlopen, which with sanitizers is not this program. */
 static void *load(const char *part)
@@ -37,14 +37,14 @@ static int is_scheme(const char *uri, const char *scheme)
     return uri && strncmp(uri, scheme, strlen(scheme)) == 0;
 }
 
-static int is_wanted(const host_options *o, const char *part)
+static int is_wanted(const server_options *o, const char *part)
 {
     if (strcmp(part, "sqlite") == 0)
         return o->data || is_scheme(o->queue, "sqlite:");
     return o->n_endpoints > 0 || (o->queue && !is_scheme(o->queue, "sqlite:") && !is_scheme(o->queue, "memory:"));
 }
 
-size_t parts_list(const host_options *o, const li_part *parts[8])
+size_t parts_list(const server_options *o, const li_part *parts[8])
 {
     const li_part *(*get)(void);
     char name[40];
@@ -61,7 +61,7 @@ size_t parts_list(const host_options *o, const li_part *parts[8])
     return n;
 }
 
-const postgres_part *parts_postgres(const host *h)
+const postgres_part *parts_postgres(const server *h)
 {
     static postgres_part part;
     void *library;

@@ -32,7 +32,7 @@ static li_status set(li_engine *engine, const char *text, li_error *err)
     return LI_E_INVALID;
 }
 
-static li_status set_all(li_engine *engine, const host_options *o, li_error *err)
+static li_status set_all(li_engine *engine, const server_options *o, li_error *err)
 {
     li_status status = LI_OK;
     int i;
@@ -42,7 +42,7 @@ static li_status set_all(li_engine *engine, const host_options *o, li_error *err
     return status;
 }
 
-li_status settings_check(const host_options *o, li_error *err)
+li_status settings_check(const server_options *o, li_error *err)
 {
     li_engine *engine = NULL;
     li_status status = o->n_settings > 0 ? li_engine_new(&engine, NULL, err) : LI_OK;
@@ -115,18 +115,18 @@ static li_status keep_in(const li_store *store, const li_api_setting *settings, 
 
 li_status settings_keep(void *user, const li_api_setting *settings, size_t n, li_error *err)
 {
-    const host *h = user;
+    const server *h = user;
 
     return keep_in(&h->current->store, settings, n, err);
 }
 
-li_status settings_apply(const host *h, const generation *g, li_error *err)
+li_status settings_apply(const server *h, const generation *g, li_error *err)
 {
     set_kept(g);
     return set_all(g->engine, &h->options, err);
 }
 
-void settings_keep_given(const host *h, const generation *g)
+void settings_keep_given(const server *h, const generation *g)
 {
     li_error err = LI_ERROR_INIT;
     int i;

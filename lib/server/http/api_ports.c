@@ -12,21 +12,21 @@
 
 enum { TRIES = 200 };            /* ports from the first one on, where others are in use */
 
-static door *find(const host *h, const char *api)
+static api_port *find(const server *h, const char *api)
 {
-    door *d;
+    api_port *d;
 
-    for (d = h->doors; d && strcmp(d->api, api) != 0; d = d->next)
+    for (d = h->api_ports; d && strcmp(d->api, api) != 0; d = d->next)
         ;
     return d;
 }
 
 /* The door's old port, or the next free one. */
-static int open_door(host *h, door *d)
+static int open_api_port(server *h, api_port *d)
 {
-    const host_options *o = &h->options;
+    const server_options *o = &h->options;
     struct epoll_event event = { .events = EPOLLIN, .data = { .ptr = d } };
-    unsigned first = d->port ? d->port : o->api_port, i;
+    unsigned first = d->port ? d->port : o->first_api_port, i;
     uint16_t port = 0;
 
     d->fd = -1;
@@ -39,7 +39,7 @@ static int open_door(host *h, door *d)
     pthread_mutex_lock(&h->lock);        /* the daemon's thread looks for it */
     d->port = port;
     pthread_mutex_unlock(&h->lock);
-    if (d->fd < 0 || epoll_ctl(h->doors_fd, EPOLL_CTL_ADD, d->fd, &event) != 0) {
+    if (d->fd < 0 || epoll_ctl(h->api_ports_fd, EPOLL_CTL_ADD, d->fd, &event) != 0) {
         log_line(LI_LOG_ERROR, "cannot listen on %s for the API %s: %s", o->api_address, d->name, strerror(errno));
         return -1;
     }
@@ -47,9 +47,9 @@ static int open_door(host *h, door *d)
     return 0;
 }
 
-static door *add(host *h, const char *api, const char *name)
+static api_port *add(server *h, const char *api, const char *name)
 {
-    door *d = calloc(1, sizeof *d), **last;
+    api_port *d = calloc(1, sizeof *d), **last;
 
     if (!d)
         return NULL;
@@ -57,7 +57,7 @@ static door *add(host *h, const char *api, const char *name)
     d->api = strdup(api);
     d->name = strdup(name);
     pthread_mutex_lock(&h->lock);
-    for (last = &h->doors; *last; last = &(*last)->next)
+    for (last = &h->api_ports; *last; last = &(*last)->next)
         ;
     *last = d;
     pthread_mutex_unlock(&h->lock);
@@ -65,7 +65,7 @@ static door *add(host *h, const char *api, const char *name)
 }
 
 /* What a target gets before it. It is as long as the process: there may be requests that have it. */
-static void set_prefix(door *d, const cJSON *input)
+static void set_prefix(api_port *d, const cJSON *input)
 {
     const char *stage = template_text(input, "Stage");
     char *prefix = malloc(strlen(d->api) + strlen(stage) + 40);
@@ -81,16 +81,16 @@ static void set_prefix(door *d, const cJSON *input)
     d->stage = strrchr(prefix, '/') + 1;
 }
 
-int doors_open(host *h, const project *p)
+int api_ports_open(server *h, const project *p)
 {
     const li_template_call *call;
-    call_place at = { 0, 0 };
+    call_cursor at = { 0, 0 };
     int is_right = 1, is_socket;
-    door *d;
+    api_port *d;
 
-    if (h->doors_fd <= 0)
-        h->doors_fd = epoll_create1(EPOLL_CLOEXEC);
-    for (d = h->doors; d; d = d->next)
+    if (h->api_ports_fd <= 0)
+        h->api_ports_fd = epoll_create1(EPOLL_CLOEXEC);
+    for (d = h->api_ports; d; d = d->next)
         d->is_wanted = 0;
     while ((call = template_next(p, &at)) != NULL) {
         cJSON *input = strcmp(call->name, "CreateApi") == 0 ? cJSON_Parse(call->input) : NULL;
@@ -103,57 +103,57 @@ int doors_open(host *h, const project *p)
                 d->is_wanted = 1;
             }
             is_socket = strcmp(template_text(input, "Kind"), "apigw-ws") == 0;
-            is_right &= d && (d->fd >= 0 || (is_socket && websocket_missing()) || open_door(h, d) == 0);
+            is_right &= d && (d->fd >= 0 || (is_socket && websocket_missing()) || open_api_port(h, d) == 0);
             if (is_socket)
-                websocket_back_open(h);
+                management_open(h);
         }
         cJSON_Delete(input);
     }
     return is_right ? 0 : -1;
 }
 
-void doors_close_others(host *h)
+void api_ports_close_unwanted(server *h)
 {
-    door *d;
+    api_port *d;
 
-    for (d = h->doors; d; d = d->next)
+    for (d = h->api_ports; d; d = d->next)
         if (!d->is_wanted && d->fd >= 0) {
-            close(d->fd);        /* which takes it out of doors_fd, too */
+            close(d->fd);        /* which takes it out of api_ports_fd, too */
             d->fd = -1;
         }
 }
 
-void doors_accept(host *h)
+void api_ports_accept(server *h)
 {
     struct sockaddr_storage address;
     struct epoll_event events[16];
-    int n = epoll_wait(h->doors_fd, events, 16, 0), i, client;
+    int n = epoll_wait(h->api_ports_fd, events, 16, 0), i, client;
     socklen_t size;
 
     for (i = 0; i < n; i++) {
-        const door *d = events[i].data.ptr;
+        const api_port *d = events[i].data.ptr;
 
         for (size = sizeof address; (client = accept4(d->fd, (struct sockaddr *)&address, &size, SOCK_CLOEXEC | SOCK_NONBLOCK)) >= 0; size = sizeof address)
             http_add(h, client, (struct sockaddr *)&address, size);
     }
 }
 
-void doors_close(host *h)
+void api_ports_close(server *h)
 {
-    door *d;
+    api_port *d;
 
-    if (h->doors_fd > 0)
-        doors_accept(h);         /* who was let in gets an answer */
-    for (d = h->doors; d; d = d->next)
+    if (h->api_ports_fd > 0)
+        api_ports_accept(h);         /* who was let in gets an answer */
+    for (d = h->api_ports; d; d = d->next)
         d->is_wanted = 0;
-    doors_close_others(h);
+    api_ports_close_unwanted(h);
 }
 
-const door *doors_find_locked(const host *h, int fd)
+const api_port *api_ports_find_locked(const server *h, int fd)
 {
     union { struct sockaddr any; struct sockaddr_in v4; struct sockaddr_in6 v6; } at = { .v6 = { 0 } };
     socklen_t size = sizeof at;
-    const door *d = h->doors;
+    const api_port *d = h->api_ports;
     uint16_t port;
 
     if (!d || getsockname(fd, &at.any, &size) != 0)

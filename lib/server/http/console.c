@@ -19,7 +19,7 @@ static int is_own_name(const char *name)
 }
 
 /* A client of AWS that lists buckets asks here, too, and signs it. */
-int page_is_asked(const request *r, const char *method)
+int console_is_requested(const request *r, const char *method)
 {
     int is_root = r->target[0] == '/' && (r->target[1] == '\0' || r->target[1] == '?');
 
@@ -43,10 +43,10 @@ static void add_headers(struct MHD_Response *response, int is_page)
         MHD_add_response_header(response, "ETag", tag);
 }
 
-enum MHD_Result page_send(request *r)
+enum MHD_Result console_send(request *r)
 {
     const char *known = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "If-None-Match");
-    int is_page = r->host->options.admin, is_known = is_page && known && strstr(known, tag);
+    int is_page = r->server->options.admin, is_known = is_page && known && strstr(known, tag);
     const void *text = is_page ? (const void *)console : closed;
     size_t len = is_known ? 0 : is_page ? sizeof console : sizeof closed - 1;
 

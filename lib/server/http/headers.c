@@ -37,7 +37,7 @@ static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const cha
     return MHD_YES;
 }
 
-void head_read(request *r)
+void headers_read(request *r)
 {
     r->headers = request_take(r, 0);
     MHD_get_connection_values_n(r->connection, MHD_HEADER_KIND, add_header, r);
@@ -60,7 +60,7 @@ static int is_well_formed(const request *r, const char *method, const char *vers
     const char *next = version + strlen(version) + 2;
     size_t i;
 
-    if (!r->host->is_daemon_lenient)
+    if (!r->server->is_daemon_lenient)
         return 1;
     if (memchr(r->target, ' ', r->target_len))
         return 0;
@@ -79,13 +79,13 @@ static int is_well_formed(const request *r, const char *method, const char *vers
 static int is_too_long(const request *r)
 {
     enum { LEAST = 1024 };       /* for the answer's headers */
-    size_t most = r->host->options.head_bytes;
+    size_t most = r->server->options.head_bytes;
     size_t size = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 
     return size > most || (size > most / 4 && !answer_has_room(r, LEAST));
 }
 
-const char *head_check(const request *r, const char *method, const char *version, li_api_request *of, int *status)
+const char *headers_check(const request *r, const char *method, const char *version, li_api_request *of, int *status)
 {
     memset(of, 0, sizeof *of);
     of->size = sizeof *of;
@@ -95,15 +95,15 @@ const char *head_check(const request *r, const char *method, const char *version
     of->n_headers = r->n_headers;
     of->body = (li_slice){ r->body, r->len };
     of->ready = answer_more;
-    of->flags = r->peer->door ? LI_API_OWN_ORIGIN : 0;
+    of->flags = r->peer->api_port ? LI_API_OWN_ORIGIN : 0;
     of->peer = li_z(r->peer->address);
-    if (r->host->options.tls_cert)
+    if (r->server->options.tls_cert)
         tls_describe(r->connection, r->peer, of);
     *status = 503;
-    if (r->host->is_ending && !stop_admits(r->host, of))
+    if (r->server->shutdown_phase && !stop_admits(r->server, of))
         return "The server is shutting down. Retry in a moment.";
     *status = 414;
-    if (of->target.len > r->host->options.line_bytes)
+    if (of->target.len > r->server->options.line_bytes)
         return "The first line of the request is longer than this host takes (--line-bytes).";
     *status = 431;
     if (r->n_headers > MAX_HEADERS)

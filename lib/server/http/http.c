@@ -26,7 +26,7 @@ static size_t leave_escaped(void *user, struct MHD_Connection *connection, char 
     return strlen(text);
 }
 
-static struct MHD_Daemon *start_daemon(host *h, int fd, const tls_files *tls)
+static struct MHD_Daemon *start_daemon(server *h, int fd, const tls_files *tls)
 {
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO | MHD_USE_ERROR_LOG | MHD_USE_ITC;
     const struct MHD_OptionItem of_tls[] = { { MHD_OPTION_HTTPS_MEM_CERT, 0, tls->cert },
@@ -36,7 +36,7 @@ static struct MHD_Daemon *start_daemon(host *h, int fd, const tls_files *tls)
 
     if (tls->cert)
         flags |= MHD_USE_TLS;
-    if (h->sockets)
+    if (h->websockets)
         flags |= MHD_ALLOW_UPGRADE;
     if (!h->is_one_loop && !h->is_joined)
         flags |= MHD_USE_INTERNAL_POLLING_THREAD;
@@ -47,24 +47,24 @@ static struct MHD_Daemon *start_daemon(host *h, int fd, const tls_files *tls)
                             MHD_OPTION_URI_LOG_CALLBACK, request_begin, h,
                             MHD_OPTION_NOTIFY_COMPLETED, request_end, h,
                             MHD_OPTION_NOTIFY_CONNECTION, peers_changed, h,
-                            MHD_OPTION_CONNECTION_LIMIT, (unsigned)h->n_places,
+                            MHD_OPTION_CONNECTION_LIMIT, (unsigned)h->max_peers,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)h->options.head_bytes + BESIDE_HEAD,
-                            MHD_OPTION_STRICT_FOR_CLIENT, h->is_daemon_lenient ? 0 : 1,  /* head.c is strict then, and says why */
+                            MHD_OPTION_STRICT_FOR_CLIENT, h->is_daemon_lenient ? 0 : 1,  /* headers.c is strict then, and says why */
                             MHD_OPTION_ARRAY, tls->cert ? of_tls : of_tls + 3,
                             MHD_OPTION_END);
 }
 
-int http_start(host *h)
+int http_start(server *h)
 {
-    host_options *o = &h->options;
+    server_options *o = &h->options;
     tls_files tls = { NULL, NULL };
 
     h->is_daemon_lenient = strverscmp(MHD_get_version(), "0.9.77") < 0;
     h->no_memory = answer_prepare();
     if (peers_open(h) == 0 && websockets_open(h) == 0 && tls_read(o, &tls) == 0) {
-        pthread_mutex_lock(&h->turn);
+        pthread_mutex_lock(&h->run_lock);
         h->daemon = h->no_memory ? start_daemon(h, h->listen_fd, &tls) : NULL;
-        pthread_mutex_unlock(&h->turn);
+        pthread_mutex_unlock(&h->run_lock);
         if (!h->daemon)
             log_line(LI_LOG_ERROR, "cannot start the HTTP daemon");
         else if (h->is_joined)
@@ -74,7 +74,7 @@ int http_start(host *h)
     return h->daemon ? 0 : -1;
 }
 
-int http_wait(const host *h, struct pollfd *fd)
+int http_wait(const server *h, struct pollfd *fd)
 {
     enum { LOOK_AT_PEERS_MS = 1000 };
     MHD_UNSIGNED_LONG_LONG ms;
@@ -89,7 +89,7 @@ int http_wait(const host *h, struct pollfd *fd)
     return (int)ms;
 }
 
-void http_run(host *h)
+void http_run(server *h)
 {
     time_t now = time(NULL);
 
@@ -103,25 +103,25 @@ void http_run(host *h)
         MHD_run(h->daemon);
 }
 
-int http_turn(host *h)
+int http_run_once(server *h)
 {
     /* With TLS, libmicrohttpd ends a closed WebSocket two runs after it has forwarded the last byte, and does not say that those runs
      * are due. That byte may leave in any of the three runs, so work that remains after any of them asks for three more. */
     int n_turns = h->options.tls_cert ? 3 : 1, has_more = 0;
     MHD_UNSIGNED_LONG_LONG ms;
 
-    pthread_mutex_lock(&h->turn);
+    pthread_mutex_lock(&h->run_lock);
     h->is_looking = 0;
     while (h->daemon && n_turns-- > 0) {
         MHD_run(h->daemon);
         has_more |= MHD_get_timeout(h->daemon, &ms) == MHD_YES && ms == 0;
     }
     has_more = has_more && !h->is_looking;
-    pthread_mutex_unlock(&h->turn);
+    pthread_mutex_unlock(&h->run_lock);
     return has_more;
 }
 
-void http_wake(host *h)
+void http_wake(server *h)
 {
     if (h->is_joined)
         runtimes_serve_daemon(h->runtimes);
@@ -129,23 +129,23 @@ void http_wake(host *h)
         eventfd_write(h->wake_fd, 1);
 }
 
-void http_add(host *h, int client, const struct sockaddr *address, socklen_t size)
+void http_add(server *h, int client, const struct sockaddr *address, socklen_t size)
 {
-    pthread_mutex_lock(&h->turn);
+    pthread_mutex_lock(&h->run_lock);
     MHD_add_connection(h->daemon, client, address, size);
-    pthread_mutex_unlock(&h->turn);
+    pthread_mutex_unlock(&h->run_lock);
     http_wake(h);
 }
 
-void http_close_door(host *h)
+void http_close_listener(server *h)
 {
     struct sockaddr_storage address;
     socklen_t size = sizeof address;
     int fd, client;
 
-    pthread_mutex_lock(&h->turn);
+    pthread_mutex_lock(&h->run_lock);
     fd = MHD_quiesce_daemon(h->daemon);
-    pthread_mutex_unlock(&h->turn);
+    pthread_mutex_unlock(&h->run_lock);
     while ((client = accept4(fd, (struct sockaddr *)&address, &size, SOCK_CLOEXEC | SOCK_NONBLOCK)) >= 0) {
         http_add(h, client, (struct sockaddr *)&address, size);  /* it was let in: it gets an answer */
         size = sizeof address;
@@ -153,13 +153,13 @@ void http_close_door(host *h)
     shutdown(fd, SHUT_RDWR);     /* the next is refused; a thread of the daemon may still have an eye on fd, so it stays open */
 }
 
-void http_stop(host *h)
+void http_stop(server *h)
 {
-    websocket_back_close(h);
-    pthread_mutex_lock(&h->turn);
+    management_close(h);
+    pthread_mutex_lock(&h->run_lock);
     MHD_stop_daemon(h->daemon);
     h->daemon = NULL;
-    pthread_mutex_unlock(&h->turn);
+    pthread_mutex_unlock(&h->run_lock);
     request_forget_spare(h);
     MHD_destroy_response(h->no_memory);
 }

@@ -15,7 +15,7 @@
 enum { SPARE = 16 };             /* places that stay free for who comes next; the daemon takes about ten at a time */
 
 /* Files that the process may have open limit them, too. */
-static int count_places(const host_options *o)
+static int count_max_peers(const server_options *o)
 {
     enum { OTHER_FILES = 128 };  /* that the engine, its files and its handlers have open */
     struct rlimit files;
@@ -25,25 +25,25 @@ static int count_places(const host_options *o)
     return files.rlim_cur > 2 * OTHER_FILES ? (int)files.rlim_cur - OTHER_FILES : OTHER_FILES;
 }
 
-int peers_open(host *h)
+int peers_open(server *h)
 {
-    h->n_places = count_places(&h->options);
-    h->peers = calloc((size_t)h->n_places, sizeof *h->peers);
+    h->max_peers = count_max_peers(&h->options);
+    h->peers = calloc((size_t)h->max_peers, sizeof *h->peers);
     if (!h->peers)
-        log_line(LI_LOG_ERROR, "there is no memory for %d connections", h->n_places);
+        log_line(LI_LOG_ERROR, "there is no memory for %d connections", h->max_peers);
     return h->peers ? 0 : -1;
 }
 
 void peer_does(peer *p, unsigned what)
 {
-    unsigned turn = atomic_load_explicit(&p->turn, memory_order_relaxed);
+    unsigned state = atomic_load_explicit(&p->state, memory_order_relaxed);
 
-    atomic_store_explicit(&p->turn, (turn | PEER_MASK) + 1 + what, memory_order_relaxed);
+    atomic_store_explicit(&p->state, (state | PEER_MASK) + 1 + what, memory_order_relaxed);
 }
 
 static unsigned doing(const peer *p)
 {
-    return atomic_load_explicit(&p->turn, memory_order_relaxed) & PEER_MASK;
+    return atomic_load_explicit(&p->state, memory_order_relaxed) & PEER_MASK;
 }
 
 /* Bytes that came, or that the client has taken of its answer. */
@@ -58,23 +58,23 @@ static uint64_t count_bytes(const peer *p, unsigned what)
 }
 
 /* Note what a connection has done since the last look, and say whether it takes too long. */
-static int is_too_slow(peer *p, time_t now, const host_options *o)
+static int is_too_slow(peer *p, time_t now, const server_options *o)
 {
-    unsigned turn = atomic_load_explicit(&p->turn, memory_order_relaxed), what = turn & PEER_MASK;
+    unsigned state = atomic_load_explicit(&p->state, memory_order_relaxed), what = state & PEER_MASK;
     time_t took, silent;
     uint64_t bytes;
 
     if (what == PEER_WAITS)
         return 0;                /* for us */
     bytes = count_bytes(p, what);
-    if (turn != p->seen) {
-        p->seen = turn;
+    if (state != p->seen) {
+        p->seen = state;
         p->since = p->moved = now;
         p->first = p->last = bytes;
         return 0;
     }
     if (bytes != p->last) {
-        if (what == PEER_RESTS && p->last == p->first)
+        if (what == PEER_IDLE && p->last == p->first)
             p->since = now;      /* a head begins */
         p->last = bytes;
         p->moved = now;
@@ -83,7 +83,7 @@ static int is_too_slow(peer *p, time_t now, const host_options *o)
     silent = now - p->moved;
     if (silent >= (time_t)o->idle)
         return 1;
-    if (what == PEER_RESTS)
+    if (what == PEER_IDLE)
         return p->last != p->first && took >= (time_t)o->head_time;
     return what == PEER_SENDS && (silent >= (time_t)o->body_time ||
                                   (took >= (time_t)o->body_time && (p->last - p->first) / (uint64_t)took < o->body_rate));
@@ -101,7 +101,7 @@ static uint64_t worth(const peer *p, time_t now)
 
     if (what == PEER_WAITS || what == PEER_READS)
         return UINT64_MAX;
-    return what == PEER_RESTS ? 0 : 1 + (p->last - p->first) / (uint64_t)(now - p->since + 1);
+    return what == PEER_IDLE ? 0 : 1 + (p->last - p->first) / (uint64_t)(now - p->since + 1);
 }
 
 static int is_older(const peer *a, const peer *b)
@@ -110,12 +110,12 @@ static int is_older(const peer *a, const peer *b)
 }
 
 /* With the lock. When places run out, the slowest go: whoever asks and listens finds one. */
-static void make_room_locked(host *h, time_t now)
+static void make_room_locked(server *h, time_t now)
 {
     peer *p, *worst = NULL;
     uint64_t least = UINT64_MAX;
 
-    if (h->n_peers + SPARE <= h->n_places)
+    if (h->n_peers + SPARE <= h->max_peers)
         return;
     for (p = h->peers; p < h->peers + h->n_used; p++) {
         uint64_t value = p->fd > 0 && !p->is_ended ? worth(p, now) : UINT64_MAX;
@@ -143,7 +143,7 @@ static void read_address(const struct sockaddr *from, char out[48])
 enum MHD_Result peers_admit(void *user, const struct sockaddr *from, socklen_t size)
 {
     enum { OF_OTHERS = 64 };
-    host *h = user;
+    server *h = user;
     unsigned n = 0, most = h->options.address_connections;
     char address[48];
     const peer *p;
@@ -164,7 +164,7 @@ enum MHD_Result peers_admit(void *user, const struct sockaddr *from, socklen_t s
 
 void peers_changed(void *user, struct MHD_Connection *connection, void **state, enum MHD_ConnectionNotificationCode code)
 {
-    host *h = user;
+    server *h = user;
     peer *p = *state;
 
     pthread_mutex_lock(&h->lock);
@@ -174,7 +174,7 @@ void peers_changed(void *user, struct MHD_Connection *connection, void **state, 
         if (p - h->peers >= h->n_used)
             h->n_used = (int)(p - h->peers) + 1;
         p->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        p->door = doors_find_locked(h, p->fd);
+        p->api_port = api_ports_find_locked(h, p->fd);
         p->since = p->moved = time(NULL);
         p->number = ++h->n_connected;
         read_address(MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr, p->address);
@@ -191,7 +191,7 @@ void peers_changed(void *user, struct MHD_Connection *connection, void **state, 
         http_wake(h);            /* a full daemon listens again with its next turn */
 }
 
-void peers_look(host *h, time_t now)
+void peers_look(server *h, time_t now)
 {
     peer *p;
 
@@ -203,7 +203,7 @@ void peers_look(host *h, time_t now)
     pthread_mutex_unlock(&h->lock);
 }
 
-int peers_count_served(host *h)
+int peers_count_served(server *h)
 {
     const peer *p;
     int n = 0;

@@ -5,7 +5,7 @@
 
 enum { AGAIN_SECONDS = 10 };
 
-/* What whoever runs the host can do something about. An error of the client's own is none of these. */
+/* What whoever runs the server can do something about. An error of the client's own is none of these. */
 static const int statuses[N_REFUSALS] = { 403, 408, 413, 429, 431, 503 };
 
 /* How much of a target is told: not what may be a secret, a query or the token of an awaited answer, and no bytes that are no text. */
@@ -20,11 +20,11 @@ static int shown(const char *target)
     return (int)i;
 }
 
-void refusals_count(host *h, int status, const char *target)
+void refusals_count(server *h, int status, const char *target)
 {
     int is_first, i = 0;
 
-    if (status < 403 || (status == 503 && h->is_ending))
+    if (status < 403 || (status == 503 && h->shutdown_phase))
         return;
     while (i < N_REFUSALS && statuses[i] != status)
         i++;
@@ -41,7 +41,7 @@ void refusals_count(host *h, int status, const char *target)
         log_line(LI_LOG_WARN, "refused with %d: %.*s", status, shown(target), target);
 }
 
-void refusals_tell(host *h, time_t now)
+void refusals_tell(server *h, time_t now)
 {
     int i;
 

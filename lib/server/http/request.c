@@ -31,7 +31,7 @@ static void clean(request *r)
     if (r->generation)
         r->generation->n_requests--;
     if (r->n_reserved > 0)
-        r->host->body_bytes -= r->n_reserved;
+        r->server->body_bytes -= r->n_reserved;
     forget_body(r);
 }
 
@@ -41,7 +41,7 @@ void request_free(request *r)
     free(r);
 }
 
-void request_forget_spare(host *h)
+void request_forget_spare(server *h)
 {
     request *r;
 
@@ -61,7 +61,7 @@ void *request_take(request *r, size_t size)
     return r->room + at;
 }
 
-static request *take_block(host *h, size_t least)
+static request *take_block(server *h, size_t least)
 {
     size_t n_room = least > REQUEST_ROOM ? least : REQUEST_ROOM;
     request *r = h->spare;
@@ -84,13 +84,13 @@ static request *take_block(host *h, size_t least)
 void *request_begin(void *user, const char *uri, struct MHD_Connection *connection)
 {
     peer *p = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
-    const char *prefix = p->door ? p->door->prefix : "";
+    const char *prefix = p->api_port ? p->api_port->prefix : "";
     size_t before = strlen(prefix), size = before + strlen(uri) + 1;
     request *r = take_block(user, size + 8 + MAX_HEADERS * sizeof *r->headers);
 
     if (!r)
         return NULL;
-    r->host = user;
+    r->server = user;
     r->connection = connection;
     r->peer = p;
     r->target = request_take(r, size);
@@ -107,22 +107,22 @@ static int leave(request *r)
 
     if (!r->is_handed_over)
         return 0;
-    pthread_mutex_lock(&r->host->lock);
+    pthread_mutex_lock(&r->server->lock);
     is_left = r->is_handed_over;
     r->is_left = is_left;
-    pthread_mutex_unlock(&r->host->lock);
+    pthread_mutex_unlock(&r->server->lock);
     return is_left;
 }
 
 void request_end(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code)
 {
     request *r = *state;
-    host *h = user;
+    server *h = user;
 
     (void)connection, (void)code;
     if (!r)
         return;
-    peer_does(r->peer, PEER_RESTS);
+    peer_does(r->peer, PEER_IDLE);
     *state = NULL;
     if (leave(r))
         return;
@@ -141,12 +141,12 @@ void request_end(void *user, struct MHD_Connection *connection, void **state, en
 /* Take so many bytes more out of what all bodies may have. 0: there are not so many. */
 static int reserve(request *r, uint64_t bytes)
 {
-    uint64_t all = (uint64_t)r->host->options.body_memory << 20;
+    uint64_t all = (uint64_t)r->server->options.body_memory << 20;
 
     if (bytes > all)
         return 0;
-    if (atomic_fetch_add(&r->host->body_bytes, bytes) > all - bytes) {
-        r->host->body_bytes -= bytes;
+    if (atomic_fetch_add(&r->server->body_bytes, bytes) > all - bytes) {
+        r->server->body_bytes -= bytes;
         return 0;
     }
     r->n_reserved += bytes;
@@ -159,7 +159,7 @@ static int admit(request *r, const char *method, const char *version)
     li_api *api = r->generation->api;
     int status;
     li_api_request of;
-    const char *why = head_check(r, method, version, &of, &status);
+    const char *why = headers_check(r, method, version, &of, &status);
 
     if (!why && li_api_check(api, &of, r->declared, &r->max_body, answer_give, r) != LI_OK)
         return 0;
@@ -184,11 +184,11 @@ static int is_body_coming(const request *r)
 
 static enum MHD_Result check_head(request *r, const char *method, const char *version)
 {
-    pthread_mutex_lock(&r->host->lock);
-    r->generation = r->host->current;
+    pthread_mutex_lock(&r->server->lock);
+    r->generation = r->server->current;
     r->generation->n_requests++;
-    pthread_mutex_unlock(&r->host->lock);
-    head_read(r);
+    pthread_mutex_unlock(&r->server->lock);
+    headers_read(r);
     r->max_body = r->declared;
     if (r->declared <= SMALL_BODY)
         return MHD_YES;
@@ -239,7 +239,7 @@ static enum MHD_Result collect(request *r, const char *data, size_t *len)
     r->len += n;
     r->n_dropped += *len - n;
     if (r->len > SMALL_BODY)
-        r->host->is_busy = 1;
+        r->server->is_busy = 1;
     *len = 0;                    /* the daemon is told that all of it was taken */
     return r->n_dropped <= MAX_DRAINED ? MHD_YES : MHD_NO;
 }
@@ -251,7 +251,7 @@ static enum MHD_Result collect(request *r, const char *data, size_t *len)
  * could need a turn before. For others the connection is suspended at once. */
 static enum MHD_Result look(request *r)
 {
-    host *h = r->host;
+    server *h = r->server;
     int max_looks = h->is_joined ? h->n_peers == 1 : h->is_one_loop && h->options.clock == CLOCK_REAL ? MAX_LOOKS : 0;
     int is_open;
 
@@ -278,25 +278,25 @@ static int may_take_long(const request *r)
 static enum MHD_Result hand_over(request *r, const char *method, const char *version)
 {
     li_api *api = r->generation->api;
-    int is_aside = may_take_long(r) && runtimes_step_aside(r->host->runtimes);
+    int is_aside = may_take_long(r) && runtimes_step_aside(r->server->runtimes);
     li_status status;
     int refusal;
     li_api_request of;
-    const char *why = head_check(r, method, version, &of, &refusal);
+    const char *why = headers_check(r, method, version, &of, &refusal);
 
     peer_does(r->peer, PEER_WAITS);
     r->is_handed_over = 1;       /* nobody else knows of it yet */
-    r->host->n_waiting++;
+    r->server->n_waiting++;
     status = why                     ? li_api_refuse(api, refusal, why, answer_give, r)
-             : websocket_is_asked(r) ? websocket_connect(r, &of)
+             : websocket_is_requested(r) ? websocket_connect(r, &of)
                                      : li_api_handle(api, &of, answer_give, r);
     if (is_aside)
-        runtimes_come_back(r->host->runtimes);
+        runtimes_come_back(r->server->runtimes);
     forget_body(r);              /* who needs it longer has a copy */
     if (status == LI_OK)
         return look(r);
     r->is_handed_over = 0;
-    r->host->n_waiting--;
+    r->server->n_waiting--;
     return answer_send(r);
 }
 
@@ -317,7 +317,7 @@ enum MHD_Result request_go_on(void *user, struct MHD_Connection *connection, con
         return look(r);
     if (r->is_refused)
         return answer_send(r);
-    if (page_is_asked(r, method))
-        return page_send(r);
+    if (console_is_requested(r, method))
+        return console_send(r);
     return hand_over(r, method, version);
 }

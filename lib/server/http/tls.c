@@ -1,4 +1,4 @@
-/* tls.c - HTTPS: the certificate and its key, looked at before the host starts, and what a session says of itself.
+/* tls.c - HTTPS: the certificate and its key, looked at before the server starts, and what a session says of itself.
  *
  * libmicrohttpd speaks TLS by GnuTLS, which tells only that a certificate does not do. What is wrong with it is found out here. */
 #include <errno.h>
@@ -15,7 +15,7 @@ static int refuse(const char *option, const char *file, const char *why)
     return -1;
 }
 
-#ifdef HOST_TLS
+#ifdef SERVER_TLS
 #include <gnutls/x509.h>
 
 enum { LONGEST_FILE = 1 << 20, MAX_CHAIN = 16 };
@@ -53,7 +53,7 @@ static const char *wrong_time(const gnutls_x509_crt_t *chain, unsigned n, time_t
     return NULL;
 }
 
-static int check_pair(const host_options *o, const gnutls_x509_crt_t *chain, unsigned n, gnutls_x509_privkey_t key)
+static int check_pair(const server_options *o, const gnutls_x509_crt_t *chain, unsigned n, gnutls_x509_privkey_t key)
 {
     gnutls_certificate_credentials_t both = NULL;
     const char *why = wrong_time(chain, n, time(NULL));
@@ -71,7 +71,7 @@ static int check_pair(const host_options *o, const gnutls_x509_crt_t *chain, uns
     return status >= 0 ? 0 : refuse("--tls-cert", o->tls_cert, gnutls_strerror(status));
 }
 
-static int check_files(const host_options *o, const tls_files *files)
+static int check_files(const server_options *o, const tls_files *files)
 {
     const gnutls_datum_t cert = { (unsigned char *)files->cert, (unsigned)strlen(files->cert) };
     const gnutls_datum_t secret = { (unsigned char *)files->key, (unsigned)strlen(files->key) };
@@ -92,7 +92,7 @@ static int check_files(const host_options *o, const tls_files *files)
     return result;
 }
 
-int tls_read(const host_options *o, tls_files *files)
+int tls_read(const server_options *o, tls_files *files)
 {
     memset(files, 0, sizeof *files);
     if (!o->tls_cert)
@@ -134,9 +134,9 @@ static ssize_t pull(gnutls_transport_ptr_t user, void *data, size_t size)
     peer *p = user;
     ssize_t n = recv(p->fd, data, size, 0);
 
-    if (n <= 0 || p->is_greeted)
+    if (n <= 0 || p->has_received)
         return n;
-    p->is_greeted = 1;
+    p->has_received = 1;
     if (*(const char *)data < 'A' || *(const char *)data > 'Z')
         return n;
     answer_plainly(p->fd);
@@ -205,7 +205,7 @@ void tls_describe(struct MHD_Connection *connection, peer *p, li_api_request *of
 
 #else
 
-int tls_read(const host_options *o, tls_files *files)
+int tls_read(const server_options *o, tls_files *files)
 {
     memset(files, 0, sizeof *files);
     return o->tls_cert ? refuse("--tls-cert", o->tls_cert, "this lambdainvoked was built without GnuTLS") : 0;

@@ -64,7 +64,7 @@ static void remove_entry(work *w, const cJSON *entry)
     const cJSON *input = entry_input(entry, &own);
     li_local_queue *queue;
     const char *name;
-    answer a;
+    api_response a;
 
     note_changed(w, input);
     if (strcmp(op->name, "CreateFunction") == 0)
@@ -148,7 +148,7 @@ static void forget_version(work *w, cJSON *entry, const cJSON *input)
 {
     const char *old = template_text(entry, "Older");
     cJSON *which = cJSON_Duplicate(input, 1);
-    answer a;
+    api_response a;
 
     cJSON_AddStringToObject(which, "Qualifier", old);
     if (old[0] && strcmp(old, template_text(entry, "Id")) != 0) {
@@ -165,7 +165,7 @@ static int make(work *w, const char *key, cJSON *entry, cJSON *input)
     const cJSON *before = cJSON_GetObjectItemCaseSensitive(entry, "Input");
     cJSON *sent;
     int result;
-    answer a;
+    api_response a;
 
     if (strcmp(w->op->name, "CreateFunction") == 0 || strcmp(w->op->name, "PublishLayerVersion") == 0)
         return make_coded(w, entry, input);
@@ -300,7 +300,7 @@ static void want(work *w)
 
 static void for_each(work *w, void (*each)(work *w))
 {
-    call_place at = { 0, 0 };
+    call_cursor at = { 0, 0 };
 
     while ((w->call = template_next(&w->h->project, &at)) != NULL) {
         w->path = w->h->project.stacks[at.stack].path;
@@ -322,12 +322,12 @@ static int has_urls(const cJSON *made)
 
 /* ---- from one start to the next: what was made stands beside the functions, in the folder of --data */
 
-static void name_file(const host *h, char out[PATH_MAX])
+static void name_file(const server *h, char out[PATH_MAX])
 {
     snprintf(out, PATH_MAX, "%s/template.json", h->options.data);
 }
 
-static cJSON *read_made(const host *h)
+static cJSON *read_made(const server *h)
 {
     char path[PATH_MAX], *text;
     const char *why;
@@ -342,11 +342,11 @@ static cJSON *read_made(const host *h)
 }
 
 /* Written beside its place and moved there. */
-static void keep_made(const host *h, const generation *g)
+static void keep_made(const server *h, const generation *g)
 {
     char path[PATH_MAX], beside[PATH_MAX + 10], *text;
     FILE *file;
-    int is_kept;
+    int is_persistent;
 
     if (!h->options.data || g->is_trial)
         return;
@@ -354,15 +354,15 @@ static void keep_made(const host *h, const generation *g)
     snprintf(beside, sizeof beside, "%s.part", path);
     text = cJSON_PrintUnformatted(g->made);
     file = fopen(beside, "we");
-    is_kept = text && file && fputs(text, file) >= 0 && fflush(file) == 0 && fsync(fileno(file)) == 0;
+    is_persistent = text && file && fputs(text, file) >= 0 && fflush(file) == 0 && fsync(fileno(file)) == 0;
     if (file)
-        is_kept &= fclose(file) == 0;
-    if (!is_kept || rename(beside, path) != 0)
+        is_persistent &= fclose(file) == 0;
+    if (!is_persistent || rename(beside, path) != 0)
         log_line(LI_LOG_WARN, "%s: %s: the next start makes the template anew", path, strerror(errno));
     cJSON_free(text);
 }
 
-li_status template_apply(host *h, generation *g, li_error *err)
+li_status template_apply(server *h, generation *g, li_error *err)
 {
     work w = { .h = h, .g = g, .is_start = !g->made };
 

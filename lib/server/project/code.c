@@ -46,7 +46,7 @@ static size_t join(char *out, size_t size, const char *const *parts, size_t n)
 }
 
 /* A path of the template, from its folder on. */
-static void whole_path(const host *h, const char *path, char out[2 * PATH_MAX])
+static void whole_path(const server *h, const char *path, char out[2 * PATH_MAX])
 {
     const char *parts[] = { h->project.folder, "/", path };
 
@@ -54,7 +54,7 @@ static void whole_path(const host *h, const char *path, char out[2 * PATH_MAX])
 }
 
 /* What `sam build` has made of it: the place is in the template that it has written. */
-static void find_build(const host *h, const char *id, char out[2 * PATH_MAX])
+static void find_build(const server *h, const char *id, char out[2 * PATH_MAX])
 {
     const template_calls *build = h->project.build;
     size_t i;
@@ -102,28 +102,28 @@ static int has_packages(source *s, char runtime)
 
 /* Scripts run where they are written, so that a saved line counts, with the packages of a build behind them. What has to be built runs from
  * there. */
-static void choose(const host *h, const char *id, const cJSON *input, const cJSON *code, source *s, code_place *place)
+static void choose(const server *h, const char *id, const cJSON *input, const cJSON *code, source *s, code_location *location)
 {
     const char *runtime = template_text(input, "Runtime");
     char build[2 * PATH_MAX], path[2 * PATH_MAX + 20];
     int is_built = template_text(code, "BuildMethod")[0] || !is_script(runtime);
 
     find_build(h, id, build);
-    put_text(place->folder, sizeof place->folder, is_built && build[0] ? build : s->real);
+    put_text(location->folder, sizeof location->folder, is_built && build[0] ? build : s->real);
     if (is_built) {
         snprintf(path, sizeof path, "%s/bootstrap", s->real);
         if (!build[0] && runtime[0] && !is_there(path) && !strstr(h->project.folder, "/.aws-sam/") && !command_given(&h->options, runtime))
-            snprintf(place->missing, sizeof place->missing, "%s is not built: run `sam build` beside the template", id);
+            snprintf(location->missing, sizeof location->missing, "%s is not built: run `sam build` beside the template", id);
     } else if (build[0])
-        snprintf(place->packages, sizeof place->packages, "%.*s%s", PATH_MAX - 20, build, runtime[0] == 'n' ? "/node_modules" : "");
+        snprintf(location->packages, sizeof location->packages, "%.*s%s", PATH_MAX - 20, build, runtime[0] == 'n' ? "/node_modules" : "");
     else if (has_packages(s, runtime[0]))
-        snprintf(place->note, sizeof place->note, "packages of its own come with `sam build`");
+        snprintf(location->note, sizeof location->note, "packages of its own come with `sam build`");
 }
 
 /* ---- the place as a whole, and its package */
 
 /* On the thread of the loop. NULL: errno says why. */
-static source *find_source(const host *h, const char *path)
+static source *find_source(const server *h, const char *path)
 {
     static source last;
 
@@ -149,14 +149,14 @@ static int is_package(const char *path)
     return is;
 }
 
-static int place_path(const host *h, const char *id, const cJSON *input, const cJSON *code, const char *uri, code_place *place, char *why, size_t size)
+static int locate_path(const server *h, const char *id, const cJSON *input, const cJSON *code, const char *uri, code_location *location, char *why, size_t size)
 {
     char path[2 * PATH_MAX];
     const char *build;
     source *s;
 
     whole_path(h, uri, path);
-    put_text(place->says, sizeof place->says, uri);
+    put_text(location->says, sizeof location->says, uri);
     s = find_source(h, path);
     if (!s) {
         snprintf(why, size, "CodeUri %s: %s", uri, strerror(errno));
@@ -167,19 +167,19 @@ static int place_path(const host *h, const char *id, const cJSON *input, const c
         return -1;
     }
     if (!S_ISDIR(s->info.st_mode)) {
-        put_text(place->file, sizeof place->file, s->real);
-        place->changed_at = s->info.st_mtim;
+        put_text(location->file, sizeof location->file, s->real);
+        location->changed_at = s->info.st_mtim;
         return 0;
     }
-    choose(h, id, input, code, s, place);
-    build = strstr(place->folder, "/.aws-sam/build/");
+    choose(h, id, input, code, s, location);
+    build = strstr(location->folder, "/.aws-sam/build/");
     if (build)
-        put_text(place->says, sizeof place->says, build + 1);
+        put_text(location->says, sizeof location->says, build + 1);
     return 0;
 }
 
 /* The path that STACK.assets.json has for a file of this hash. 0: none does. */
-static int find_asset(const host *h, const char *hash, size_t len, char out[PATH_MAX])
+static int find_asset(const server *h, const char *hash, size_t len, char out[PATH_MAX])
 {
     DIR *folder = opendir(h->project.folder);
     const struct dirent *each;
@@ -209,22 +209,22 @@ static int find_asset(const host *h, const char *hash, size_t len, char out[PATH
 }
 
 /* S3 has it: CDK and the Serverless Framework leave a copy beside the template. */
-static int place_stored(const host *h, const char *id, const cJSON *input, const cJSON *code, code_place *place, char *why, size_t size)
+static int locate_stored(const server *h, const char *id, const cJSON *input, const cJSON *code, code_location *location, char *why, size_t size)
 {
     const char *key = template_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "S3Key"), *slash = strrchr(key, '/');
     char path[2 * PATH_MAX], asset[PATH_MAX];
 
     whole_path(h, slash ? slash + 1 : key, path);
     if (key[0] && is_there(path))
-        return place_path(h, id, input, code, slash ? slash + 1 : key, place, why, size);
+        return locate_path(h, id, input, code, slash ? slash + 1 : key, location, why, size);
     if (key[0] && find_asset(h, slash ? slash + 1 : key, strcspn(slash ? slash + 1 : key, "."), asset))
-        return place_path(h, id, input, code, asset, place, why, size);
-    snprintf(place->says, sizeof place->says, "S3");
-    snprintf(place->missing, sizeof place->missing, "The code of %s is in S3, and not here", id);
+        return locate_path(h, id, input, code, asset, location, why, size);
+    snprintf(location->says, sizeof location->says, "S3");
+    snprintf(location->missing, sizeof location->missing, "The code of %s is in S3, and not here", id);
     return 0;
 }
 
-int template_place(const host *h, const char *id, const cJSON *input, const cJSON *code, code_place *place, char *why, size_t size)
+int template_locate_code(const server *h, const char *id, const cJSON *input, const cJSON *code, code_location *location, char *why, size_t size)
 {
     const char *text = template_text(code, "InlineCode"), *uri = template_text(code, "CodeUri"), *asset = template_text(code, "AssetPath"), *given = NULL;
     char path[PATH_MAX];
@@ -233,31 +233,31 @@ int template_place(const host *h, const char *id, const cJSON *input, const cJSO
     for (i = 0; i < h->options.n_codes; i++)
         if (strncmp(h->options.codes[i], id, strlen(id)) == 0 && h->options.codes[i][strlen(id)] == '=')
             given = h->options.codes[i] + strlen(id) + 1;
-    place->text = "";
-    place->folder[0] = place->packages[0] = place->file[0] = place->missing[0] = place->says[0] = place->note[0] = '\0';
-    place->changed_at = (struct timespec){ 0, 0 };
+    location->text = "";
+    location->folder[0] = location->packages[0] = location->file[0] = location->missing[0] = location->says[0] = location->note[0] = '\0';
+    location->changed_at = (struct timespec){ 0, 0 };
     if (given)                   /* a path of who gives it, and not of the template */
-        return place_path(h, id, input, code, realpath(given, path) ? path : given, place, why, size);
-    place->text = text[0] ? text : template_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "ZipFile");
-    if (place->text[0]) {
-        snprintf(place->says, sizeof place->says, "the template");
+        return locate_path(h, id, input, code, realpath(given, path) ? path : given, location, why, size);
+    location->text = text[0] ? text : template_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "ZipFile");
+    if (location->text[0]) {
+        snprintf(location->says, sizeof location->says, "the template");
         return 0;
     }
     if (asset[0])
-        return place_path(h, id, input, code, asset, place, why, size);
+        return locate_path(h, id, input, code, asset, location, why, size);
     if (strncmp(uri, "s3://", 5) == 0 || cJSON_GetObjectItemCaseSensitive(code, "Code") || cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(code, "CodeUri")))
-        return place_stored(h, id, input, code, place, why, size);
-    return place_path(h, id, input, code, uri[0] ? uri : ".", place, why, size);
+        return locate_stored(h, id, input, code, location, why, size);
+    return locate_path(h, id, input, code, uri[0] ? uri : ".", location, why, size);
 }
 
 /* What the package of a folder says, and what tells one place from another. The handler's file is a part of it where the template has the
  * text. */
-void template_describe(const code_place *place, int turn, char out[PLACE_TEXT])
+void template_describe(const code_location *location, int turn, char out[LOCATION_TEXT])
 {
-    const char *parts[] = { "This is run from ", place->folder, place->file, " ", place->packages, " ", place->missing, turn ? " " : "" };
-    size_t len = join(out, PLACE_TEXT, parts, sizeof parts / sizeof parts[0]);
+    const char *parts[] = { "This is run from ", location->folder, location->file, " ", location->packages, " ", location->missing, turn ? " " : "" };
+    size_t len = join(out, LOCATION_TEXT, parts, sizeof parts / sizeof parts[0]);
 
-    snprintf(out + len, PLACE_TEXT - len, " %lld.%ld\n", (long long)place->changed_at.tv_sec, place->changed_at.tv_nsec);
+    snprintf(out + len, LOCATION_TEXT - len, " %lld.%ld\n", (long long)location->changed_at.tv_sec, location->changed_at.tv_nsec);
 }
 
 /* The file that a handler is in: index.handler of Python is index.py. */
@@ -271,27 +271,27 @@ static char *pack_inline(const cJSON *input, const char *text)
     return template_zip(name, text);
 }
 
-char *template_pack(const cJSON *input, const code_place *place, const char *text, char *why, size_t size)
+char *template_pack(const cJSON *input, const code_location *location, const char *text, char *why, size_t size)
 {
     char *zip, *packed;
     const char *wrong = NULL;
     size_t len = 0;
 
-    if (place->text[0])
-        return pack_inline(input, place->text);
-    if (!place->file[0])
+    if (location->text[0])
+        return pack_inline(input, location->text);
+    if (!location->file[0])
         return template_zip("README", text);
-    zip = template_read_file(place->file, &len, &wrong);
+    zip = template_read_file(location->file, &len, &wrong);
     packed = zip ? template_base64((const unsigned char *)zip, len) : NULL;
     free(zip);
     if (!packed)
-        snprintf(why, size, "%s: %s", place->file, wrong ? wrong : "no memory");
+        snprintf(why, size, "%s: %s", location->file, wrong ? wrong : "no memory");
     return packed;
 }
 
 /* ---- what is run of it */
 
-static const template_code *find_locked(const host *h, const char *key)
+static const template_code *find_locked(const server *h, const char *key)
 {
     const template_code *c;
 
@@ -300,16 +300,16 @@ static const template_code *find_locked(const host *h, const char *key)
     return c;
 }
 
-int template_trust(host *h, const char *key, const code_place *place)
+int template_trust(server *h, const char *key, const code_location *location)
 {
-    size_t sizes[] = { strlen(key) + 1, strlen(place->folder) + 1, strlen(place->packages) + 1, strlen(place->missing) + 1 };
+    size_t sizes[] = { strlen(key) + 1, strlen(location->folder) + 1, strlen(location->packages) + 1, strlen(location->missing) + 1 };
     template_code *c = malloc(sizeof *c + sizes[0] + sizes[1] + sizes[2] + sizes[3]);
 
     if (!c)
         return -1;
-    c->folder = memcpy(c->key + sizes[0], place->folder, sizes[1]);
-    c->packages = memcpy(c->folder + sizes[1], place->packages, sizes[2]);
-    c->missing = memcpy(c->packages + sizes[2], place->missing, sizes[3]);
+    c->folder = memcpy(c->key + sizes[0], location->folder, sizes[1]);
+    c->packages = memcpy(c->folder + sizes[1], location->packages, sizes[2]);
+    c->missing = memcpy(c->packages + sizes[2], location->missing, sizes[3]);
     memcpy(c->key, key, sizes[0]);
     pthread_mutex_lock(&h->lock);
     if (find_locked(h, key)) {   /* a package says where it is run, so that equal ones have one place */
@@ -322,7 +322,7 @@ int template_trust(host *h, const char *key, const code_place *place)
     return 0;
 }
 
-const template_code *template_find_code(host *h, const char *key)
+const template_code *template_find_code(server *h, const char *key)
 {
     const template_code *c;
 

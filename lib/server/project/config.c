@@ -192,7 +192,7 @@ static void take_overrides(parameters *p, const cJSON *command)
 }
 
 /* What is said for all commands, then for `sam deploy`, where it usually stands, then for running it here. */
-static void take_config(const host_options *o, parameters *p, const cJSON *config)
+static void take_config(const server_options *o, parameters *p, const cJSON *config)
 {
     static const char *const commands[] = { "global", "deploy", "local_invoke", "local_start_api" };
     const cJSON *env = cJSON_GetObjectItemCaseSensitive(config, o->config_env);
@@ -202,7 +202,7 @@ static void take_config(const host_options *o, parameters *p, const cJSON *confi
         take_overrides(p, cJSON_GetObjectItemCaseSensitive(env, commands[i]));
 }
 
-void parameters_read(const host_options *o, const char *folder, parameters *p)
+void parameters_read(const server_options *o, const char *folder, parameters *p)
 {
     static const char *const names[] = { "samconfig.toml", "samconfig.yaml", "samconfig.yml" };
     char path[PATH_MAX + 20];

@@ -1,4 +1,4 @@
-/* feed.c - what a topic, a rule or a bucket tells a queue or a topic, and no function: a handler of the host stands between them, so that
+/* feed.c - what a topic, a rule or a bucket tells a queue or a topic, and no function: a handler of the server stands between them, so that
  * filters, retries and dead letters are those of any trigger. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,18 +6,18 @@
 
 #include "server/project/make.h"
 
-/* As long as the host: events for it may wait. */
+/* As long as the server: events for it may wait. */
 typedef struct feed {
     struct feed *next;
     li_engine *engine;
-    const host_options *options;
+    const server_options *options;
     int is_raw;                  /* the message alone, without the notification around it */
     char name[70];               /* of its function */
     char target[];
 } feed;
 
 /* With --endpoint the queue is on that server. */
-static li_status send_to_server(const host_options *o, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
+static li_status send_remote(const server_options *o, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
 {
     cJSON *body = cJSON_CreateObject(), *list = cJSON_AddObjectToObject(body, "MessageAttributes"), *one;
     char url[600], *sent, *got = NULL;
@@ -48,7 +48,7 @@ static li_status send(const feed *f, const char *name, const char *group, const 
     li_local_queue *queue;
 
     if (endpoints_find(f->options, "sqs"))
-        return send_to_server(f->options, name, group, text, attributes, n);
+        return send_remote(f->options, name, group, text, attributes, n);
     message.body = li_z(text);
     message.group = li_z(group);
     message.attributes = attributes;
@@ -143,7 +143,7 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
 }
 
 /* to-orders: one for each place. */
-static feed *find(host *h, li_engine *engine, const char *target, int is_raw)
+static feed *find(server *h, li_engine *engine, const char *target, int is_raw)
 {
     size_t len = strlen(target) + 1;
     feed *f;

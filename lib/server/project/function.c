@@ -21,24 +21,24 @@ static int is_new_build(const char *path, const char *folder)
 }
 
 /* Was a file of it saved since the last look? */
-static int is_touched(const host *h, const code_place *place)
+static int is_touched(const server *h, const code_location *location)
 {
     const cJSON *path;
 
     cJSON_ArrayForEach(path, h->touched)
         if (!template_has(h->project.files, path->string) &&
-            (is_below(path->string, place->folder) || is_below(path->string, place->packages) || is_new_build(path->string, place->folder) ||
-             is_new_build(path->string, place->packages)))
+            (is_below(path->string, location->folder) || is_below(path->string, location->packages) || is_new_build(path->string, location->folder) ||
+             is_new_build(path->string, location->packages)))
             return 1;
     return 0;
 }
 
-static void describe_entry(cJSON *entry, const code_place *place, const char *text)
+static void describe_entry(cJSON *entry, const code_location *location, const char *text)
 {
     entry_set(entry, "Code", text);
-    entry_set(entry, "Says", place->says);
-    entry_set(entry, "Note", place->missing[0] ? place->missing : place->note);
-    entry_set(entry, "File", place->file);
+    entry_set(entry, "Says", location->says);
+    entry_set(entry, "Note", location->missing[0] ? location->missing : location->note);
+    entry_set(entry, "File", location->file);
 }
 
 /* The hash of a package that another function has just brought; "": this one is another. Only at the start, when nobody can remove it meanwhile. */
@@ -86,7 +86,7 @@ static int send_layer(work *w, cJSON *entry, cJSON *input, const char *packed)
 {
     cJSON *content = cJSON_AddObjectToObject(input, "Content");
     int result;
-    answer a;
+    api_response a;
 
     cJSON_AddStringToObject(content, "ZipFile", packed);
     result = make_ask(w, w->op->make, input, "", &a);
@@ -102,19 +102,19 @@ int make_coded(work *w, cJSON *entry, cJSON *input)
 {
     cJSON *code = cJSON_Parse(w->call->code ? w->call->code : "{}"), *own = NULL;
     int is_function = strcmp(w->op->name, "CreateFunction") == 0, turn = template_text(entry, "Turn")[0] == '1', is_new_code, is_same, result = 0;
-    char text[PLACE_TEXT], *packed = NULL;
+    char text[LOCATION_TEXT], *packed = NULL;
     const char *known = "";
-    code_place place;
+    code_location location;
 
-    if (template_place(w->h, w->call->logical_id, input, code, &place, w->why, sizeof w->why) != 0) {
+    if (template_locate_code(w->h, w->call->logical_id, input, code, &location, w->why, sizeof w->why) != 0) {
         cJSON_Delete(code);
         return -1;
     }
-    turn ^= !w->is_second && is_touched(w->h, &place);
-    template_describe(&place, turn, text);
-    is_new_code = place.text[0] != '\0' || strcmp(template_text(entry, "Code"), text) != 0;
-    if (place.text[0]) {
-        packed = template_pack(input, &place, text, w->why, sizeof w->why);
+    turn ^= !w->is_second && is_touched(w->h, &location);
+    template_describe(&location, turn, text);
+    is_new_code = location.text[0] != '\0' || strcmp(template_text(entry, "Code"), text) != 0;
+    if (location.text[0]) {
+        packed = template_pack(input, &location, text, w->why, sizeof w->why);
         is_new_code = packed && strcmp(template_text(entry, "Code"), packed) != 0;
     }
     is_same = !is_new_code && cJSON_Compare(entry_input(entry, &own), input, 1);
@@ -122,7 +122,7 @@ int make_coded(work *w, cJSON *entry, cJSON *input)
     if (is_new_code && !packed && is_function)
         known = find_sent(w, text);
     if (is_new_code && !packed && !known[0])
-        packed = template_pack(input, &place, text, w->why, sizeof w->why);
+        packed = template_pack(input, &location, text, w->why, sizeof w->why);
     if (!is_same) {
         result = is_new_code && !packed && !known[0] ? -1
                  : is_function                       ? send_function(w, entry, input, is_new_code ? packed : NULL, known)
@@ -131,9 +131,9 @@ int make_coded(work *w, cJSON *entry, cJSON *input)
         cJSON_AddTrueToObject(w->changed, template_text(input, is_function ? "FunctionName" : "LayerName"));
     }
     if (result == 0) {
-        describe_entry(entry, &place, place.text[0] && packed ? packed : text);
+        describe_entry(entry, &location, location.text[0] && packed ? packed : text);
         entry_set(entry, "Turn", turn ? "1" : "");
-        result = template_trust(w->h, template_text(entry, is_function ? "CodeSha256" : "Id"), &place);
+        result = template_trust(w->h, template_text(entry, is_function ? "CodeSha256" : "Id"), &location);
         w->sent = result == 0 && is_function ? entry : w->sent;
     }
     free(packed);

@@ -68,9 +68,9 @@ void entry_keep_input(const work *w, cJSON *entry, cJSON *input, char *text)
 
 /* ---- requests */
 
-static void take_answer(void *user, const li_api_response *response)
+static void take_response(void *user, const li_api_response *response)
 {
-    answer *a = user;
+    api_response *a = user;
 
     a->status = response->status;
     if (a->hash && a->status / 100 == 2)
@@ -102,7 +102,7 @@ static void expand(const char *path, const cJSON *input, const char *id, char *o
     out[len < size ? len : size - 1] = '\0';
 }
 
-static int ask(work *w, const char *what, const cJSON *input, const char *id, answer *a)
+static int ask(work *w, const char *what, const cJSON *input, const char *id, api_response *a)
 {
     char target[1000];
     li_api_header headers[2] = { { li_z("content-type"), li_z("application/json") }, { li_z("host"), { NULL, 0 } } };
@@ -116,14 +116,14 @@ static int ask(work *w, const char *what, const cJSON *input, const char *id, an
     asked.method = (li_slice){ what, method };
     asked.target = li_z(target);
     asked.body = li_z("");
-    li_api_handle(w->g->api, &asked, take_answer, a);
+    li_api_handle(w->g->api, &asked, take_response, a);
     if (a->status / 100 == 2)
         return 0;
     snprintf(w->why, sizeof w->why, "%s", template_text(a->body, template_text(a->body, "Message")[0] ? "Message" : "message"));
     return -1;
 }
 
-int make_ask(work *w, const char *what, const cJSON *input, const char *id, answer *a)
+int make_ask(work *w, const char *what, const cJSON *input, const char *id, api_response *a)
 {
     a->hash = NULL;
     return ask(w, what, input, id, a);
@@ -131,7 +131,7 @@ int make_ask(work *w, const char *what, const cJSON *input, const char *id, answ
 
 int make_ask_hash(work *w, const char *what, const cJSON *input, char hash[HASH_SIZE], int32_t *status)
 {
-    answer a = { .hash = hash };
+    api_response a = { .hash = hash };
     int result = ask(w, what, input, "", &a);
 
     cJSON_Delete(a.body);
@@ -220,7 +220,7 @@ int make_source(work *w, cJSON *entry, const cJSON *input)
     const cJSON *before = cJSON_GetObjectItemCaseSensitive(entry, "Input");
     int is_changed = !cJSON_Compare(before, input, 1);
 
-    make_on_server(w, entry, input);
+    make_remote(w, entry, input);
     if (strcmp(w->op->name, "CreateQueue") == 0)
         status = make_queue(w->g->engine, input, is_changed, &err);
     else if (strcmp(w->op->name, "CreateStream") == 0) {

@@ -14,7 +14,7 @@ typedef struct operation {
 
 /* A look at the whole template. */
 typedef struct work {
-    host *h;
+    server *h;
     generation *g;
     const li_template_call *call;
     const char *path;            /* of its template */
@@ -26,15 +26,15 @@ typedef struct work {
     int is_start;                /* nothing was looked at before, in this process */
     int is_second;               /* look at the same template */
     size_t n_wrong;
-    char address[100];           /* of the host, as requests name it */
+    char address[100];           /* of the server, as requests name it */
     char why[1000];
 } work;
 
-typedef struct answer {
+typedef struct api_response {
     int32_t status;
     cJSON *body;                 /* to be deleted */
     char *hash;                  /* room of HASH_SIZE: of a good answer only its CodeSha256 is wanted; NULL: all is */
-} answer;
+} api_response;
 enum { HASH_SIZE = 64 };
 
 void entry_set(cJSON *entry, const char *name, const char *text);         /* name: static, it is not copied */
@@ -42,11 +42,11 @@ void entry_set(cJSON *entry, const char *name, const char *text);         /* nam
 void entry_keep_input(const work *w, cJSON *entry, cJSON *input, char *text);
 
 /* Each makes or changes what an entry stands for: 0, or -1 with the reason in w->why. */
-int make_ask(work *w, const char *what, const cJSON *input, const char *id, answer *a);
+int make_ask(work *w, const char *what, const cJSON *input, const char *id, api_response *a);
 int make_ask_hash(work *w, const char *what, const cJSON *input, char hash[HASH_SIZE], int32_t *status);    /* of a function's code */
 int make_coded(work *w, cJSON *entry, cJSON *input);             /* a function or a layer */
 int make_source(work *w, cJSON *entry, const cJSON *input);
-void make_on_server(work *w, cJSON *entry, const cJSON *input);  /* template_server.c: says what goes wrong, and all goes on */
+void make_remote(work *w, cJSON *entry, const cJSON *input);  /* template_server.c: says what goes wrong, and all goes on */
 int make_feed(work *w, const char *key, cJSON *entry, cJSON *input);    /* template_feed.c */
 int make_trigger(work *w, const char *key, cJSON *entry, const cJSON *input);
 

@@ -188,11 +188,11 @@ static void print_text(const char *name, const char *text)
     putchar('"');
 }
 
-int template_print(const host_options *o)
+int template_print(const server_options *o)
 {
     reading r = { .options = o };
     const li_template_call *call;
-    call_place at = { 0, 0 };
+    call_cursor at = { 0, 0 };
     project p = { .n_stacks = 0 };
 
     if (project_read(&r, &p) != 0)

@@ -63,7 +63,7 @@ static void keep_stream(work *w, cJSON *entry, const cJSON *input, const char *m
     cJSON_Delete(said);
 }
 
-void make_on_server(work *w, cJSON *entry, const cJSON *input)
+void make_remote(work *w, cJSON *entry, const cJSON *input)
 {
     const struct maker *m = makers;
     li_error err = LI_ERROR_INIT;

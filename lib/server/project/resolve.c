@@ -1,4 +1,4 @@
-/* resolve.c - the input of a template's call, with what only the host knows: where its APIs and URLs are, which versions of layers and
+/* resolve.c - the input of a template's call, with what only the server knows: where its APIs and URLs are, which versions of layers and
  * functions there are, and the variables of --env-vars. */
 #include <ctype.h>
 #include <stdio.h>
@@ -44,11 +44,11 @@ static const char *find_url(const generation *g, const char *id, size_t len)
 }
 
 /* The local address of a URL of AWS; NULL: it stays as it is. *end: what follows it. */
-static const char *find_address(const host *h, const generation *g, const char *id, const char **end, char room[300])
+static const char *find_address(const server *h, const generation *g, const char *id, const char **end, char room[300])
 {
     size_t len = strcspn(id, "."), n;
     const char *rest = id + len + strspn(id + len, "abcdefghijklmnopqrstuvwxyz0123456789.-"), *url;
-    const door *d;
+    const api_port *d;
 
     *end = rest;
     if (strncmp(id + len, ".lambda-url.", 12) == 0) {
@@ -60,7 +60,7 @@ static const char *find_address(const host *h, const generation *g, const char *
     }
     if (strncmp(id + len, ".execute-api.", 13) != 0)
         return NULL;
-    for (d = h->doors; d && (strncmp(d->api, id, len) != 0 || d->api[len] != '\0'); d = d->next)
+    for (d = h->api_ports; d && (strncmp(d->api, id, len) != 0 || d->api[len] != '\0'); d = d->next)
         ;
     if (!d)
         return NULL;
@@ -74,7 +74,7 @@ static const char *find_address(const host *h, const generation *g, const char *
     return d->port ? d->address : room;
 }
 
-char *template_localize(const host *h, const generation *g, const char *text)
+char *template_localize(const server *h, const generation *g, const char *text)
 {
     char *out = NULL;
     const char *mark, *address;
@@ -120,7 +120,7 @@ static void add_variables(cJSON *variables, const cJSON *given)
     }
 }
 
-static void give_variables(const host *h, const char *id, cJSON *input)
+static void give_variables(const server *h, const char *id, cJSON *input)
 {
     const char *keys[] = { "Parameters", template_text(input, "FunctionName"), id };
     cJSON *environment, *variables;
@@ -212,7 +212,7 @@ static void name_alias(cJSON *input)
     cJSON_Delete(qualifier);
 }
 
-cJSON *template_resolve(const host *h, const generation *g, const li_template_call *call, char **same)
+cJSON *template_resolve(const server *h, const generation *g, const li_template_call *call, char **same)
 {
     char *text = template_localize(h, g, call->input);
     cJSON *input = text ? cJSON_Parse(text) : NULL;

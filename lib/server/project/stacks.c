@@ -11,7 +11,7 @@
 #include "server/http/http.h"
 #include "server/project/project.h"
 
-const li_template_call *template_next(const project *p, call_place *at)
+const li_template_call *template_next(const project *p, call_cursor *at)
 {
     for (; at->stack < p->n_stacks; at->stack++, at->next = 0) {
         const template_calls *its = p->stacks[at->stack].calls;
@@ -88,7 +88,7 @@ static cJSON *list_exports(const project *p)
 {
     cJSON *list = cJSON_CreateArray(), *input;
     const li_template_call *call;
-    call_place at = { 0, 0 };
+    call_cursor at = { 0, 0 };
     char text[4000];
 
     while ((call = template_next(p, &at)) != NULL) {
@@ -155,14 +155,14 @@ int project_read(reading *r, project *p)
 }
 
 /* --code for what is not there would be without effect. */
-static void check_codes(const host *h, const project *p)
+static void check_codes(const server *h, const project *p)
 {
     int i;
 
     for (i = 0; i < h->options.n_codes; i++) {
         const char *given = h->options.codes[i];
         const li_template_call *call;
-        call_place at = { 0, 0 };
+        call_cursor at = { 0, 0 };
         size_t len = strcspn(given, "=");
 
         while ((call = template_next(p, &at)) != NULL && (strncmp(call->logical_id, given, len) != 0 || call->logical_id[len]))
@@ -172,7 +172,7 @@ static void check_codes(const host *h, const project *p)
     }
 }
 
-static int load(host *h)
+static int load(server *h)
 {
     project p = { .files = cJSON_CreateObject() };
     reading r = { .options = &h->options, .files = p.files };
@@ -193,7 +193,7 @@ static int load(host *h)
     if (project_read(&r, &p) != 0)
         return -1;
     check_codes(h, &p);
-    if (doors_open(h, &p) != 0) {
+    if (api_ports_open(h, &p) != 0) {
         template_forget(&p);
         return -1;
     }
@@ -205,10 +205,10 @@ static int load(host *h)
     return 0;
 }
 
-int template_load(host *h)
+int template_load(server *h)
 {
     int failed = load(h);
 
-    parts_forget_template();     /* until it is saved again: an idle host has no use for it */
+    parts_forget_template();     /* until it is saved again: an idle server has no use for it */
     return failed;
 }

@@ -8,19 +8,19 @@
 #include "server/http/http.h"
 #include "server/project/project.h"
 
-static const door *find_door(const host *h, const char *api)
+static const api_port *find_api_port(const server *h, const char *api)
 {
-    const door *d;
+    const api_port *d;
 
-    for (d = h->doors; d && (strcmp(d->api, api) != 0 || d->fd < 0); d = d->next)
+    for (d = h->api_ports; d && (strcmp(d->api, api) != 0 || d->fd < 0); d = d->next)
         ;
     return d;
 }
 
 /* METHOD and address of a route. */
-static void print_route(const host *h, const cJSON *options, int is_socket)
+static void print_route(const server *h, const cJSON *options, int is_socket)
 {
-    const door *d = find_door(h, template_text(options, "apiId"));
+    const api_port *d = find_api_port(h, template_text(options, "apiId"));
     const char *key = template_text(options, "routeKey"), *path = strchr(key, '/');
 
     if (!d)
@@ -39,7 +39,7 @@ static void take_created(void *user, const li_trigger_info *info)
 }
 
 /* When it fires next, by the clock of the engine. */
-static void print_next(const host *h, const char *id, const char *expression, const cJSON *options, int is_rule)
+static void print_next(const server *h, const char *id, const char *expression, const cJSON *options, int is_rule)
 {
     li_schedule_options o = LI_SCHEDULE_OPTIONS_INIT;
     const char *zone = template_text(options, "timezone");
@@ -74,14 +74,14 @@ static const struct caller {
     { "cognito", "the user pool, at", "trigger", NULL },
 };
 
-static void print_caller(const host *h, const char *address, const struct caller *c, const char *source)
+static void print_caller(const server *h, const char *address, const struct caller *c, const char *source)
 {
     printf("%s %s", c->says, source);
     if (h->options.admin && c->sample)
         printf(": curl -d '{\"%s\":\"%s\",%s}' %s/_lambdainvoke/occur/%s", c->member, source, c->sample, address, c->kind);
 }
 
-static void print_mapping(const host *h, const char *address, const char *arn)
+static void print_mapping(const server *h, const char *address, const char *arn)
 {
     const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL, *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
 
@@ -94,7 +94,7 @@ static void print_mapping(const host *h, const char *address, const char *arn)
     putchar('\n');
 }
 
-static void print_trigger(const host *h, const char *address, const cJSON *entry)
+static void print_trigger(const server *h, const char *address, const cJSON *entry)
 {
     const cJSON *input = cJSON_GetObjectItemCaseSensitive(entry, "Input"), *options = cJSON_GetObjectItemCaseSensitive(input, "Options");
     const char *kind = template_text(input, "Kind"), *expression = template_text(options, "schedule");
@@ -135,7 +135,7 @@ static const cJSON **list_callers(const cJSON *made)
     return list;
 }
 
-static void print_callers(const host *h, const char *address, const cJSON *const *callers_of, const char *function)
+static void print_callers(const server *h, const char *address, const cJSON *const *callers_of, const char *function)
 {
     const cJSON *entry;
 
@@ -154,7 +154,7 @@ static void print_callers(const host *h, const char *address, const cJSON *const
 }
 
 /* only: names of functions, NULL: all. */
-static void print_function(const host *h, const char *address, const cJSON *const *callers_of, const cJSON *entry, const cJSON *only)
+static void print_function(const server *h, const char *address, const cJSON *const *callers_of, const cJSON *entry, const cJSON *only)
 {
     const char *note = template_text(entry, "Note");
     char name[200], handler[200], runtime[60];
@@ -176,10 +176,10 @@ static void print_function(const host *h, const char *address, const cJSON *cons
         printf("    curl -d '{}' %s/2015-03-31/functions/%s/invocations\n", address, name);
 }
 
-void template_greet(const host *h, const cJSON *only)
+void project_print_summary(const server *h, const cJSON *only)
 {
     const li_template_call *call;
-    call_place at = { 0, 0 };
+    call_cursor at = { 0, 0 };
     const cJSON *entry;
     const cJSON **callers_of = list_callers(h->current->made);
     char address[100], *text;

@@ -106,7 +106,7 @@ static void want_folder_of(watch *w, const char *file)
         want(w, folder);
 }
 
-static void renew(host *h)
+static void renew(server *h)
 {
     watch *w = h->watch;
     char build[PATH_MAX + 20];
@@ -149,7 +149,7 @@ static uint64_t now_ms(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-static void note(host *h, const struct inotify_event *event)
+static void note(server *h, const struct inotify_event *event)
 {
     watch *w = h->watch;
     const char *folder = event->wd >= 0 && event->wd < w->n ? w->folders[event->wd].path : NULL, *name = event->len > 0 ? event->name : "";
@@ -167,7 +167,7 @@ static void note(host *h, const struct inotify_event *event)
         w->due_ms = now_ms() + GATHER_MS;
 }
 
-void watch_read(host *h)
+void watch_read(server *h)
 {
     union { struct inotify_event event; char bytes[16384]; } room;
     ssize_t n, at;
@@ -181,7 +181,7 @@ void watch_read(host *h)
         }
 }
 
-int watch_wait(const host *h)
+int watch_wait(const server *h)
 {
     uint64_t now;
 
@@ -192,7 +192,7 @@ int watch_wait(const host *h)
 }
 
 /* The template, and what is read with it. */
-static int is_project(const host *h, const char *path)
+static int is_project(const server *h, const char *path)
 {
     size_t len = strlen(h->project.folder);
     const char *name = strncmp(path, h->project.folder, len) == 0 && path[len] == '/' ? path + len + 1 : "";
@@ -201,7 +201,7 @@ static int is_project(const host *h, const char *path)
            strcmp(name, ".aws-sam/build") == 0 || strcmp(name, ".aws-sam/build/template.yaml") == 0;
 }
 
-static int has_changed_project(const host *h)
+static int has_changed_project(const server *h)
 {
     const cJSON *path;
 
@@ -212,7 +212,7 @@ static int has_changed_project(const host *h)
 }
 
 /* The new template is in force, or the old one stays. */
-static int read_again(host *h)
+static int read_again(server *h)
 {
     project old = h->project;
 
@@ -227,16 +227,16 @@ static int read_again(host *h)
     fprintf(stderr, "%s: what was there stays\n", h->options.template);
     template_forget(&h->project);
     h->project = old;
-    doors_open(h, &old);
+    api_ports_open(h, &old);
     return -1;
 }
 
-static void tell(const host *h, int is_new_template)
+static void tell(const server *h, int is_new_template)
 {
     const cJSON *function;
 
     if (is_new_template) {
-        template_greet(h, h->current->changed);
+        project_print_summary(h, h->current->changed);
         return;
     }
     cJSON_ArrayForEach(function, h->current->changed)
@@ -244,7 +244,7 @@ static void tell(const host *h, int is_new_template)
     fflush(stdout);
 }
 
-void watch_work(host *h)
+void watch_work(server *h)
 {
     li_error err = LI_ERROR_INIT;
     int is_new_template;
@@ -259,13 +259,13 @@ void watch_work(host *h)
         template_apply(h, h->current, &err);
         tell(h, is_new_template);
     }
-    doors_close_others(h);
+    api_ports_close_unwanted(h);
     cJSON_Delete(h->touched);
     h->touched = NULL;
     renew(h);
 }
 
-int watch_start(host *h)
+int watch_start(server *h)
 {
     h->watch = calloc(1, sizeof *h->watch);
     if (!h->watch)

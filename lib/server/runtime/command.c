@@ -1,4 +1,4 @@
-/* command.c - what a runtime of the service means here: AWS's own client for its language, or a command of whoever runs the host. */
+/* command.c - what a runtime of the service means here: AWS's own client for its language, or a command of whoever runs the server. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,15 +29,15 @@ static const char python[] =
     "main(sys.argv)\n";
 
 /* The file of a program in one of the folders of PATH: its length, or 0. */
-static size_t find_program(const char *name, char out[PROGRAM_TEXT])
+static size_t find_executable(const char *name, char out[PATH_TEXT])
 {
     const char *folder = getenv("PATH");
 
     for (folder = folder ? folder : "/usr/bin:/bin"; *folder; folder += *folder == ':') {
         size_t n = strcspn(folder, ":");
-        int len = snprintf(out, PROGRAM_TEXT, "%.*s/%s", (int)n, folder, name);
+        int len = snprintf(out, PATH_TEXT, "%.*s/%s", (int)n, folder, name);
 
-        if (n > 0 && len < PROGRAM_TEXT && access(out, X_OK) == 0)
+        if (n > 0 && len < PATH_TEXT && access(out, X_OK) == 0)
             return (size_t)len;
         folder += n;
     }
@@ -51,8 +51,8 @@ static size_t find_program(const char *name, char out[PROGRAM_TEXT])
 /* The package.json of a folder; NULL: there is none, or it is not JSON. */
 static cJSON *read_package(const char *folder)
 {
-    char path[PROGRAM_TEXT], text[65536];
-    FILE *file = snprintf(path, sizeof path, "%s/package.json", folder) < PROGRAM_TEXT ? fopen(path, "re") : NULL;
+    char path[PATH_TEXT], text[65536];
+    FILE *file = snprintf(path, sizeof path, "%s/package.json", folder) < PATH_TEXT ? fopen(path, "re") : NULL;
     cJSON *package;
 
     if (!file)
@@ -63,24 +63,24 @@ static cJSON *read_package(const char *folder)
 }
 
 /* out: the folder of the client's package. */
-static int is_client_in(const char *folder, size_t len, const char *more, char out[PROGRAM_TEXT])
+static int is_client_in(const char *folder, size_t len, const char *more, char out[PATH_TEXT])
 {
-    int n = snprintf(out, PROGRAM_TEXT, "%.*s%s/" NODE_CLIENT "/package.json", (int)len, folder, more);
+    int n = snprintf(out, PATH_TEXT, "%.*s%s/" NODE_CLIENT "/package.json", (int)len, folder, more);
 
-    if (len == 0 || n >= PROGRAM_TEXT || access(out, R_OK) != 0)
+    if (len == 0 || n >= PATH_TEXT || access(out, R_OK) != 0)
         return 0;
     *strrchr(out, '/') = '\0';
     return 1;
 }
 
 /* Append the client's executable to its folder. Only "bin" of its package.json says where that is: it has moved between versions. */
-static int add_client_script(char path[PROGRAM_TEXT])
+static int add_client_script(char path[PATH_TEXT])
 {
     cJSON *package = read_package(path);
     const cJSON *bin = cJSON_GetObjectItemCaseSensitive(package, "bin");
     const char *script = cJSON_GetStringValue(cJSON_IsObject(bin) ? cJSON_GetObjectItemCaseSensitive(bin, NODE_CLIENT) : bin);
     size_t len = strlen(path);
-    int is_there = script && (size_t)snprintf(path + len, PROGRAM_TEXT - len, "/%s", script) < PROGRAM_TEXT - len && access(path, R_OK) == 0;
+    int is_there = script && (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", script) < PATH_TEXT - len && access(path, R_OK) == 0;
 
     if (!is_there)
         path[len] = '\0';
@@ -89,16 +89,16 @@ static int add_client_script(char path[PROGRAM_TEXT])
 }
 
 /* npm's global packages are in PREFIX/lib/node_modules, and their executables in PREFIX/bin. */
-static int is_client_beside(const char *program, char out[PROGRAM_TEXT])
+static int is_client_beside(const char *executable, char out[PATH_TEXT])
 {
-    char path[PROGRAM_TEXT];
-    size_t n = find_program(program, path), tail = strlen("/bin/") + strlen(program);
+    char path[PATH_TEXT];
+    size_t n = find_executable(executable, path), tail = strlen("/bin/") + strlen(executable);
 
     return n > tail && is_client_in(path, n - tail, "/lib/node_modules", out);
 }
 
 /* With the function, where NODE_PATH says, or where `npm install -g` has put it. */
-static int find_node_client(const program_of *of, char out[PROGRAM_TEXT])
+static int find_node_client(const process_spec *of, char out[PATH_TEXT])
 {
     const char *folder = getenv("NODE_PATH");
 
@@ -115,7 +115,7 @@ static int find_node_client(const program_of *of, char out[PROGRAM_TEXT])
            is_client_in("/usr", 4, "/lib/node_modules", out);
 }
 
-void command_find_packages(const program_of *of, char out[PROGRAM_TEXT])
+void command_find_packages(const process_spec *of, char out[PATH_TEXT])
 {
     if (strncmp(of->runtime, "nodejs", 6) == 0 && find_node_client(of, out))
         *strrchr(out, '/') = '\0';
@@ -124,15 +124,15 @@ void command_find_packages(const program_of *of, char out[PROGRAM_TEXT])
 }
 
 /* Whether its handler is an ES module. */
-static int is_module(const program_of *of)
+static int is_module(const process_spec *of)
 {
     const char *name = strrchr(of->handler, '/');
-    char path[PROGRAM_TEXT];
+    char path[PATH_TEXT];
     cJSON *package;
     int n = (int)(name ? name - of->handler : 0), is;
 
     n += (int)strcspn(of->handler + n, ".");
-    if (snprintf(path, sizeof path, "%s/%.*s.mjs", of->folder, n, of->handler) < PROGRAM_TEXT && access(path, F_OK) == 0)
+    if (snprintf(path, sizeof path, "%s/%.*s.mjs", of->folder, n, of->handler) < PATH_TEXT && access(path, F_OK) == 0)
         return 1;
     package = read_package(of->folder);
     name = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(package, "type"));
@@ -176,20 +176,20 @@ const char *command_advice(const char *output, size_t len)
 
 /* ---- each runtime */
 
-/* The python3 of whoever runs the host, whatever the version: that is where his modules are. */
-static int make_python(const program_of *of, program_command *c, char *why, size_t size)
+/* The python3 of whoever runs the server, whatever the version: that is where his modules are. */
+static int make_python(const process_spec *of, process_command *c, char *why, size_t size)
 {
-    c->arguments[0] = c->program;               /* by its path: Python looks for its modules beside the file that it was called by */
+    c->arguments[0] = c->executable;               /* by its path: Python looks for its modules beside the file that it was called by */
     c->arguments[1] = "-c";
     c->arguments[2] = of->is_replay ? replay_py : python;
     c->arguments[3] = of->handler;
-    if (find_program("python3", c->program))
+    if (find_executable("python3", c->executable))
         return 0;
     snprintf(why, size, "There is no python3 here: install it, or say where it is by --runtime '%s=COMMAND'", of->runtime);
     return -1;
 }
 
-static int make_node(const program_of *of, program_command *c, char *why, size_t size)
+static int make_node(const process_spec *of, process_command *c, char *why, size_t size)
 {
     int n = 0;
 
@@ -206,28 +206,28 @@ static int make_node(const program_of *of, program_command *c, char *why, size_t
         c->arguments[n++] = "--input-type=module";
         c->arguments[n++] = "-e";
     }
-    c->arguments[n++] = of->is_replay ? replay_mjs : c->program;
+    c->arguments[n++] = of->is_replay ? replay_mjs : c->executable;
     c->arguments[n] = of->handler;
-    if (!find_program("node", c->program))
+    if (!find_executable("node", c->executable))
         snprintf(why, size, "There is no node here: install it, or say where it is by --runtime '%s=COMMAND'", of->runtime);
-    else if (!of->is_replay && !find_node_client(of, c->program))
+    else if (!of->is_replay && !find_node_client(of, c->executable))
         snprintf(why, size, "aws-lambda-ric is not installed: run `npm install -g aws-lambda-ric`, or start the host with NODE_PATH=FOLDER/node_modules");
-    else if (!of->is_replay && !add_client_script(c->program))
-        snprintf(why, size, "The package.json in %.2000s names no executable that exists: run `npm install -g aws-lambda-ric` again", c->program);
+    else if (!of->is_replay && !add_client_script(c->executable))
+        snprintf(why, size, "The package.json in %.2000s names no executable that exists: run `npm install -g aws-lambda-ric` again", c->executable);
     else
         return 0;
     return -1;
 }
 
 /* A program of the function's own, or of a layer. Of go1.x the handler is its name. */
-static int make_own(const program_of *of, program_command *c, char *why, size_t size)
+static int make_own(const process_spec *of, process_command *c, char *why, size_t size)
 {
     const char *name = strcmp(of->runtime, "go1.x") == 0 ? of->handler : "bootstrap", *folder = of->folder;
     int i = 0;
 
-    c->arguments[0] = c->program;
+    c->arguments[0] = c->executable;
     while (folder) {
-        if (snprintf(c->program, sizeof c->program, "%s/%s", folder, name) < PROGRAM_TEXT && access(c->program, F_OK) == 0)
+        if (snprintf(c->executable, sizeof c->executable, "%s/%s", folder, name) < PATH_TEXT && access(c->executable, F_OK) == 0)
             return 0;
         folder = i < of->n_layers ? of->layers[i++] : NULL;
     }
@@ -237,10 +237,10 @@ static int make_own(const program_of *of, program_command *c, char *why, size_t 
 
 static const struct {
     const char *pattern;
-    int (*make)(const program_of *of, program_command *command, char *why, size_t size);
+    int (*make)(const process_spec *of, process_command *command, char *why, size_t size);
 } runtimes[] = { { "python3*", make_python }, { "nodejs*", make_node }, { "provided*", make_own }, { "go1.x", make_own } };
 
-const char *command_given(const host_options *o, const char *runtime)
+const char *command_given(const server_options *o, const char *runtime)
 {
     char name[100];
     int i;
@@ -253,9 +253,9 @@ const char *command_given(const host_options *o, const char *runtime)
     return NULL;
 }
 
-int command_make(const program_of *of, program_command *c, char *why, size_t size)
+int command_make(const process_spec *of, process_command *c, char *why, size_t size)
 {
-    const char *given = command_given(&of->host->options, of->runtime);
+    const char *given = command_given(&of->server->options, of->runtime);
     size_t i;
 
     memset(c->arguments, 0, sizeof c->arguments);

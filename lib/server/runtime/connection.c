@@ -14,336 +14,336 @@ enum { IN_HEAD, IN_BODY, IN_CHUNK_LINE, IN_CHUNK, IN_TRAILERS, ASKED }; /* v->st
 
 /* ---- they come and go */
 
-static void watch(visitor *v, uint32_t events)
+static void watch(runtime_connection *c, uint32_t events)
 {
-    struct epoll_event event = { .events = events, .data.ptr = v };
+    struct epoll_event event = { .events = events, .data.ptr = c };
 
-    if (events != v->events)
-        epoll_ctl(v->all->epoll_fd, events == 0 ? EPOLL_CTL_DEL : v->events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, v->fd, &event);
-    v->events = events;
+    if (events != c->events)
+        epoll_ctl(c->all->epoll_fd, events == 0 ? EPOLL_CTL_DEL : c->events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, c->fd, &event);
+    c->events = events;
 }
 
-void visitor_new(struct runtimes *all, li_runtime *runtime, int fd)
+void connection_new(struct runtimes *all, li_runtime *runtime, int fd)
 {
-    visitor *v = all->n_visitors < all->max_visitors ? calloc(1, sizeof *v) : NULL;
+    runtime_connection *c = all->n_connections < all->max_connections ? calloc(1, sizeof *c) : NULL;
 
-    if (!v) {
+    if (!c) {
         li_runtime_release(runtime);
         close(fd);
         return;
     }
-    v->all = all;
-    v->runtime = runtime;
-    v->fd = fd;
-    v->next = all->visitors;
-    v->link = &all->visitors;
-    if (v->next)
-        v->next->link = &v->next;
-    all->visitors = v;
-    all->n_visitors++;
-    watch(v, EPOLLIN);
+    c->all = all;
+    c->runtime = runtime;
+    c->fd = fd;
+    c->next = all->connections;
+    c->link = &all->connections;
+    if (c->next)
+        c->next->link = &c->next;
+    all->connections = c;
+    all->n_connections++;
+    watch(c, EPOLLIN);
 }
 
 /* Another block for what came; 0: there is none, and all is as it was. */
-static int move(visitor *v, size_t size)
+static int move(runtime_connection *c, size_t size)
 {
-    int is_scratch = v->in == v->all->scratch;
-    char *moved = is_scratch ? malloc(size) : realloc(v->in, size);
+    int is_scratch = c->in == c->all->scratch;
+    char *moved = is_scratch ? malloc(size) : realloc(c->in, size);
 
     if (!moved)
         return 0;
     if (is_scratch)
-        memcpy(moved, v->all->scratch, v->n_in);
-    v->in = moved;
-    v->size_in = size;
+        memcpy(moved, c->all->scratch, c->n_in);
+    c->in = moved;
+    c->size_in = size;
     return 1;
 }
 
 /* Who waits for work takes no memory for it. */
-static void forget_input(visitor *v)
+static void forget_input(runtime_connection *c)
 {
-    if (v->in != v->all->scratch)
-        free(v->in);
-    v->in = NULL;
-    v->n_in = v->size_in = 0;
+    if (c->in != c->all->scratch)
+        free(c->in);
+    c->in = NULL;
+    c->n_in = c->size_in = 0;
 }
 
-static void visitor_free(visitor *v)
+static void connection_free(runtime_connection *c)
 {
-    visitor **link = &v->all->again;
+    runtime_connection **link = &c->all->again;
 
-    pthread_mutex_lock(&v->all->lock);
-    while (*link && *link != v)
+    pthread_mutex_lock(&c->all->lock);
+    while (*link && *link != c)
         link = &(*link)->next_again;
     if (*link)
-        *link = v->next_again;
-    pthread_mutex_unlock(&v->all->lock);
-    *v->link = v->next;
-    if (v->next)
-        v->next->link = v->link;
-    v->all->n_visitors--;
-    close(v->fd);
-    li_runtime_release(v->runtime);
-    forget_input(v);
-    free(v->out);
-    free(v);
+        *link = c->next_again;
+    pthread_mutex_unlock(&c->all->lock);
+    *c->link = c->next;
+    if (c->next)
+        c->next->link = c->link;
+    c->all->n_connections--;
+    close(c->fd);
+    li_runtime_release(c->runtime);
+    forget_input(c);
+    free(c->out);
+    free(c);
 }
 
-void visitors_free(struct runtimes *all)
+void connections_free(struct runtimes *all)
 {
-    while (all->visitors)
-        visitor_free(all->visitors);
+    while (all->connections)
+        connection_free(all->connections);
 }
 
 /* ---- requests, on the thread. A step returns 1: go on, 0: there has to be more first, -1: the connection ends */
 
-static void take(visitor *v, size_t n)
+static void take(runtime_connection *c, size_t n)
 {
-    v->n_in -= n;
-    if (v->n_in > 0)
-        memmove(v->in, v->in + n, v->n_in);
+    c->n_in -= n;
+    if (c->n_in > 0)
+        memmove(c->in, c->in + n, c->n_in);
 }
 
-static int refuse(visitor *v)
+static int refuse(runtime_connection *c)
 {
     static const char answer[] = "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
-    send(v->fd, answer, sizeof answer - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    send(c->fd, answer, sizeof answer - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
     return -1;
 }
 
-static int begin(visitor *v)
+static int begin(runtime_connection *c)
 {
     static const char go_on[] = "HTTP/1.1 100 Continue\r\n\r\n";
-    size_t size = runtime_head_size(v->in, v->n_in);
-    runtime_head head;
+    size_t size = runtime_headers_size(c->in, c->n_in);
+    runtime_headers head;
 
     if (size == 0)
-        return v->n_in > LONGEST_HEAD ? refuse(v) : 0;
-    if (runtime_head_read(v->in, size, &head) != 0)
-        return refuse(v);
-    head.request.ready = visitor_take_room;
-    v->is_last = head.is_last;
-    v->left = head.length;
-    if (li_runtime_begin(v->runtime, &head.request, visitor_take_answer, v, &v->request) != LI_OK)
+        return c->n_in > LONGEST_HEAD ? refuse(c) : 0;
+    if (runtime_headers_read(c->in, size, &head) != 0)
+        return refuse(c);
+    head.request.ready = connection_resume;
+    c->is_last = head.is_last;
+    c->left = head.length;
+    if (li_runtime_begin(c->runtime, &head.request, connection_respond, c, &c->request) != LI_OK)
         return -1;
-    v->state = head.is_chunked ? IN_CHUNK_LINE : IN_BODY;
-    take(v, size);
+    c->state = head.is_chunked ? IN_CHUNK_LINE : IN_BODY;
+    take(c, size);
     if (head.wants_continue && (head.is_chunked || head.length > 0))
-        send(v->fd, go_on, sizeof go_on - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+        send(c->fd, go_on, sizeof go_on - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
     return 1;
 }
 
 /* All of it is here, or (is_whole 0) its client has gone. */
-static void end(visitor *v, const li_api_header *trailers, size_t n, int is_whole)
+static void end(runtime_connection *c, const li_api_header *trailers, size_t n, int is_whole)
 {
-    li_runtime_request *request = v->request;
+    li_runtime_request *request = c->request;
 
-    pthread_mutex_lock(&v->all->lock);
-    v->is_asked = 1;
-    v->has_more = 0;
-    pthread_mutex_unlock(&v->all->lock);
-    v->request = NULL;
-    v->state = ASKED;
+    pthread_mutex_lock(&c->all->lock);
+    c->is_asked = 1;
+    c->has_more = 0;
+    pthread_mutex_unlock(&c->all->lock);
+    c->request = NULL;
+    c->state = ASKED;
     li_runtime_end(request, trailers, n, is_whole);
 }
 
 /* A piece of the body goes to the library, as long as it takes any. */
-static int give(visitor *v)
+static int give(runtime_connection *c)
 {
-    size_t n = v->left < v->n_in ? (size_t)v->left : v->n_in;
+    size_t n = c->left < c->n_in ? (size_t)c->left : c->n_in;
     int is_full;
 
     if (n == 0)
         return 0;
-    v->is_full = 1;              /* nobody else knows of it, until the library says that it is */
-    if (li_runtime_add(v->request, v->in, n) == LI_OK) {
-        v->is_full = 0;
-        v->left -= n;
-        take(v, n);
+    c->is_full = 1;              /* nobody else knows of it, until the library says that it is */
+    if (li_runtime_add(c->request, c->in, n) == LI_OK) {
+        c->is_full = 0;
+        c->left -= n;
+        take(c, n);
         return 1;
     }
-    pthread_mutex_lock(&v->all->lock);
-    is_full = v->is_full;        /* there may be room by now */
-    pthread_mutex_unlock(&v->all->lock);
+    pthread_mutex_lock(&c->all->lock);
+    is_full = c->is_full;        /* there may be room by now */
+    pthread_mutex_unlock(&c->all->lock);
     return !is_full;
 }
 
-static int take_chunk_line(visitor *v)
+static int take_chunk_line(runtime_connection *c)
 {
-    size_t n = runtime_chunk_read(v->in, v->n_in, &v->left);
+    size_t n = runtime_chunk_read(c->in, c->n_in, &c->left);
 
     if (n == 0 || n == SIZE_MAX)
         return n == 0 ? 0 : -1;
-    take(v, n);
-    v->state = v->left > 0 ? IN_CHUNK : IN_TRAILERS;
+    take(c, n);
+    c->state = c->left > 0 ? IN_CHUNK : IN_TRAILERS;
     return 1;
 }
 
-static int take_trailers(visitor *v)
+static int take_trailers(runtime_connection *c)
 {
     li_api_header trailers[MAX_HEADERS_OF_RUNTIME];
-    int is_none = v->n_in >= 2 && memcmp(v->in, "\r\n", 2) == 0;
-    size_t size = is_none ? 2 : runtime_head_size(v->in, v->n_in), n = 0;
+    int is_none = c->n_in >= 2 && memcmp(c->in, "\r\n", 2) == 0;
+    size_t size = is_none ? 2 : runtime_headers_size(c->in, c->n_in), n = 0;
 
     if (size == 0)
-        return v->n_in > LONGEST_HEAD ? -1 : 0;
+        return c->n_in > LONGEST_HEAD ? -1 : 0;
     if (!is_none)
-        n = runtime_trailers_read(v->in, size, trailers);
+        n = runtime_trailers_read(c->in, size, trailers);
     if (n == SIZE_MAX)
         return -1;
-    end(v, trailers, n, 1);
-    take(v, size);
+    end(c, trailers, n, 1);
+    take(c, size);
     return 1;
 }
 
 /* The request is over; the next one begins when its answer is written. */
-static int rest(visitor *v)
+static int rest(runtime_connection *c)
 {
     int waits;
 
-    pthread_mutex_lock(&v->all->lock);
-    waits = v->is_asked;
-    v->has_more = waits && v->n_in > 0;
-    pthread_mutex_unlock(&v->all->lock);
-    if (waits || v->n_out > 0)
+    pthread_mutex_lock(&c->all->lock);
+    waits = c->is_asked;
+    c->has_more = waits && c->n_in > 0;
+    pthread_mutex_unlock(&c->all->lock);
+    if (waits || c->n_out > 0)
         return 0;
-    v->state = IN_HEAD;
-    return v->is_last ? -1 : v->n_in > 0;
+    c->state = IN_HEAD;
+    return c->is_last ? -1 : c->n_in > 0;
 }
 
-static int step(visitor *v)
+static int step(runtime_connection *c)
 {
-    switch (v->state) {
+    switch (c->state) {
     case IN_HEAD:
-        return v->n_in > 0 ? begin(v) : 0;
+        return c->n_in > 0 ? begin(c) : 0;
     case IN_BODY:
-        if (v->left > 0)
-            return give(v);
-        end(v, NULL, 0, 1);
+        if (c->left > 0)
+            return give(c);
+        end(c, NULL, 0, 1);
         return 1;
     case IN_CHUNK_LINE:
-        return take_chunk_line(v);
+        return take_chunk_line(c);
     case IN_CHUNK:
-        if (v->left > 0)
-            return give(v);
-        if (v->n_in < 2)
+        if (c->left > 0)
+            return give(c);
+        if (c->n_in < 2)
             return 0;
-        if (memcmp(v->in, "\r\n", 2) != 0)
+        if (memcmp(c->in, "\r\n", 2) != 0)
             return -1;
-        take(v, 2);
-        v->state = IN_CHUNK_LINE;
+        take(c, 2);
+        c->state = IN_CHUNK_LINE;
         return 1;
     case IN_TRAILERS:
-        return take_trailers(v);
+        return take_trailers(c);
     default:
-        return rest(v);
+        return rest(c);
     }
 }
 
 /* ---- bytes */
 
 /* More of what its client sends. 0: it has gone. */
-static int fill(visitor *v)
+static int fill(runtime_connection *c)
 {
-    size_t more = v->state == IN_HEAD || v->state == ASKED ? SMALL : PIECE;
-    size_t size = v->n_in + (more > v->n_in ? more : v->n_in);
+    size_t more = c->state == IN_HEAD || c->state == ASKED ? SMALL : PIECE;
+    size_t size = c->n_in + (more > c->n_in ? more : c->n_in);
     ssize_t n;
 
-    if (!v->in && more == SMALL) {
-        v->in = v->all->scratch;
-        v->size_in = sizeof v->all->scratch;
-    } else if (size > v->size_in && !move(v, size)) {
+    if (!c->in && more == SMALL) {
+        c->in = c->all->scratch;
+        c->size_in = sizeof c->all->scratch;
+    } else if (size > c->size_in && !move(c, size)) {
         return 0;
     }
-    n = recv(v->fd, v->in + v->n_in, v->size_in - v->n_in, MSG_DONTWAIT);
+    n = recv(c->fd, c->in + c->n_in, c->size_in - c->n_in, MSG_DONTWAIT);
     if (n > 0)
-        v->n_in += (size_t)n;
+        c->n_in += (size_t)n;
     return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
 /* The rest of an answer. 0: its client has gone. */
-static int drain(visitor *v)
+static int drain(runtime_connection *c)
 {
-    ssize_t n = send(v->fd, v->out + v->at_out, v->n_out, MSG_DONTWAIT | MSG_NOSIGNAL);
+    ssize_t n = send(c->fd, c->out + c->at_out, c->n_out, MSG_DONTWAIT | MSG_NOSIGNAL);
 
     if (n < 0)
         return errno == EAGAIN || errno == EINTR;
-    v->at_out += (size_t)n;
-    v->n_out -= (size_t)n;
-    if (v->n_out == 0) {
-        free(v->out);
-        v->out = NULL;
-        v->at_out = 0;
+    c->at_out += (size_t)n;
+    c->n_out -= (size_t)n;
+    if (c->n_out == 0) {
+        free(c->out);
+        c->out = NULL;
+        c->at_out = 0;
     }
     return 1;
 }
 
 /* Its client has gone. What it was in the middle of is cut off; one that waits for an answer is freed with that. */
-static void leave(visitor *v)
+static void leave(runtime_connection *c)
 {
     int waits, is_full;
 
-    pthread_mutex_lock(&v->all->lock);
-    waits = v->is_asked;
-    is_full = v->is_full;
-    v->is_gone = 1;
-    pthread_mutex_unlock(&v->all->lock);
-    watch(v, 0);
+    pthread_mutex_lock(&c->all->lock);
+    waits = c->is_asked;
+    is_full = c->is_full;
+    c->is_gone = 1;
+    pthread_mutex_unlock(&c->all->lock);
+    watch(c, 0);
     if (waits || is_full)        /* somebody else still has it, and says when not */
         return;
-    if (v->request)
-        end(v, NULL, 0, 0);      /* which is answered at once, to nobody */
-    visitor_free(v);
+    if (c->request)
+        end(c, NULL, 0, 0);      /* which is answered at once, to nobody */
+    connection_free(c);
 }
 
-void visitor_come(visitor *v)
+void connection_serve(runtime_connection *c)
 {
     int verdict, is_asked, is_full, is_gone;
 
-    pthread_mutex_lock(&v->all->lock);
-    is_asked = v->is_asked;
-    is_full = v->is_full;
-    is_gone = v->is_gone;
-    pthread_mutex_unlock(&v->all->lock);
-    if (is_gone || (!is_asked && v->n_out > 0 && !drain(v)) || (!is_full && v->n_in < LONGEST_HEAD + PIECE && !fill(v))) {
-        leave(v);
+    pthread_mutex_lock(&c->all->lock);
+    is_asked = c->is_asked;
+    is_full = c->is_full;
+    is_gone = c->is_gone;
+    pthread_mutex_unlock(&c->all->lock);
+    if (is_gone || (!is_asked && c->n_out > 0 && !drain(c)) || (!is_full && c->n_in < LONGEST_HEAD + PIECE && !fill(c))) {
+        leave(c);
         return;
     }
     do
-        verdict = step(v);
+        verdict = step(c);
     while (verdict > 0);
     if (verdict < 0) {
-        leave(v);
+        leave(c);
         return;
     }
-    if (v->n_in == 0) {
-        forget_input(v);
-    } else if (v->in == v->all->scratch && !move(v, SMALL)) {
-        leave(v);
+    if (c->n_in == 0) {
+        forget_input(c);
+    } else if (c->in == c->all->scratch && !move(c, SMALL)) {
+        leave(c);
         return;
     }
-    pthread_mutex_lock(&v->all->lock);
-    is_full = v->is_full || (v->is_asked && v->n_in >= PIECE);
-    is_asked = v->is_asked;
-    pthread_mutex_unlock(&v->all->lock);
-    watch(v, is_full ? 0 : !is_asked && v->n_out > 0 ? EPOLLOUT : EPOLLIN);
+    pthread_mutex_lock(&c->all->lock);
+    is_full = c->is_full || (c->is_asked && c->n_in >= PIECE);
+    is_asked = c->is_asked;
+    pthread_mutex_unlock(&c->all->lock);
+    watch(c, is_full ? 0 : !is_asked && c->n_out > 0 ? EPOLLOUT : EPOLLIN);
 }
 
-void visitors_again(struct runtimes *all)
+void connections_serve_due(struct runtimes *all)
 {
-    visitor *v;
+    runtime_connection *c;
 
     for (;;) {
         pthread_mutex_lock(&all->lock);
-        v = all->again;
-        if (v) {
-            all->again = v->next_again;
-            v->is_due = 0;
+        c = all->again;
+        if (c) {
+            all->again = c->next_again;
+            c->is_due = 0;
         }
         pthread_mutex_unlock(&all->lock);
-        if (!v)
+        if (!c)
             return;
-        visitor_come(v);
+        connection_serve(c);
     }
 }

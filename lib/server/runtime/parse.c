@@ -12,7 +12,7 @@ static const char *find(const char *text, const char *end, const char *mark, siz
     return text && (size_t)(end - text) >= len ? text : NULL;
 }
 
-size_t runtime_head_size(const char *text, size_t len)
+size_t runtime_headers_size(const char *text, size_t len)
 {
     const char *end = find(text, text + len, "\r\n\r\n", 4);
 
@@ -73,7 +73,7 @@ static int read_number(li_slice text, int base, uint64_t *number)
 }
 
 /* What the headers say of the body and of the connection. */
-static int read_framing(runtime_head *head)
+static int read_framing(runtime_headers *head)
 {
     int n_lengths = 0;
     size_t i;
@@ -99,13 +99,13 @@ static int read_framing(runtime_head *head)
     return n_lengths > 1 ? -1 : 0;
 }
 
-int runtime_head_read(const char *text, size_t size, runtime_head *head)
+int runtime_headers_read(const char *text, size_t size, runtime_headers *head)
 {
     const char *end = find(text, text + size, "\r\n", 2);
     const char *first = memchr(text, ' ', (size_t)(end - text));
     const char *second = first ? memchr(first + 1, ' ', (size_t)(end - first - 1)) : NULL;
 
-    memset(head, 0, offsetof(runtime_head, headers));
+    memset(head, 0, offsetof(runtime_headers, headers));
     head->length = 0;
     head->is_chunked = head->is_last = head->wants_continue = 0;
     if (!second || end - second != 9 || memcmp(second + 1, "HTTP/1.", 7) != 0 || memchr(text, '\0', size))

@@ -76,7 +76,7 @@ static void port_free(runtime_port *port)
     pthread_mutex_lock(&all->lock);
     all->ports[port->number] = NULL;
     all->n_ports--;
-    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, port->fd, NULL); /* a child that has not come to its program yet keeps it open */
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, port->fd, NULL); /* a child that has not come to its process yet keeps it open */
     close(port->fd);
     pthread_mutex_unlock(&all->lock);
     li_runtime_release(port->runtime);
@@ -102,7 +102,7 @@ static int take_in(struct runtimes *all, uint32_t number)
     if (fd < 0)
         return 0;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    visitor_new(all, runtime, fd);
+    connection_new(all, runtime, fd);
     return 1;
 }
 
@@ -114,7 +114,7 @@ static void serve_daemon(struct runtimes *all)
 
     all->is_with_daemon = 1;
     for (i = 0; i < TURNS && atomic_exchange(&all->is_daemon_due, 0); i++)
-        if (http_turn(all->host))
+        if (http_run_once(all->server))
             all->is_daemon_due = 1;
     all->is_with_daemon = 0;
 }
@@ -128,7 +128,7 @@ static void serve_runtimes(struct runtimes *all, int timeout)
 
     for (i = 0; i < n; i++)
         if (events[i].data.u64 >= NO_ADDRESS)
-            visitor_come(events[i].data.ptr);
+            connection_serve(events[i].data.ptr);
     for (i = 0; i < n; i++) {
         eventfd_t count;
 
@@ -139,7 +139,7 @@ static void serve_runtimes(struct runtimes *all, int timeout)
         if (events[i].data.u64 == DAEMON)
             all->is_daemon_due = 1;
     }
-    visitors_again(all);
+    connections_serve_due(all);
 }
 
 static int is_set(struct runtimes *all, const int *flag)
@@ -199,7 +199,7 @@ void runtimes_come_back(struct runtimes *all)
 
 /* ---- its life */
 
-int runtimes_start(host *h)
+int runtimes_start(server *h)
 {
     struct runtimes *all = calloc(1, sizeof *all);
     struct epoll_event wake = { .events = EPOLLIN, .data.u64 = N_PORTS };
@@ -208,9 +208,9 @@ int runtimes_start(host *h)
         return -1;
     h->runtimes = all;
     h->is_joined = !h->is_one_loop && h->options.n_modules == 0;
-    all->host = h;
+    all->server = h;
     pthread_mutex_init(&all->lock, NULL);
-    all->max_visitors = h->options.max_programs * CONNECTIONS;
+    all->max_connections = h->options.max_processes * CONNECTIONS;
     /* Pages that nobody touches take no memory; calloc may clear what was in use before, and so touch all. */
     all->ports = mmap(NULL, N_PORTS * sizeof(runtime_port *), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
@@ -237,7 +237,7 @@ void runtimes_serve_daemon(struct runtimes *all)
         eventfd_write(all->wake_fd, 1);
 }
 
-void runtimes_stop(host *h)
+void runtimes_stop(server *h)
 {
     struct runtimes *all = h->runtimes;
     uint32_t i;
@@ -247,7 +247,7 @@ void runtimes_stop(host *h)
     pthread_mutex_unlock(&all->lock);
     eventfd_write(all->wake_fd, 1);
     pthread_join(all->thread, NULL);
-    visitors_free(all);
+    connections_free(all);
     for (i = 0; i < N_PORTS && all->n_ports > 0; i++)
         if (all->ports[i])
             port_free(all->ports[i]);
@@ -260,9 +260,9 @@ void runtimes_stop(host *h)
 
 /* ---- what the library asks for */
 
-static int32_t start(void *user, li_runtime *runtime, li_init *init, void **program)
+static int32_t start(void *user, li_runtime *runtime, li_init *init, void **process)
 {
-    host *h = user;
+    server *h = user;
     struct runtimes *all = h->runtimes;
     runtime_port *port = NULL;
     char address[32], why[128];
@@ -270,20 +270,20 @@ static int32_t start(void *user, li_runtime *runtime, li_init *init, void **prog
     int32_t verdict;
 
     pthread_mutex_lock(&all->lock);
-    is_full = all->n_ports >= h->options.max_programs;
+    is_full = all->n_ports >= h->options.max_processes;
     pthread_mutex_unlock(&all->lock);
     errno = EMFILE;
     if (!is_full)
         port = port_new(all, runtime, 0);
     if (!port) {
-        snprintf(why, sizeof why, "There is no place for another runtime: %s; --programs is %u", strerror(errno), h->options.max_programs);
+        snprintf(why, sizeof why, "There is no place for another runtime: %s; --programs is %u", strerror(errno), h->options.max_processes);
         li_init_fail(init, "Runtime.StartError", why);
         return LI_FAILED;
     }
     snprintf(address, sizeof address, "127.0.0.1:%u", port->number);
-    *program = port;
+    *process = port;
     is_aside = runtimes_step_aside(all);         /* its code may have to be unpacked first */
-    verdict = program_start(h, runtime, init, address, &port->program);
+    verdict = process_start(h, runtime, init, address, &port->process);
     if (is_aside)
         runtimes_come_back(all);
     if (verdict != LI_DONE)
@@ -291,25 +291,25 @@ static int32_t start(void *user, li_runtime *runtime, li_init *init, void **prog
     return verdict;
 }
 
-static void stop(void *user, void *program, int32_t reason)
+static void stop(void *user, void *process, int32_t reason)
 {
-    runtime_port *port = program;
+    runtime_port *port = process;
 
     (void)user;
-    program_stop(port->program, reason);
+    process_stop(port->process, reason);
     port_free(port);
 }
 
-static void drain(void *user, void *program)
+static void drain(void *user, void *process)
 {
     (void)user;
-    program_drain(((runtime_port *)program)->program);
+    process_drain(((runtime_port *)process)->process);
 }
 
 /* ---- attached ones */
 
 /* NAME=PORT: the function is there for who attaches to it, whether it has code or not. */
-static li_status attach(host *h, generation *g, const char *text, li_error *err)
+static li_status attach(server *h, generation *g, const char *text, li_error *err)
 {
     size_t len = strcspn(text, "=");
     uint16_t number = (uint16_t)strtoul(text + len + 1, NULL, 10);
@@ -347,19 +347,19 @@ static li_status attach(host *h, generation *g, const char *text, li_error *err)
     return LI_E_IO;
 }
 
-li_status runtimes_open(host *h, generation *g, li_error *err)
+li_status runtimes_open(server *h, generation *g, li_error *err)
 {
     li_runtimes_options options = LI_RUNTIMES_OPTIONS_INIT;
 
     options.start = start;
     options.stop = stop;
     options.drain = drain;
-    options.is_there = visitor_is_there;
+    options.is_there = connection_is_open;
     options.user = h;
     return li_runtimes_new(g->engine, &options, &g->runtimes, err);
 }
 
-li_status runtimes_attach(host *h, generation *g, li_error *err)
+li_status runtimes_attach(server *h, generation *g, li_error *err)
 {
     li_status status = LI_OK;
     int i;

@@ -1,4 +1,4 @@
-/* process.c - programs that run functions: started for a runtime, heard, ended. */
+/* process.c - processes that run functions: started for a runtime, heard, ended. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,15 +9,15 @@
 
 enum { GRACE_MS = 300 }; /* to end in good order (INV-334) */
 
-typedef struct program {
+typedef struct runtime_process {
     li_runtime *runtime;         /* retained */
     li_process *process;
-    program_code code;
+    process_code code;
     int wants_advice;            /* it runs Node, and none was given yet */
     _Atomic int n_users;         /* whoever will say stop, and the process */
-} program;
+} runtime_process;
 
-void program_forget(program_code *code)
+void process_close_code(process_code *code)
 {
     int i;
 
@@ -26,20 +26,20 @@ void program_forget(program_code *code)
         li_api_code_close(code->layers[i]);
 }
 
-static void release(program *p)
+static void release(runtime_process *p)
 {
     if (atomic_fetch_sub(&p->n_users, 1) > 1)
         return;
     li_process_free(p->process);
     li_runtime_release(p->runtime);
-    program_forget(&p->code);
+    process_close_code(&p->code);
     free(p);
 }
 
 /* AWS's clients send texts of several lines with carriage returns between them, which are ends of lines in the service's log. */
 static void on_output(void *user, const char *text, size_t len)
 {
-    program *p = user;
+    runtime_process *p = user;
     const char *advice = p->wants_advice ? command_advice(text, len) : NULL;
     char *lines = memchr(text, '\r', len) ? malloc(len) : NULL;
     size_t i, n = 0;
@@ -57,14 +57,14 @@ static void on_output(void *user, const char *text, size_t len)
     }
 }
 
-static void tell_memory(const program *p)
+static void tell_memory(const runtime_process *p)
 {
     li_runtime_set_memory_used(p->runtime, li_process_get_memory(p->process));
 }
 
 static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
 {
-    program *p = user;
+    runtime_process *p = user;
 
     if (is_out_of_memory && p->process)
         tell_memory(p);
@@ -80,7 +80,7 @@ static int32_t refuse(li_init *init, const char *why)
     return LI_FAILED;
 }
 
-li_processes *programs_watch(host *h, li_error *err)
+li_processes *processes_get(server *h, li_error *err)
 {
     pthread_mutex_lock(&h->lock);
     if (!h->processes)
@@ -89,7 +89,7 @@ li_processes *programs_watch(host *h, li_error *err)
     return h->processes;
 }
 
-static li_status open_code(host *h, const char *sha256, li_api_code **code, li_error *err)
+static li_status open_code(server *h, const char *sha256, li_api_code **code, li_error *err)
 {
     generation *g = generation_take(h);
     li_status status;
@@ -100,9 +100,9 @@ static li_status open_code(host *h, const char *sha256, li_api_code **code, li_e
 }
 
 /* The folder with all code goes with this process, also when that is killed. */
-static void clean(host *h, const char *folder)
+static void clean(server *h, const char *folder)
 {
-    char all[PROGRAM_TEXT];
+    char all[PATH_TEXT];
     int is_new;
 
     snprintf(all, sizeof all, "%.*s", (int)(strrchr(folder, '/') - folder), folder);
@@ -114,7 +114,7 @@ static void clean(host *h, const char *folder)
         li_processes_clean(h->processes, all, NULL);
 }
 
-li_process_options program_options(const program_of *of, const program_command *command, char **variables)
+li_process_options process_options(const process_spec *of, const process_command *command, char **variables)
 {
     li_process_options options = LI_PROCESS_OPTIONS_INIT;
 
@@ -125,13 +125,13 @@ li_process_options program_options(const program_of *of, const program_command *
     return options;
 }
 
-static int32_t run(host *h, program *p, const program_of *of, li_init *init)
+static int32_t run(server *h, runtime_process *p, const process_spec *of, li_init *init)
 {
     li_process_options options;
     li_error err = LI_ERROR_INIT;
-    li_processes *processes = programs_watch(h, &err);
-    program_command command;
-    char why[PROGRAM_TEXT], **variables;
+    li_processes *processes = processes_get(h, &err);
+    process_command command;
+    char why[PATH_TEXT], **variables;
     li_status status = LI_E_NOMEM;
 
     if (!processes)
@@ -139,7 +139,7 @@ static int32_t run(host *h, program *p, const program_of *of, li_init *init)
     if (command_make(of, &command, why, sizeof why) != 0)
         return refuse(init, why);
     variables = variables_make(of);
-    options = program_options(of, &command, variables);
+    options = process_options(of, &command, variables);
     p->wants_advice = strncmp(of->runtime, "nodejs", 6) == 0;
     options.on_output = on_output;
     options.on_end = on_end;
@@ -161,7 +161,7 @@ static const char *text_of(const cJSON *attributes, const char *name)
 }
 
 /* Those of AWS and of other accounts are not here: the log says so, and the function may do without. */
-static void open_layers(host *h, program_code *code, program_of *of, li_runtime *log)
+static void open_layers(server *h, process_code *code, process_spec *of, li_runtime *log)
 {
     li_error err = LI_ERROR_INIT;
     const template_code *named;
@@ -183,11 +183,11 @@ static void open_layers(host *h, program_code *code, program_of *of, li_runtime 
     }
 }
 
-const char *program_find(host *h, program_of *of, program_code *code, li_runtime *log, li_error *err)
+const char *process_find_code(server *h, process_spec *of, process_code *code, li_runtime *log, li_error *err)
 {
     const template_code *named = template_find_code(h, text_of(of->attributes, "CodeSha256"));
 
-    of->host = h;
+    of->server = h;
     of->runtime = text_of(of->attributes, "Runtime");
     of->handler = text_of(of->attributes, "Handler");
     if (!h->options.allow_code && !named)
@@ -199,7 +199,7 @@ const char *program_find(host *h, program_of *of, program_code *code, li_runtime
     if (!(named && named->folder[0]) && open_code(h, text_of(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
         return err->text;
     of->folder = named && named->folder[0] ? named->folder : li_api_code_get_path(code->code);
-    if (code->code && programs_watch(h, err))
+    if (code->code && processes_get(h, err))
         clean(h, of->folder);
     of->packages = named ? named->packages : "";
     of->is_of_template = named != NULL;
@@ -207,10 +207,10 @@ const char *program_find(host *h, program_of *of, program_code *code, li_runtime
     return NULL;
 }
 
-static int32_t start(host *h, li_runtime *runtime, li_init *init, const char *address, const cJSON *attributes, program **out)
+static int32_t start(server *h, li_runtime *runtime, li_init *init, const char *address, const cJSON *attributes, runtime_process **out)
 {
-    program_of of = { .attributes = attributes, .address = address };
-    program *p = calloc(1, sizeof *p);
+    process_spec of = { .attributes = attributes, .address = address };
+    runtime_process *p = calloc(1, sizeof *p);
     li_error err = LI_ERROR_INIT;
     const char *why;
 
@@ -221,7 +221,7 @@ static int32_t start(host *h, li_runtime *runtime, li_init *init, const char *ad
     of.initialization = li_init_get_initialization_type(init);
     li_runtime_retain(runtime);
     p->runtime = runtime;
-    why = program_find(h, &of, &p->code, runtime, &err);
+    why = process_find_code(h, &of, &p->code, runtime, &err);
     p->n_users = 2;
     if (why)
         refuse(init, why);
@@ -234,12 +234,12 @@ static int32_t start(host *h, li_runtime *runtime, li_init *init, const char *ad
     return LI_FAILED;
 }
 
-int32_t program_start(host *h, li_runtime *runtime, li_init *init, const char *address, void **out)
+int32_t process_start(server *h, li_runtime *runtime, li_init *init, const char *address, void **out)
 {
     size_t len;
     const char *json = li_init_get_attributes(init, &len);
     cJSON *attributes = cJSON_ParseWithLength(json, len);
-    program *started = NULL;
+    runtime_process *started = NULL;
     int32_t verdict = start(h, runtime, init, address, attributes, &started);
 
     cJSON_Delete(attributes);
@@ -249,21 +249,21 @@ int32_t program_start(host *h, li_runtime *runtime, li_init *init, const char *a
 
 /* ---- end */
 
-void program_stop(void *of, int32_t reason)
+void process_stop(void *of, int32_t reason)
 {
-    program *p = of;
+    runtime_process *p = of;
 
     li_process_end(p->process, reason == LI_RETIRE_SPINDOWN || reason == LI_RETIRE_UPDATED ? GRACE_MS : 0);
     release(p);
 }
 
-void program_drain(void *of)
+void process_drain(void *of)
 {
-    li_process_read(((program *)of)->process);
+    li_process_read(((runtime_process *)of)->process);
     tell_memory(of);
 }
 
-void programs_close(host *h)
+void processes_close(server *h)
 {
     workers_free(h);
     li_processes_free(h->processes);

@@ -1,4 +1,4 @@
-/* replay.c - histories tried on functions that run in programs: one is started apart from the engine, with replay.py or replay.mjs inside,
+/* replay.c - histories tried on functions that run in processes: one is started apart from the engine, with replay.py or replay.mjs inside,
  * and leaves in the file that is its standard input what the function has called. */
 #include <errno.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 enum { START_S = 30 };           /* to load its modules; then it has its own time */
 
 typedef struct replay {
-    host *h;
+    server *h;
     char *function, *history;
     size_t function_len, history_len;
     void (*done)(void *user, li_status status, const li_error *err);
@@ -21,13 +21,13 @@ typedef struct replay {
     generation *g;
     cJSON *attributes;
     char *answer;
-    char last[200];              /* what the program has printed last */
+    char last[200];              /* what the process has printed last */
     pthread_mutex_t lock;
     pthread_cond_t ended;
     int is_over;                 /* lock */
 } replay;
 
-/* ---- what the program does, told by the thread that watches */
+/* ---- what the process does, told by the thread that watches */
 
 static void on_output(void *user, const char *text, size_t len)
 {
@@ -107,18 +107,18 @@ static li_status read_answer(replay *r, int file, li_slice *answer, li_error *er
     return LI_E_INVALID;
 }
 
-static li_status start(replay *r, const program_of *of, int file, li_process **process, li_error *err)
+static li_status start(replay *r, const process_spec *of, int file, li_process **process, li_error *err)
 {
-    li_processes *processes = programs_watch(r->h, err);
+    li_processes *processes = processes_get(r->h, err);
     li_process_options options;
-    char **variables = processes ? variables_make(of) : NULL, why[PROGRAM_TEXT];
+    char **variables = processes ? variables_make(of) : NULL, why[PATH_TEXT];
     li_status status = LI_E_NOMEM;
-    program_command command;
+    process_command command;
 
     if (variables && command_make(of, &command, why, sizeof why) != 0) {
         status = fail(err, LI_E_NOTSUP, why);
     } else if (variables) {
-        options = program_options(of, &command, variables);
+        options = process_options(of, &command, variables);
         options.on_output = on_output;
         options.on_end = on_end;
         options.user = r;
@@ -133,9 +133,9 @@ static li_status start(replay *r, const program_of *of, int file, li_process **p
 static li_status run(void *user, li_slice event, li_slice *answer, li_error *err)
 {
     replay *r = user;
-    program_of of = { .attributes = r->attributes, .address = "", .initialization = "on-demand", .is_replay = 1 };
+    process_spec of = { .attributes = r->attributes, .address = "", .initialization = "on-demand", .is_replay = 1 };
     int file = memfd_create("replay", MFD_CLOEXEC);
-    program_code code = { NULL, { NULL } };
+    process_code code = { NULL, { NULL } };
     li_process *process = NULL;
     unsigned seconds;
     li_status status;
@@ -146,7 +146,7 @@ static li_status run(void *user, li_slice event, li_slice *answer, li_error *err
     status = li_function_describe(r->g->engine, r->function, r->function_len, NULL, 0, &of.info, err);
     if (status == LI_OK && (file < 0 || pwrite(file, event.ptr, event.len, 0) != (ssize_t)event.len))
         status = fail(err, LI_E_IO, strerror(errno));
-    if (status == LI_OK && (why = program_find(r->h, &of, &code, NULL, err)) != NULL)
+    if (status == LI_OK && (why = process_find_code(r->h, &of, &code, NULL, err)) != NULL)
         status = why == err->text ? LI_E_INVALID : fail(err, LI_E_NOTSUP, why);
     if (status == LI_OK)
         status = start(r, &of, file, &process, err);
@@ -158,13 +158,13 @@ static li_status run(void *user, li_slice event, li_slice *answer, li_error *err
             snprintf(r->last, sizeof r->last, "it has not ended within %u seconds", seconds);
         status = read_answer(r, file, answer, err);
     }
-    program_forget(&code);
+    process_close_code(&code);
     if (file >= 0)
         close(file);
     return status;
 }
 
-/* ---- a thread for each, and one program at a time: others wait, and are as many as their clients have connections */
+/* ---- a thread for each, and one process at a time: others wait, and are as many as their clients have connections */
 
 static void *work(void *user)
 {
@@ -192,7 +192,7 @@ void replay_begin(void *user, li_slice function, li_slice history, void (*done)(
 {
     replay *r = calloc(1, sizeof *r + function.len + history.len);
     li_error err = LI_ERROR_INIT;
-    host *h = user;
+    server *h = user;
     pthread_t thread;
 
     if (r) {

@@ -19,17 +19,17 @@ enum { N_PORTS = 65536 };
 typedef struct runtime_port {
     struct runtimes *all;
     li_runtime *runtime;         /* retained, until the port is closed */
-    void *program;               /* that was told of the port; programs.c */
+    void *process;               /* that was told of the port; programs.c */
     int fd;
     uint16_t number;
 } runtime_port;
 
 /* A connection. Its thread has it, but for what both it and answers touch. */
-typedef struct visitor visitor;
-struct visitor {
+typedef struct runtime_connection runtime_connection;
+struct runtime_connection {
     struct runtimes *all;
-    visitor *next, **link;
-    visitor *next_again;
+    runtime_connection *next, **link;
+    runtime_connection *next_again;
     li_runtime *runtime;
     li_runtime_request *request; /* until it has ended */
     char *in;                    /* what came and was not taken yet; all->scratch while the thread looks at it */
@@ -49,7 +49,7 @@ struct visitor {
 };
 
 struct runtimes {
-    host *host;
+    server *server;
     pthread_t thread;
     _Atomic int is_daemon_due;   /* it has something to do, and the thread serves it */
     int daemon_fd;
@@ -59,9 +59,9 @@ struct runtimes {
     pthread_mutex_t lock;        /* of what follows, and of what answers and the thread both touch */
     runtime_port **ports;        /* by number */
     unsigned n_ports;
-    visitor *visitors;           /* connections; the thread's */
-    unsigned n_visitors, max_visitors;
-    visitor *again;              /* those that the thread has to look at once more */
+    runtime_connection *connections;           /* connections; the thread's */
+    unsigned n_connections, max_connections;
+    runtime_connection *again;              /* those that the thread has to look at once more */
     char scratch[4096];          /* the thread's: most requests come whole, and need no block of their own */
     int is_over;
     int has_deputy;
@@ -69,45 +69,45 @@ struct runtimes {
 
 /* ---- runtimes.c */
 
-int runtimes_start(host *h);                                   /* 0; -1: said on stderr */
+int runtimes_start(server *h);                                   /* 0; -1: said on stderr */
 void runtimes_join(struct runtimes *all, int daemon_fd);       /* the daemon is served, too, when this is readable */
 void runtimes_serve_daemon(struct runtimes *all);              /* soon, by their thread */
 /* What a client asks for takes long: until runtimes_come_back another thread serves the runtimes, whose answers have to come in time. 0: there is
  * no need of it, or no thread. */
 int runtimes_step_aside(struct runtimes *all);
 void runtimes_come_back(struct runtimes *all);
-void runtimes_stop(host *h);                                   /* when all engines are gone */
-li_status runtimes_open(host *h, generation *g, li_error *err); /* of an engine */
+void runtimes_stop(server *h);                                   /* when all engines are gone */
+li_status runtimes_open(server *h, generation *g, li_error *err); /* of an engine */
 /* Those of --attach; after the template, which knows more of its functions. */
-li_status runtimes_attach(host *h, generation *g, li_error *err);
+li_status runtimes_attach(server *h, generation *g, li_error *err);
 
 /* ---- runtimes_http.c: connections, on the thread */
 
-void visitor_new(struct runtimes *all, li_runtime *runtime, int fd);     /* takes both */
-void visitor_come(visitor *v);                                 /* there is something to read, or room to write */
-void visitors_again(struct runtimes *all);
-void visitors_free(struct runtimes *all);
+void connection_new(struct runtimes *all, li_runtime *runtime, int fd);     /* takes both */
+void connection_serve(runtime_connection *c);                                 /* there is something to read, or room to write */
+void connections_serve_due(struct runtimes *all);
+void connections_free(struct runtimes *all);
 
 /* ---- runtimes_answer.c: callbacks of the library, from any thread */
 
-void visitor_take_answer(void *user, const li_api_response *response);
-void visitor_take_room(void *user);
-int32_t visitor_is_there(void *user, void *request);
+void connection_respond(void *user, const li_api_response *response);
+void connection_resume(void *user);
+int32_t connection_is_open(void *user, void *request);
 
 /* ---- runtimes_parse.c: heads and chunks, in place */
 
 enum { MAX_HEADERS_OF_RUNTIME = 64 };
-typedef struct runtime_head {
+typedef struct runtime_headers {
     li_api_request request;      /* its texts are the buffer's */
     li_api_header headers[MAX_HEADERS_OF_RUNTIME];
     uint64_t length;             /* of the body; of a chunked one 0 */
     int is_chunked, is_last;     /* is_last: the connection ends with the answer */
     int wants_continue;
-} runtime_head;
+} runtime_headers;
 
 /* The bytes of a head, up to its empty line and with it: 0: not all of it is here. */
-size_t runtime_head_size(const char *text, size_t len);
-int runtime_head_read(const char *text, size_t size, runtime_head *head);             /* -1: it is malformed */
+size_t runtime_headers_size(const char *text, size_t len);
+int runtime_headers_read(const char *text, size_t size, runtime_headers *head);             /* -1: it is malformed */
 size_t runtime_trailers_read(const char *text, size_t size, li_api_header *headers);  /* how many; SIZE_MAX: malformed */
 /* The line before a chunk: how long it is with its end; 0: not all of it is here; SIZE_MAX: malformed. */
 size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size);

@@ -1,4 +1,4 @@
-/* variables.c - the environment of a program that runs a function, as the service has it. */
+/* variables.c - the environment of a process that runs a function, as the service has it. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,35 +44,35 @@ static char **set(char **variables, const char *name, const char *value)
     return grown;
 }
 
-/* Folders to look in: two of each layer, the last one first, the function's own and one in it, and what the host has. */
-static char **set_folders(const program_of *of, char **variables, const char *name, const char *const in_layers[2], const char *own,
+/* Folders to look in: two of each layer, the last one first, the function's own and one in it, and what the server has. */
+static char **set_folders(const process_spec *of, char **variables, const char *name, const char *const in_layers[2], const char *own,
                           const char *standard)
 {
-    char text[(2 * MAX_LAYERS + 5) * PROGRAM_TEXT] = "";
+    char text[(2 * MAX_LAYERS + 5) * PATH_TEXT] = "";
     const char *ours = getenv(name);
     size_t len = 0;
     int i;
 
     if (of->packages[0] && name[0] != 'L' && strcmp(name, "PATH") != 0)
-        len += (size_t)snprintf(text, PROGRAM_TEXT, "%s:", of->packages);
+        len += (size_t)snprintf(text, PATH_TEXT, "%s:", of->packages);
 
     for (i = 2 * of->n_layers - 1; i >= 0; i--)
         if (in_layers[i % 2])
-            len += (size_t)snprintf(text + len, PROGRAM_TEXT, "%s/%s:", of->layers[i / 2], in_layers[i % 2]);
+            len += (size_t)snprintf(text + len, PATH_TEXT, "%s/%s:", of->layers[i / 2], in_layers[i % 2]);
     if (own)
-        len += (size_t)snprintf(text + len, 2 * PROGRAM_TEXT, "%s:%s%s:", of->folder, of->folder, own);
-    len += (size_t)snprintf(text + len, 2 * PROGRAM_TEXT - 1, "%.8000s", ours && ours[0] ? ours : standard);
+        len += (size_t)snprintf(text + len, 2 * PATH_TEXT, "%s:%s%s:", of->folder, of->folder, own);
+    len += (size_t)snprintf(text + len, 2 * PATH_TEXT - 1, "%.8000s", ours && ours[0] ? ours : standard);
     if (len > 0 && text[len - 1] == ':')
         text[len - 1] = '\0';
     return text[0] ? set(variables, name, text) : variables;
 }
 
 /* Where --endpoint says that a service is, as AWS's SDKs ask for it: AWS_ENDPOINT_URL_DYNAMODB. */
-static char **set_endpoints(const program_of *of, char **variables)
+static char **set_endpoints(const process_spec *of, char **variables)
 {
     static const char *const others[][2] = { { "events", "EVENTBRIDGE" }, { "states", "SFN" }, { "secretsmanager", "SECRETS_MANAGER" },
                                              { "logs", "CLOUDWATCH_LOGS" }, { "monitoring", "CLOUDWATCH" }, { "cognito-idp", "COGNITO_IDENTITY_PROVIDER" } };
-    const host_options *o = &of->host->options;
+    const server_options *o = &of->server->options;
     char name[100];
     size_t k;
     int i;
@@ -95,9 +95,9 @@ static char **set_endpoints(const program_of *of, char **variables)
 }
 
 /* Defaults that a function may change. */
-static char **set_defaults(const program_of *of, char **variables)
+static char **set_defaults(const process_spec *of, char **variables)
 {
-    char address[100], python[100], node[60], packages[PROGRAM_TEXT];
+    char address[100], python[100], node[60], packages[PATH_TEXT];
 
     command_find_packages(of, packages);
     snprintf(python, sizeof python, "python/lib/%.60s/site-packages", of->runtime);
@@ -114,14 +114,14 @@ static char **set_defaults(const program_of *of, char **variables)
         variables = set(variables, "AWS_SAM_LOCAL", "true");
         variables = set(variables, "PYTHONDONTWRITEBYTECODE", "1");      /* two changes within a second look alike in its cache */
     }
-    if (websocket_back_trust(of->host)) {
-        variables = set(variables, "AWS_CA_BUNDLE", websocket_back_trust(of->host));
-        variables = set(variables, "NODE_EXTRA_CA_CERTS", websocket_back_trust(of->host));
+    if (management_ca_bundle(of->server)) {
+        variables = set(variables, "AWS_CA_BUNDLE", management_ca_bundle(of->server));
+        variables = set(variables, "NODE_EXTRA_CA_CERTS", management_ca_bundle(of->server));
     }
-    listen_name(&of->host->options, of->host->options.address, of->host->options.port, address);
+    listen_name(&of->server->options, of->server->options.address, of->server->options.port, address);
     variables = set(variables, "AWS_ENDPOINT_URL_LAMBDA", address);      /* functions call each other here, */
     variables = set_endpoints(of, variables);
-    if (of->host->options.has_aws_credentials)
+    if (of->server->options.has_aws_credentials)
         return variables;
     return set(variables, "AWS_ENDPOINT_URL", address);  /* and nothing of AWS by accident */
 }
@@ -146,7 +146,7 @@ static char **set_own_folders(char **variables, const char *name, const char *ow
     return variables;
 }
 
-static char **set_given(const program_of *of, char **variables)
+static char **set_given(const process_spec *of, char **variables)
 {
     static const char folders[] = " PATH PYTHONPATH NODE_PATH LD_LIBRARY_PATH ";
     const cJSON *environment = cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment");
@@ -163,7 +163,7 @@ static char **set_given(const program_of *of, char **variables)
 }
 
 /* YYYY/MM/DD/[VERSION]32 digits (INV-424) */
-static void name_stream(const program_of *of, char *out, size_t size)
+static void name_stream(const process_spec *of, char *out, size_t size)
 {
     uint64_t word[2] = { 0, 0 };
     time_t now = time(NULL);
@@ -176,7 +176,7 @@ static void name_stream(const program_of *of, char *out, size_t size)
     snprintf(out, size, "%s/[%s]%016llx%016llx", date, of->info.version, (unsigned long long)word[0], (unsigned long long)word[1]);
 }
 
-static char **set_log(const program_of *of, char **variables)
+static char **set_log(const process_spec *of, char **variables)
 {
     const cJSON *config = cJSON_GetObjectItemCaseSensitive(of->attributes, "LoggingConfig");
     const char *group = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(config, "LogGroup"));
@@ -193,12 +193,12 @@ static char **set_log(const program_of *of, char **variables)
     return level[0] ? set(variables, "AWS_LAMBDA_LOG_LEVEL", level) : variables;
 }
 
-/* The keys open this host alone: those of whoever runs it stay with him, unless he says otherwise. */
-static char **set_keys(const program_of *of, char **variables)
+/* The keys open this server alone: those of whoever runs it stay with him, unless he says otherwise. */
+static char **set_keys(const process_spec *of, char **variables)
 {
     static const char *const names[] = { "AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN", "AWS_SECRET_ACCESS_KEY" };
     static const char *const files[] = { "HOME", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE" };
-    int is_real = of->host->options.has_aws_credentials;
+    int is_real = of->server->options.has_aws_credentials;
     size_t i;
 
     for (i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -213,9 +213,9 @@ static char **set_keys(const program_of *of, char **variables)
 }
 
 /* What a function cannot change (INV-420). */
-static char **set_reserved(const program_of *of, char **variables)
+static char **set_reserved(const process_spec *of, char **variables)
 {
-    const char *region = of->host->options.region;
+    const char *region = of->server->options.region;
     char text[100];
 
     variables = set(variables, "_HANDLER", of->handler);
@@ -237,7 +237,7 @@ static char **set_reserved(const program_of *of, char **variables)
     return set_log(of, variables);
 }
 
-char **variables_make(const program_of *of)
+char **variables_make(const process_spec *of)
 {
     return set_reserved(of, set_given(of, set_defaults(of, calloc(1, sizeof(char *)))));
 }

@@ -41,17 +41,17 @@ static void end(void *environment, void *user, int32_t reason)
 /* ---- which */
 
 typedef struct search {
-    host *h;
+    server *h;
     li_engine *engine;
     const char *file;
     li_status status;
     li_error *err;
 } search;
 
-static worker_kind *find(host *h, const char *file, const char *symbol, li_error *err)
+static worker_kind *find(server *h, const char *file, const char *symbol, li_error *err)
 {
     const char *const arguments[] = { "/proc/self/exe", "--worker", file, symbol, NULL };
-    li_processes *processes = programs_watch(h, err);
+    li_processes *processes = processes_get(h, err);
     worker_kind *kind = h->worker_kinds;
 
     while (kind && (strcmp(kind->symbol, symbol) != 0 || strcmp(kind->file, file) != 0))
@@ -70,7 +70,7 @@ static worker_kind *find(host *h, const char *file, const char *symbol, li_error
     return kind;
 }
 
-static int is_known(const host *h, const char *symbol, const char *file)
+static int is_known(const server *h, const char *symbol, const char *file)
 {
     const worker_kind *kind = h->worker_kinds;
 
@@ -92,7 +92,7 @@ static void take(void *user, const li_function_info *info)
     s->status = kind ? li_handler_register(s->engine, symbol, LI_Z, handle, init, end, kind) : LI_E_NOMEM;
 }
 
-li_status workers_take(host *h, li_engine *engine, const char *file, li_error *err)
+li_status workers_take(server *h, li_engine *engine, const char *file, li_error *err)
 {
     search s = { h, engine, file, LI_OK, err };
 
@@ -100,7 +100,7 @@ li_status workers_take(host *h, li_engine *engine, const char *file, li_error *e
     return s.status;
 }
 
-void workers_free(host *h)
+void workers_free(server *h)
 {
     worker_kind *kind;
 

@@ -95,10 +95,10 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
 /* ---- messages, and the end */
 
 /* RouteSelectionExpression of the API, as the template has it; the loop alone changes that. */
-static void find_expression(const host *h, const char *api, char out[300])
+static void find_expression(const server *h, const char *api, char out[300])
 {
     const li_template_call *call;
-    call_place at = { 0, 0 };
+    call_cursor at = { 0, 0 };
 
     strcpy(out, "$request.body.action");
     while ((call = template_next(&h->project, &at)) != NULL) {
@@ -119,7 +119,7 @@ static void choose_route(const websocket *w, const char *text, size_t len, char 
     const cJSON *at = body;
     const char *found;
 
-    find_expression(w->all->host, w->api, expression);
+    find_expression(w->all->server, w->api, expression);
     rest += strspn(rest, "${");
     rest[strcspn(rest, "}")] = '\0';
     if (strncmp(rest, "request.body.", 13) != 0)
@@ -166,7 +166,7 @@ static void answered(void *user, const li_trigger_answer *a)
     g->n_requests--;
 }
 
-static li_status begin(const deed *d, asked *one)
+static li_status begin(const client_event *d, asked *one)
 {
     static const char headers[] = "{\"Host\":\"%s\",\"x-api-key\":\"\",\"X-Forwarded-For\":\"\",\"x-restapi\":\"\"}";
     li_member m[COMMON + 4];
@@ -190,11 +190,11 @@ static li_status begin(const deed *d, asked *one)
     return li_trigger_occur_with(one->generation->engine, "apigw-ws", LI_Z, m, COMMON + 4, answered, one, NULL, NULL);
 }
 
-void event_of_deed(deed *d)
+void event_deliver(client_event *d)
 {
     static const li_trigger_answer failed = { .size = sizeof failed, .n_matched = 1 };
     asked *one = calloc(1, sizeof *one);
-    host *h = d->socket->all->host;
+    server *h = d->socket->all->server;
 
     if (one) {
         one->socket = d->socket;

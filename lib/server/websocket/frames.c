@@ -15,12 +15,12 @@ enum {
     ENDS_WITHIN_S = 5            /* a client that does not close when it is told to */
 };
 
-uint64_t sockets_now(const sockets *all)
+uint64_t websockets_now(const websockets *all)
 {
     struct timespec t;
 
-    if (all->host->clock)
-        return li_clock_wall_ms(all->host->clock);
+    if (all->server->clock)
+        return li_clock_wall_ms(all->server->clock);
     clock_gettime(CLOCK_REALTIME, &t);
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
@@ -29,7 +29,7 @@ uint64_t sockets_now(const sockets *all)
 
 static int may_read(const websocket *w)
 {
-    return !w->all->host->is_ending && w->n_running < MOST_RUNNING && wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
+    return !w->all->server->shutdown_phase && w->n_running < MOST_RUNNING && wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
 }
 
 static ssize_t take_bytes(wslay_event_context_ptr link, uint8_t *out, size_t len, int flags, void *user)
@@ -82,13 +82,13 @@ static void begin_frame(wslay_event_context_ptr link, const struct wslay_event_o
         close_link(user, WSLAY_CODE_MESSAGE_TOO_BIG, "A frame has up to 32 KB");
 }
 
-static void add_deed(websocket *w, int is_end, const uint8_t *text, size_t len)
+static void add_event(websocket *w, int is_end, const uint8_t *text, size_t len)
 {
-    deed *d = malloc(sizeof *d + len);
+    client_event *d = malloc(sizeof *d + len);
 
     if (!d)
         return;
-    *d = (deed){ .socket = w, .is_end = is_end, .len = len };
+    *d = (client_event){ .socket = w, .is_end = is_end, .len = len };
     if (len > 0)
         memcpy(d->text, text, len);
     *w->all->last = d;
@@ -101,9 +101,9 @@ static void take_message(wslay_event_context_ptr link, const struct wslay_event_
     websocket *w = user;
 
     (void)link;
-    w->about.active_ms = sockets_now(w->all);
+    w->about.active_ms = websockets_now(w->all);
     if (message->opcode == WSLAY_TEXT_FRAME && w->code == 0)
-        add_deed(w, 0, message->msg, message->msg_length);
+        add_event(w, 0, message->msg, message->msg_length);
     else if (message->opcode == WSLAY_BINARY_FRAME)      /* as API Gateway does: it takes texts only */
         close_link(w, WSLAY_CODE_UNSUPPORTED_DATA, "Binary messages are not supported");
     else if (message->opcode == WSLAY_CONNECTION_CLOSE && w->code == 0) {
@@ -143,7 +143,7 @@ li_status link_send(websocket *w, const char *text, size_t len)
         return LI_E_FULL;
     if (wslay_event_queue_msg(w->link, &message) != 0)
         return LI_E_NOMEM;
-    w->about.active_ms = sockets_now(w->all);
+    w->about.active_ms = websockets_now(w->all);
     link_watch(w);
     return LI_OK;
 }
@@ -205,18 +205,18 @@ static void finish(websocket *w)
     if (w->handle) {
         epoll_ctl(w->all->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL);
         MHD_upgrade_action(w->handle, MHD_UPGRADE_ACTION_CLOSE);
-        http_wake(w->all->host);
+        http_wake(w->all->server);
         w->handle = NULL;
         w->fd = -1;
     }
     if (w->is_connected) {
         w->is_connected = 0;
         w->code = w->code ? w->code : w->link ? wslay_event_get_status_code_sent(w->link) : WSLAY_CODE_ABNORMAL_CLOSURE;
-        add_deed(w, 1, NULL, 0);
+        add_event(w, 1, NULL, 0);
     }
     if (w->n_running > 0)
         return;
-    w->all->places[w->place] = NULL;
+    w->all->slots[w->slot] = NULL;
     w->all->n_taken--;
     if (w->link)
         wslay_event_context_free(w->link);
@@ -224,33 +224,33 @@ static void finish(websocket *w)
     free(w);
 }
 
-static void look_at_all(sockets *all)
+static void look_at_all(websockets *all)
 {
-    uint64_t now_ms = sockets_now(all);
+    uint64_t now_ms = websockets_now(all);
     time_t now = time(NULL);
     unsigned i;
 
-    all->looked_at = all->host->looked_at;
-    for (i = 0; i < all->n_places; i++)
-        if (all->places[i]) {
-            look_at_time(all->places[i], now_ms, now);
-            if (all->host->is_ending >= ENDS_SOCKETS && all->places[i]->state == SOCKET_OPEN) {
-                link_close(all->places[i], WSLAY_CODE_GOING_AWAY, "The host ends");
-                all->places[i]->state = SOCKET_OVER;
+    all->looked_at = all->server->looked_at;
+    for (i = 0; i < all->n_slots; i++)
+        if (all->slots[i]) {
+            look_at_time(all->slots[i], now_ms, now);
+            if (all->server->shutdown_phase >= SHUTDOWN_WEBSOCKETS && all->slots[i]->state == SOCKET_OPEN) {
+                link_close(all->slots[i], WSLAY_CODE_GOING_AWAY, "The host ends");
+                all->slots[i]->state = SOCKET_OVER;
             }
-            if (all->places[i]->state == SOCKET_OVER)
-                finish(all->places[i]);
+            if (all->slots[i]->state == SOCKET_OVER)
+                finish(all->slots[i]);
         }
 }
 
-void websockets_work(host *h, int is_readable)
+void websockets_work(server *h, int is_readable)
 {
     struct epoll_event events[64];
-    sockets *all = h->sockets;
-    deed *d, *next;
+    websockets *all = h->websockets;
+    client_event *d, *next;
     int n, i;
 
-    if (!all || all->n_taken == 0 || (!is_readable && !h->is_ending && all->looked_at == h->looked_at))
+    if (!all || all->n_taken == 0 || (!is_readable && !h->shutdown_phase && all->looked_at == h->looked_at))
         return;
     n = epoll_wait(all->epoll_fd, events, 64, 0);
     pthread_mutex_lock(&all->lock);
@@ -261,14 +261,14 @@ void websockets_work(host *h, int is_readable)
         if (w->state == SOCKET_OVER)
             finish(w);
     }
-    if (h->is_ending || all->looked_at != h->looked_at)
+    if (h->shutdown_phase || all->looked_at != h->looked_at)
         look_at_all(all);
-    d = all->deeds;
-    all->deeds = NULL;
-    all->last = &all->deeds;
+    d = all->events;
+    all->events = NULL;
+    all->last = &all->events;
     pthread_mutex_unlock(&all->lock);
     for (; d; d = next) {
         next = d->next;
-        event_of_deed(d);
+        event_deliver(d);
     }
 }

@@ -15,27 +15,27 @@
 
 #include "server/websocket/websocket.h"
 
-static const char DOOR[] = "/_aws/execute-api/";
+static const char API_PREFIX[] = "/_aws/execute-api/";
 
 const char *websocket_missing(void)
 {
     return NULL;
 }
 
-int websockets_open(host *h)
+int websockets_open(server *h)
 {
-    sockets *all = calloc(1, sizeof *all);
+    websockets *all = calloc(1, sizeof *all);
 
-    if (!all || (all->places = calloc((size_t)h->n_places, sizeof(websocket *))) == NULL) {
+    if (!all || (all->slots = calloc((size_t)h->max_peers, sizeof(websocket *))) == NULL) {
         free(all);
         return -1;
     }
-    all->host = h;
-    all->n_places = (unsigned)h->n_places;
-    all->last = &all->deeds;
+    all->server = h;
+    all->n_slots = (unsigned)h->max_peers;
+    all->last = &all->events;
     all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     pthread_mutex_init(&all->lock, NULL);
-    h->sockets = all;
+    h->websockets = all;
     return 0;
 }
 
@@ -58,9 +58,9 @@ static int has_word(const char *list, const char *word)
     return 0;
 }
 
-int websocket_is_asked(const request *r)
+int websocket_is_requested(const request *r)
 {
-    return r->host->sockets && strncmp(r->target, DOOR, sizeof DOOR - 1) == 0 && has_word(header(r, "Upgrade"), "websocket");
+    return r->server->websockets && strncmp(r->target, API_PREFIX, sizeof API_PREFIX - 1) == 0 && has_word(header(r, "Upgrade"), "websocket");
 }
 
 static const char *find_fault(const request *r, const char *method)
@@ -80,7 +80,7 @@ static void find_kind(void *user, const li_trigger_info *info)
 /* ---- the place of a client */
 
 /* As API Gateway has them: 11 bytes in base64, which stand in paths. The last four are the place, by the first four. */
-void socket_name(char id[20], uint32_t place)
+void socket_name(char id[20], uint32_t slot)
 {
     uint8_t bytes[11];
     char *c;
@@ -88,7 +88,7 @@ void socket_name(char id[20], uint32_t place)
 
     while (getrandom(bytes, 7, 0) != 7) {
     }
-    memcpy(bytes + 7, &place, sizeof place);
+    memcpy(bytes + 7, &slot, sizeof slot);
     for (i = 0; i < 4; i++)
         bytes[7 + i] ^= bytes[i];
     base64_encode_raw(id, sizeof bytes, bytes);
@@ -97,20 +97,20 @@ void socket_name(char id[20], uint32_t place)
         *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
 }
 
-static int take_place(sockets *all, websocket *w)
+static int take_slot(websockets *all, websocket *w)
 {
     unsigned i, at = 0;
     int is_found = 0;
 
     pthread_mutex_lock(&all->lock);
-    for (i = 0; i < all->n_places && !is_found; i++) {
-        at = (all->next + i) % all->n_places;
-        is_found = !all->places[at];
+    for (i = 0; i < all->n_slots && !is_found; i++) {
+        at = (all->next + i) % all->n_slots;
+        is_found = !all->slots[at];
     }
     if (is_found) {
         socket_name(w->id, at);  /* its place is in its id */
-        w->place = at;
-        all->places[at] = w;
+        w->slot = at;
+        all->slots[at] = w;
         all->next = at + 1;
         all->n_taken++;
     }
@@ -118,12 +118,12 @@ static int take_place(sockets *all, websocket *w)
     return is_found ? 0 : -1;
 }
 
-static websocket *find_locked(const sockets *all, const char *id)
+static websocket *find_locked(const websockets *all, const char *id)
 {
     struct base64_decode_ctx ctx;
     uint8_t bytes[BASE64_DECODE_LENGTH(20)];
     size_t n = sizeof bytes;
-    uint32_t place;
+    uint32_t slot;
     int i;
 
     base64url_decode_init(&ctx);
@@ -131,8 +131,8 @@ static websocket *find_locked(const sockets *all, const char *id)
         return NULL;
     for (i = 0; i < 4; i++)
         bytes[7 + i] ^= bytes[i];
-    memcpy(&place, bytes + 7, sizeof place);
-    return place < all->n_places && all->places[place] && strcmp(all->places[place]->id, id) == 0 ? all->places[place] : NULL;
+    memcpy(&slot, bytes + 7, sizeof slot);
+    return slot < all->n_slots && all->slots[slot] && strcmp(all->slots[slot]->id, id) == 0 ? all->slots[slot] : NULL;
 }
 
 /* RFC 6455, 4.2.2 */
@@ -157,8 +157,8 @@ static void write_accept(const request *r, char out[ACCEPT + 1])
 
 static websocket *make_socket(request *r)
 {
-    sockets *all = r->host->sockets;
-    const char *name = r->target + sizeof DOOR - 1;
+    websockets *all = r->server->websockets;
+    const char *name = r->target + sizeof API_PREFIX - 1;
     websocket *w = calloc(1, sizeof *w);
     char address[100];
 
@@ -168,26 +168,26 @@ static websocket *make_socket(request *r)
     w->asked = r;
     w->fd = -1;
     write_accept(r, w->accept);
-    w->about.connected_ms = w->about.active_ms = sockets_now(all);
+    w->about.connected_ms = w->about.active_ms = websockets_now(all);
     snprintf(w->about.source_ip, sizeof w->about.source_ip, "%s", r->peer->address);
     snprintf(w->about.user_agent, sizeof w->about.user_agent, "%s", header(r, "User-Agent"));
     snprintf(w->api, sizeof w->api, "%.*s", (int)strcspn(name, "/?"), name);
-    if (r->peer->door && websocket_back_domain(r->host))
-        snprintf(address, sizeof address, "https://%s", websocket_back_domain(r->host));
-    else if (r->peer->door)
-        snprintf(address, sizeof address, "%s", r->peer->door->address);
+    if (r->peer->api_port && management_domain(r->server))
+        snprintf(address, sizeof address, "https://%s", management_domain(r->server));
+    else if (r->peer->api_port)
+        snprintf(address, sizeof address, "%s", r->peer->api_port->address);
     else
-        listen_name(&r->host->options, r->host->options.address, r->host->options.port, address);
+        listen_name(&r->server->options, r->server->options.address, r->server->options.port, address);
     snprintf(w->domain, sizeof w->domain, "%s", strstr(address, "//") + 2);
-    if (take_place(all, w) == 0)
+    if (take_slot(all, w) == 0)
         return w;
     free(w);
     return NULL;
 }
 
-int websockets_fd(const host *h)
+int websockets_fd(const server *h)
 {
-    return h->sockets && h->sockets->n_taken > 0 ? h->sockets->epoll_fd : -1;
+    return h->websockets && h->websockets->n_taken > 0 ? h->websockets->epoll_fd : -1;
 }
 
 void websocket_forget(websocket *w)
@@ -225,7 +225,7 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
     w->state = link_open(w) == 0 && (n_early == 0 || w->early) ? SOCKET_OPEN : SOCKET_OVER;
     link_watch(w);
     pthread_mutex_unlock(&w->all->lock);
-    eventfd_write(r->host->wake_fd, 1);  /* the loop did not wait for any, perhaps */
+    eventfd_write(r->server->wake_fd, 1);  /* the loop did not wait for any, perhaps */
 }
 
 static void let_in(websocket *w, const li_trigger_answer *a)
@@ -290,7 +290,7 @@ li_status websocket_connect(request *r, const li_api_request *given)
 
 li_status websocket_ask(void *user, int32_t what, const char *id, li_slice message, li_api_connection *found)
 {
-    sockets *all = ((host *)user)->sockets;
+    websockets *all = ((server *)user)->websockets;
     li_status status = LI_OK;
     websocket *w;
 

@@ -11,10 +11,10 @@
 
 enum { CLIENTS = 256, SILENT_S = 60, BODY_MAX = MESSAGE_MAX + 1, YEARS = 10 };       /* one byte more is kept: the API then says so */
 
-typedef struct back {
+typedef struct management {
     struct MHD_Daemon *daemon;
-    char domain[24], trust[40];
-} back;
+    char domain[24], ca_bundle[40];
+} management;
 
 /* ---- the certificate */
 
@@ -63,7 +63,7 @@ static int make_pair(gnutls_datum_t *cert, gnutls_datum_t *secret)
 }
 
 /* What functions trust: those whom this machine trusts, and us. The file is in memory, and goes with the process. */
-static void publish(back *b, const gnutls_datum_t *cert)
+static void publish(management *b, const gnutls_datum_t *cert)
 {
     static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem" };
     FILE *system = NULL;
@@ -77,7 +77,7 @@ static void publish(back *b, const gnutls_datum_t *cert)
     while (file && system && (n = fread(piece, 1, sizeof piece, system)) > 0)
         fwrite(piece, 1, n, file);
     if (file && fwrite(cert->data, 1, cert->size, file) == cert->size && fflush(file) == 0)
-        snprintf(b->trust, sizeof b->trust, "/proc/%d/fd/%d", (int)getpid(), fd);
+        snprintf(b->ca_bundle, sizeof b->ca_bundle, "/proc/%d/fd/%d", (int)getpid(), fd);
     if (system)
         fclose(system);
 }
@@ -128,16 +128,16 @@ static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const cha
 /* /@connections/ID, behind a stage or not. The name of the host counts, too: some names are those of functions. */
 static int is_served(const posted *p, struct MHD_Connection *connection)
 {
-    static const char place[] = "/@connections/";
+    static const char prefix[] = "/@connections/";
     const char *name = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host"), *path = p->target;
 
     if (!name || (strncmp(name, "127.0.0.1:", 10) != 0 && strncmp(name, "localhost:", 10) != 0))
         return 0;
     while (path[0] == '/' && path[1] == '/')
         path++;
-    if (path[0] == '/' && strncmp(path, place, sizeof place - 1) != 0)
+    if (path[0] == '/' && strncmp(path, prefix, sizeof prefix - 1) != 0)
         path += 1 + strcspn(path + 1, "/?");
-    return strncmp(path, place, sizeof place - 1) == 0;
+    return strncmp(path, prefix, sizeof prefix - 1) == 0;
 }
 
 /* Before li_api_handle returns: nothing here waits for a function. */
@@ -189,10 +189,10 @@ static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, cons
 
 /* ---- the daemon */
 
-void websocket_back_open(host *h)
+void management_open(server *h)
 {
     gnutls_datum_t cert = { NULL, 0 }, secret = { NULL, 0 };
-    back *b = h->back || MHD_is_feature_supported(MHD_FEATURE_TLS) != MHD_YES ? NULL : calloc(1, sizeof *b);
+    management *b = h->management || MHD_is_feature_supported(MHD_FEATURE_TLS) != MHD_YES ? NULL : calloc(1, sizeof *b);
     uint16_t port = 0;
     int fd;
 
@@ -206,7 +206,7 @@ void websocket_back_open(host *h)
     if (b->daemon) {
         snprintf(b->domain, sizeof b->domain, "127.0.0.1:%u", port);
         publish(b, &cert);
-        h->back = b;
+        h->management = b;
     } else {
         log_line(LI_LOG_WARN, "functions reach clients of WebSocket APIs by http:// only: there is no TLS for them");
         if (fd >= 0)
@@ -217,18 +217,18 @@ void websocket_back_open(host *h)
     gnutls_free(secret.data);
 }
 
-void websocket_back_close(host *h)
+void management_close(server *h)
 {
-    if (h->back)
-        MHD_stop_daemon(h->back->daemon);
+    if (h->management)
+        MHD_stop_daemon(h->management->daemon);
 }
 
-const char *websocket_back_domain(const host *h)
+const char *management_domain(const server *h)
 {
-    return h->back ? h->back->domain : NULL;
+    return h->management ? h->management->domain : NULL;
 }
 
-const char *websocket_back_trust(const host *h)
+const char *management_ca_bundle(const server *h)
 {
-    return h->back && h->back->trust[0] ? h->back->trust : NULL;
+    return h->management && h->management->ca_bundle[0] ? h->management->ca_bundle : NULL;
 }

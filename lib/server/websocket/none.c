@@ -1,4 +1,4 @@
-/* none.c - in place of websocket*.c where the host is built without what they need: WebSocket APIs are not served. */
+/* none.c - in place of websocket*.c where the server is built without what they need: WebSocket APIs are not served. */
 #include "server/http/http.h"
 
 const char *websocket_missing(void)
@@ -6,19 +6,19 @@ const char *websocket_missing(void)
     return "this lambdainvoked was built without libwslay, nettle or GnuTLS";
 }
 
-int websockets_open(host *h)
+int websockets_open(server *h)
 {
     (void)h;
     return 0;
 }
 
-int websockets_fd(const host *h)
+int websockets_fd(const server *h)
 {
     (void)h;
     return -1;
 }
 
-void websockets_work(host *h, int is_readable)
+void websockets_work(server *h, int is_readable)
 {
     (void)h, (void)is_readable;
 }
@@ -29,7 +29,7 @@ li_status websocket_ask(void *user, int32_t what, const char *id, li_slice messa
     return LI_E_NOT_FOUND;
 }
 
-int websocket_is_asked(const request *r)
+int websocket_is_requested(const request *r)
 {
     (void)r;
     return 0;
@@ -46,23 +46,23 @@ void websocket_forget(struct websocket *w)
     (void)w;
 }
 
-void websocket_back_open(host *h)
+void management_open(server *h)
 {
     (void)h;
 }
 
-void websocket_back_close(host *h)
+void management_close(server *h)
 {
     (void)h;
 }
 
-const char *websocket_back_domain(const host *h)
+const char *management_domain(const server *h)
 {
     (void)h;
     return NULL;
 }
 
-const char *websocket_back_trust(const host *h)
+const char *management_ca_bundle(const server *h)
 {
     (void)h;
     return NULL;

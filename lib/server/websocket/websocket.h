@@ -25,8 +25,8 @@ enum { SOCKET_ASKS,              /* $connect has not answered, or its answer is 
        SOCKET_OVER };            /* the loop takes it away */
 
 typedef struct websocket {
-    struct sockets *all;
-    unsigned place;              /* in all->places */
+    struct websockets *all;
+    unsigned slot;              /* in all->places */
     int state;
     int is_connected;            /* $connect let it in: $disconnect follows */
     int fd;
@@ -48,31 +48,31 @@ typedef struct websocket {
 } websocket;
 
 /* What a client did, for the loop: it makes events of it without the lock. */
-typedef struct deed {
-    struct deed *next;
+typedef struct client_event {
+    struct client_event *next;
     websocket *socket;
     int is_end;                  /* it has gone; else it sent a text */
     size_t len;
     char text[];
-} deed;
+} client_event;
 
-typedef struct sockets {
-    host *host;
+typedef struct websockets {
+    server *server;
     int epoll_fd;
     time_t looked_at;
     pthread_mutex_t lock;
-    websocket **places;          /* as many as connections; NULL: free */
-    unsigned n_places, next;
+    websocket **slots;          /* as many as connections; NULL: free */
+    unsigned n_slots, next;
     atomic_uint n_taken;         /* 0: the loop has nothing to look at */
-    deed *deeds, **last;
-} sockets;
+    client_event *events, **last;
+} websockets;
 
 /* ---- websocket.c */
-void socket_name(char id[20], uint32_t place);   /* an id that nobody can guess, and that has the place in it */
+void socket_name(char id[20], uint32_t slot);   /* an id that nobody can guess, and that has the place in it */
 
 /* ---- websocket_event.c: each begins an event, without the lock */
 li_status event_connect(websocket *w, const li_api_request *given, li_trigger_answered done, li_error *err);
-void event_of_deed(deed *d);     /* and frees it */
+void event_deliver(client_event *d);     /* and frees it */
 
 /* ---- websocket_link.c, with the lock */
 int link_open(websocket *w);                                     /* 0; -1: no memory */
@@ -80,6 +80,6 @@ li_status link_send(websocket *w, const char *text, size_t len); /* LI_E_FULL: i
 void link_close(websocket *w, unsigned code, const char *reason);
 void link_watch(websocket *w);                                   /* after something has changed */
 
-uint64_t sockets_now(const sockets *all);        /* ms since 1970, by the clock of the engines */
+uint64_t websockets_now(const websockets *all);        /* ms since 1970, by the clock of the engines */
 
 #endif
