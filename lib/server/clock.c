@@ -8,43 +8,43 @@
 
 #include "server/server.h"
 
-static int open_kept(const server *h)
+static int open_kept(const server *s)
 {
     char path[4096];
 
-    if ((size_t)snprintf(path, sizeof path, "%s/clock", h->options.data) < sizeof path)
+    if ((size_t)snprintf(path, sizeof path, "%s/clock", s->context.options.data) < sizeof path)
         return open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     errno = ENAMETOOLONG;
     return -1;
 }
 
 /* A folder that is not there yet is made with the engine, which says what is wrong with it. */
-int clock_start(server *h)
+int clock_start(server *s)
 {
     li_clock_virtual_options options = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
     char text[24] = "";
 
-    if (h->options.clock == CLOCK_REAL)
+    if (s->context.options.clock == CLOCK_REAL)
         return 0;
-    h->clock_fd = h->options.data ? open_kept(h) : -1;
-    if (h->options.data && (h->clock_fd < 0 ? errno != ENOENT : read(h->clock_fd, text, sizeof text - 1) < 0)) {
-        log_line(LI_LOG_ERROR, "%s/clock: %s", h->options.data, strerror(errno));
+    s->clock_fd = s->context.options.data ? open_kept(s) : -1;
+    if (s->context.options.data && (s->clock_fd < 0 ? errno != ENOENT : read(s->clock_fd, text, sizeof text - 1) < 0)) {
+        log_line(LI_LOG_ERROR, "%s/clock: %s", s->context.options.data, strerror(errno));
         return -1;
     }
     if (strtoull(text, NULL, 10) > options.wall_ms)
         options.wall_ms = strtoull(text, NULL, 10);
-    return li_clock_virtual_new(NULL, &options, &h->clock) == LI_OK ? 0 : -1;
+    return li_clock_virtual_new(NULL, &options, &s->context.clock) == LI_OK ? 0 : -1;
 }
 
-li_status clock_move(server *h, uint64_t ns, uint64_t *left)
+li_status clock_move(server *s, uint64_t ns, uint64_t *left)
 {
-    li_status status = li_clock_advance(h->clock, ns, left);
+    li_status status = li_clock_advance(s->context.clock, ns, left);
     char text[24];
-    int len = snprintf(text, sizeof text, "%020llu\n", (unsigned long long)li_clock_wall_ms(h->clock));
+    int len = snprintf(text, sizeof text, "%020llu\n", (unsigned long long)li_clock_wall_ms(s->context.clock));
 
-    if (h->options.data && h->clock_fd < 0)
-        h->clock_fd = open_kept(h);
-    if (h->options.data && (h->clock_fd < 0 || pwrite(h->clock_fd, text, (size_t)len, 0) != len))
-        log_line(LI_LOG_WARN, "%s/clock: %s; after a restart the clock is behind", h->options.data, strerror(errno));
+    if (s->context.options.data && s->clock_fd < 0)
+        s->clock_fd = open_kept(s);
+    if (s->context.options.data && (s->clock_fd < 0 || pwrite(s->clock_fd, text, (size_t)len, 0) != len))
+        log_line(LI_LOG_WARN, "%s/clock: %s; after a restart the clock is behind", s->context.options.data, strerror(errno));
     return status;
 }

@@ -4,52 +4,68 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
-#include "server/runtime/process.h"
-#include "server/runtime/runtime.h"
-#include "server/project/project.h"
+#include "server/server.h"
+
+static void generations_switch(server *s, generation *g)
+{
+    pthread_mutex_lock(&s->context.lock);
+    s->context.current->next = s->old;
+    s->old = s->context.current;
+    s->context.current = g;
+    pthread_mutex_unlock(&s->context.lock);
+}
+
+static void generation_count_on(const server *s, const generation *old)
+{
+    const postgres_part *part = parts_postgres(&s->context);
+
+    li_metrics_continue(s->context.current->engine, old->engine);
+    if (part)
+        part->go_on(&s->context.current->store, &old->store);
+}
 
 /* ---- what is asked for over the API and done by the loop: a reset, an advance of the clock */
 
 enum { FOLLOW_AGAIN_S = 10 };    /* when the database was not there */
 enum { MAX_OLD = 4 };            /* engines that end while another is made */
 
-void admin_reset(void *user, void (*done)(void *done_user, li_status status), void *done_user)
+static void admin_reset(void *user, void (*done)(void *done_user, li_status status), void *done_user)
 {
-    server *h = user;
+    server *s = user;
 
-    if (h->is_persistent) {
+    if (s->context.is_persistent) {
         done(done_user, LI_E_CONFLICT);
         return;
     }
-    if (atomic_exchange(&h->reset.is_taken, 1)) {
+    if (atomic_exchange(&s->reset.is_taken, 1)) {
         done(done_user, LI_E_STATE);
         return;
     }
-    h->reset.done = done;
-    h->reset.user = done_user;
-    h->reset.is_due = 1;
-    eventfd_write(h->wake_fd, 1);
+    s->reset.done = done;
+    s->reset.user = done_user;
+    s->reset.is_due = 1;
+    eventfd_write(s->context.wake_fd, 1);
 }
 
 /* Clocks that can be advanced have one loop, and this is called by it. */
-void admin_advance(void *user, uint64_t delta_ns, void (*done)(void *done_user, li_status status), void *done_user)
+static void admin_advance(void *user, uint64_t delta_ns, void (*done)(void *done_user, li_status status), void *done_user)
 {
-    server *h = user;
+    server *s = user;
 
-    if (h->advance.is_taken) {
+    if (s->advance.is_taken) {
         done(done_user, LI_E_STATE);
         return;
     }
-    h->advance.is_taken = 1;
-    h->advance.left_ns = delta_ns;
-    h->advance.done = done;
-    h->advance.user = done_user;
+    s->advance.is_taken = 1;
+    s->advance.left_ns = delta_ns;
+    s->advance.done = done;
+    s->advance.user = done_user;
 }
 
-static void advance(server *h)
+static void advance(server *s)
 {
-    admin_job *job = &h->advance;
-    li_status status = clock_move(h, job->left_ns, &job->left_ns);
+    admin_job *job = &s->advance;
+    li_status status = clock_move(s, job->left_ns, &job->left_ns);
 
     if (status == LI_OK && job->left_ns > 0)
         return;                  /* an external handler holds the clock: go on when it has answered */
@@ -57,76 +73,83 @@ static void advance(server *h)
     job->done(job->user, status);
 }
 
-static void reset(server *h)
+static void reset(server *s)
 {
-    void (*done)(void *user, li_status status) = h->reset.done;
-    void *user = h->reset.user;
-    generation *g = generation_new(h);
+    void (*done)(void *user, li_status status) = s->reset.done;
+    void *user = s->reset.user;
+    generation *g = generation_new(s);
 
-    h->reset.is_due = 0;
-    h->reset.is_taken = 0;       /* from here on the next one may be asked for */
+    s->reset.is_due = 0;
+    s->reset.is_taken = 0;       /* from here on the next one may be asked for */
     if (g)
-        generations_switch(h, g);
+        generations_switch(s, g);
     done(user, g ? LI_OK : LI_E_NOMEM);
 }
 
-li_status admin_cluster(void *user, li_status (*write)(void *to, const char *text, size_t text_len), void *to, li_error *err)
+static li_status admin_cluster(void *user, li_status (*write)(void *to, const char *text, size_t text_len), void *to, li_error *err)
 {
-    const server *h = user;
-    const postgres_part *part = parts_postgres(h);
+    const server *s = user;
+    const postgres_part *part = parts_postgres(&s->context);
 
-    return part ? part->cluster(&h->current->store, write, to, err) : LI_E_NOTSUP;
+    return part ? part->cluster(&s->context.current->store, write, to, err) : LI_E_NOTSUP;
 }
 
-li_status admin_metrics(void *user, li_status (*write)(void *to, const char *text, size_t text_len), void *to)
+static li_status admin_metrics(void *user, li_status (*write)(void *to, const char *text, size_t text_len), void *to)
 {
-    const server *h = user;
-    const postgres_part *part = parts_postgres(h);
+    const server *s = user;
+    const postgres_part *part = parts_postgres(&s->context);
 
-    return part ? part->metrics(&h->current->store, write, to) : LI_E_NOTSUP;
+    return part ? part->metrics(&s->context.current->store, write, to) : LI_E_NOTSUP;
 }
 
-void admin_leave(const server *h)
+static li_status keep_settings(void *user, const li_api_setting *settings, size_t n, li_error *err)
 {
-    const postgres_part *part = parts_postgres(h);
+    return settings_store(&((server *)user)->context.current->store, settings, n, err);
+}
 
-    if (part && h->current)
-        part->leave(&h->current->store);
+static void replay(void *user, li_slice function, li_slice history, void (*done)(void *done_user, li_status status, const li_error *err), void *done_user)
+{
+    replay_begin(&((server *)user)->runtimes, function, history, done, done_user);
+}
+
+static li_status ask_connection(void *user, int32_t what, const char *id, li_slice message, li_api_connection *found)
+{
+    return websocket_ask(&((server *)user)->websockets, what, id, message, found);
 }
 
 /* Another host has changed settings: an engine that has read them takes over. What runs in the old one ends there. */
-static void follow(server *h)
+static void follow(server *s)
 {
-    const postgres_part *part = parts_postgres(h);
-    generation *old = h->old;
+    const postgres_part *part = parts_postgres(&s->context);
+    generation *old = s->old;
     time_t now = time(NULL);
     generation *g;
     int n = 0;
 
     for (; old; old = old->next)
         n++;
-    if (n >= MAX_OLD || h->shutdown_phase || now < h->follow_after || !part || !part->is_changed(&h->current->store))
+    if (n >= MAX_OLD || s->context.shutdown_phase || now < s->follow_after || !part || !part->is_changed(&s->context.current->store))
         return;
     log_line(LI_LOG_INFO, "another host has changed settings: they are read again");
-    g = generation_new(h);
+    g = generation_new(s);
     if (g) {
-        old = h->current;
-        generations_switch(h, g);
+        old = s->context.current;
+        generations_switch(s, g);
         old->is_followed = 1;
-        generation_count_on(h, old);
+        generation_count_on(s, old);
     } else {
-        h->follow_after = now + FOLLOW_AGAIN_S;
+        s->follow_after = now + FOLLOW_AGAIN_S;
     }
 }
 
-void admin_work(server *h)
+void generations_work(server *s)
 {
-    if (h->is_shared)
-        follow(h);
-    if (h->advance.is_taken)
-        advance(h);
-    if (h->reset.is_due)
-        reset(h);
+    if (s->context.is_shared)
+        follow(s);
+    if (s->advance.is_taken)
+        advance(s);
+    if (s->reset.is_due)
+        reset(s);
 }
 
 /* ---- engines */
@@ -145,54 +168,54 @@ static li_status check_region(const server_options *o, li_engine *engine, li_err
 }
 
 /* The URI of a database, for the engine that takes over from one that still has our name there: "name=a" becomes "name=a.2". */
-static const char *uri_of_next(const server *h, char *out, size_t size)
+static const char *uri_of_next(const server *s, char *out, size_t size)
 {
-    const char *uri = h->options.queue, *name = strstr(uri, "name=");
+    const char *uri = s->context.options.queue, *name = strstr(uri, "name=");
     size_t len;
 
-    if (!h->current || !name || (name[-1] != '?' && name[-1] != '&'))
+    if (!s->context.current || !name || (name[-1] != '?' && name[-1] != '&'))
         return uri;
     len = (size_t)(name - uri) + strcspn(name, "&");
-    snprintf(out, size, "%.*s.%u%s", (int)len, uri, h->n_generations, uri + len);
+    snprintf(out, size, "%.*s.%u%s", (int)len, uri, s->n_generations, uri + len);
     return out;
 }
 
 /* A database keeps the settings, too, unless --data says where. */
-static li_status open_data(server *h, li_engine_options *options, li_error *err)
+static li_status open_data(server *s, li_engine_options *options, li_error *err)
 {
-    const server_options *o = &h->options;
+    const server_options *o = &s->context.options;
     char next[4096];
     const li_part *parts[8];
     size_t n_parts = parts_list(o, parts);
 
     if (o->queue && !o->data && strncmp(o->queue, "postgres", 8) == 0)
-        return li_part_open(parts, n_parts, uri_of_next(h, next, sizeof next), LI_Z, NULL, &options->queue, &options->store, err);
+        return li_part_open(parts, n_parts, uri_of_next(s, next, sizeof next), LI_Z, NULL, &options->queue, &options->store, err);
     return li_part_open_data(parts, n_parts, o->queue, o->data, NULL, &options->queue, &options->store, err);
 }
 
-static li_status make_engine(server *h, generation *g, li_error *err)
+static li_status make_engine(server *s, generation *g, li_error *err)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     const li_part *parts[8];
-    size_t n_parts = parts_list(&h->options, parts);
+    size_t n_parts = parts_list(&s->context.options, parts);
     li_status status;
 
-    options.clock = h->clock;
-    options.account = li_z(h->options.account);
-    options.region = li_z(h->options.region);
+    options.clock = s->context.clock;
+    options.account = li_z(s->context.options.account);
+    options.region = li_z(s->context.options.region);
     options.logger = log_of_engine();
     options.codec = codec_of_events();
-    status = open_data(h, &options, err);
+    status = open_data(s, &options, err);
     g->store = options.store;
     if (status == LI_OK)
         status = li_engine_new(&g->engine, &options, err);
     if (status == LI_OK)
-        status = check_region(&h->options, g->engine, err);
-    return status == LI_OK ? endpoints_connect(&h->options, g->engine, parts, n_parts, err) : status;
+        status = check_region(&s->context.options, g->engine, err);
+    return status == LI_OK ? endpoints_connect(&s->context.options, g->engine, parts, n_parts, err) : status;
 }
 
 /* Settings come before the modules, which may need them, and after them, since they may have set others. */
-static li_status furnish(server *h, generation *g, li_error *err)
+static li_status furnish(server *s, generation *g, li_error *err)
 {
     li_status status = li_services_add(g->engine, err);
     int i;
@@ -200,142 +223,92 @@ static li_status furnish(server *h, generation *g, li_error *err)
     if (status == LI_OK)
         status = li_durable_add(g->engine, err);
     li_config_set(g->engine, "local_queues.auto", 1, NULL);
-    li_config_set(g->engine, "local_sources.store", h->options.data != NULL, NULL);
-    li_config_set(g->engine, "journal.steps", h->options.admin, NULL);
+    li_config_set(g->engine, "local_sources.store", s->context.options.data != NULL, NULL);
+    li_config_set(g->engine, "journal.steps", s->context.options.admin, NULL);
     if (status == LI_OK)
-        status = settings_apply(h, g, err);
-    for (i = 0; status == LI_OK && i < h->options.n_modules; i++) {
-        status = h->modules[i](g->engine, err);
+        status = settings_apply(&s->context.options, g, err);
+    for (i = 0; status == LI_OK && i < s->context.options.n_modules; i++) {
+        status = s->modules[i](g->engine, err);
         if (status != LI_OK)
-            log_line(LI_LOG_ERROR, "%s cannot set up its functions:", h->options.modules[i]);
-        if (status == LI_OK && h->options.handlers_in_processes)
-            status = workers_take(h, g->engine, h->options.modules[i], err);
+            log_line(LI_LOG_ERROR, "%s cannot set up its functions:", s->context.options.modules[i]);
+        if (status == LI_OK && s->context.options.handlers_in_processes)
+            status = workers_take(&s->runtimes, g->engine, s->context.options.modules[i], err);
     }
     if (status == LI_OK)
-        status = settings_apply(h, g, err);
+        status = settings_apply(&s->context.options, g, err);
     if (status == LI_OK)
-        settings_keep_given(h, g);
+        settings_store_given(&s->context.options, g);
     return status;
 }
 
-static li_status make_api(server *h, li_engine *engine, li_api **api)
+static li_status make_api(server *s, li_engine *engine, li_api **api)
 {
     li_api_options options = LI_API_OPTIONS_INIT;
     char code[4096] = "", names[4096];
 
-    if (h->options.data)
-        snprintf(code, sizeof code, "%s/code", h->options.data);
+    if (s->context.options.data)
+        snprintf(code, sizeof code, "%s/code", s->context.options.data);
     options.code_directory = li_z(code);
     options.reset = admin_reset;
     options.advance = admin_advance;
-    options.keep = settings_keep;
-    options.cluster = h->is_shared ? admin_cluster : NULL;
-    options.metrics = h->is_shared ? admin_metrics : NULL;
-    options.replay = replay_begin;
-    options.connection = websocket_ask;
-    snprintf(names, sizeof names, strchr(h->options.address, ':') ? "[%s],%s,%s" : "%s,%s,%s", h->options.address, h->options.api_address,
-             h->options.names ? h->options.names : "");
+    options.keep = keep_settings;
+    options.cluster = s->context.is_shared ? admin_cluster : NULL;
+    options.metrics = s->context.is_shared ? admin_metrics : NULL;
+    options.replay = replay;
+    options.connection = ask_connection;
+    snprintf(names, sizeof names, strchr(s->context.options.address, ':') ? "[%s],%s,%s" : "%s,%s,%s", s->context.options.address, s->context.options.api_address,
+             s->context.options.names ? s->context.options.names : "");
     options.allowed_hosts = li_z(names);
-    options.signature_skew_s = h->options.auth_skew;
-    options.secret = h->options.is_signed ? credentials_secret : NULL;
-    options.user = h;
-    options.flags = h->options.admin ? LI_API_ADMIN : 0;
+    options.signature_skew_s = s->context.options.auth_skew;
+    options.secret = s->context.options.is_signed ? credentials_secret : NULL;
+    options.user = s;
+    options.flags = s->context.options.admin ? LI_API_ADMIN : 0;
     return li_api_new(engine, &options, api);
 }
 
-static li_status set_up(server *h, generation *g, li_error *err)
+static li_status set_up(server *s, generation *g, li_error *err)
 {
-    li_status status = make_engine(h, g, err);
+    li_status status = make_engine(s, g, err);
 
     if (status == LI_OK)
-        status = furnish(h, g, err);
+        status = furnish(s, g, err);
     if (status == LI_OK)
-        status = runtimes_open(h, g, err);
+        status = runtimes_open(&s->runtimes, g, err);
     if (status == LI_OK)
-        status = make_api(h, g->engine, &g->api);
-    if (status == LI_OK && h->options.template && h->is_persistent && generation_try(h) != 0) {        /* else a half would be kept */
-        snprintf(err->text, sizeof err->text, "%s: nothing is started", h->options.template);
+        status = make_api(s, g->engine, &g->api);
+    if (status == LI_OK && s->context.options.template && s->context.is_persistent && template_try(&s->project) != 0) {        /* else a half would be kept */
+        snprintf(err->text, sizeof err->text, "%s: nothing is started", s->context.options.template);
         status = LI_E_INVALID;
     }
     if (status == LI_OK)
-        status = template_apply(h, g, err);
+        status = template_apply(&s->project, g, err);
     if (status == LI_OK)
-        status = runtimes_attach(h, g, err);
-    if (status == LI_OK && !h->current)
-        h->current = g;          /* a stored event can start a runtime process at once, which looks for its code there */
-    if (status == LI_OK && h->options.clock == CLOCK_REAL)
-        status = li_engine_start(g->engine, h->options.workers, err);
+        status = runtimes_attach(&s->runtimes, g, err);
+    if (status == LI_OK && !s->context.current)
+        s->context.current = g;          /* a stored event can start a runtime process at once, which looks for its code there */
+    if (status == LI_OK && s->context.options.clock == CLOCK_REAL)
+        status = li_engine_start(g->engine, s->context.options.workers, err);
     return status;
 }
 
-/* An engine of its own, in memory, which never starts. */
-int generation_try(server *h)
-{
-    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_api_options of_api = LI_API_OPTIONS_INIT;
-    generation g = { .is_trial = 1 };
-    li_error err = LI_ERROR_INIT;
-    li_status status;
-
-    options.account = li_z(h->options.account);
-    options.region = li_z(h->options.region);
-    status = li_engine_new(&g.engine, &options, &err);
-    if (status == LI_OK)
-        status = li_services_add(g.engine, &err);
-    if (status == LI_OK)
-        status = li_durable_add(g.engine, &err);
-    li_config_set(g.engine, "local_queues.auto", 1, NULL);
-    if (status == LI_OK)
-        status = settings_apply(h, &g, &err);
-    if (status == LI_OK)
-        status = li_api_new(g.engine, &of_api, &g.api);
-    if (status == LI_OK)
-        status = template_apply(h, &g, &err);
-    li_api_free(g.api);
-    li_engine_free(g.engine);
-    cJSON_Delete(g.made);
-    cJSON_Delete(g.changed);
-    return status == LI_OK ? 0 : -1;
-}
-
-generation *generation_new(server *h)
+generation *generation_new(server *s)
 {
     li_error err = LI_ERROR_INIT;
     generation *g = calloc(1, sizeof *g);
     li_status status;
 
-    h->n_generations++;
-    status = g ? set_up(h, g, &err) : LI_E_NOMEM;
+    s->n_generations++;
+    status = g ? set_up(s, g, &err) : LI_E_NOMEM;
 
     if (status == LI_OK)
         return g;
     log_line(LI_LOG_ERROR, "%s: %s", li_strerror(status), err.text);
     if (g)
-        generation_free(h, g, 1000);
+        generation_free(s, g, 1000);
     return NULL;
 }
 
-generation *generation_take(server *h)
-{
-    generation *g;
-
-    pthread_mutex_lock(&h->lock);
-    g = h->current;
-    g->n_requests++;
-    pthread_mutex_unlock(&h->lock);
-    return g;
-}
-
-void generation_count_on(const server *h, const generation *old)
-{
-    const postgres_part *part = parts_postgres(h);
-
-    li_metrics_continue(h->current->engine, old->engine);
-    if (part)
-        part->go_on(&h->current->store, &old->store);
-}
-
-int generation_free(const server *h, generation *g, uint64_t deadline_ms)
+int generation_free(const server *s, generation *g, uint64_t deadline_ms)
 {
     if (li_api_free(g->api) != LI_OK)
         return 0;
@@ -344,7 +317,7 @@ int generation_free(const server *h, generation *g, uint64_t deadline_ms)
         if (li_engine_stop(g->engine, deadline_ms, NULL, NULL) != LI_OK)
             return 0;
         if (g->is_followed)
-            generation_count_on(h, g);
+            generation_count_on(s, g);
         if (li_engine_free(g->engine) != LI_OK)
             return 0;
     }
@@ -356,34 +329,25 @@ int generation_free(const server *h, generation *g, uint64_t deadline_ms)
     return 1;
 }
 
-void generations_step(server *h)
+void generations_step(server *s)
 {
     generation *g;
 
-    if (h->options.clock == CLOCK_REAL)
+    if (s->context.options.clock == CLOCK_REAL)
         return;                  /* they have threads */
-    for (g = h->old; g; g = g->next)
+    for (g = s->old; g; g = g->next)
         li_engine_run_until_idle(g->engine, NULL);
-    li_engine_run_until_idle(h->current->engine, NULL);
+    li_engine_run_until_idle(s->context.current->engine, NULL);
 }
 
-void generations_switch(server *h, generation *g)
+void generations_free_old(server *s)
 {
-    pthread_mutex_lock(&h->lock);
-    h->current->next = h->old;
-    h->old = h->current;
-    h->current = g;
-    pthread_mutex_unlock(&h->lock);
-}
-
-void generations_free_old(server *h)
-{
-    generation **link = &h->old, *g;
+    generation **link = &s->old, *g;
 
     while ((g = *link) != NULL) {
         generation *next = g->next;
 
-        if (g->n_requests == 0 && generation_free(h, g, 0))
+        if (g->n_requests == 0 && generation_free(s, g, 0))
             *link = next;
         else
             link = &g->next;

@@ -13,107 +13,99 @@ enum { LOOK_AGAIN_MS = 10 };
 enum { SHARED_MS = 500 };        /* so often a host looks whether another one has changed settings */
 
 /* Only clients wait, and time stands still: move it to the next thing that is due. 1: something happened. */
-static int move_by_itself(server *h)
+static int move_by_itself(server *s)
 {
     uint64_t due, now, left;
 
-    if (h->options.clock != CLOCK_VIRTUAL_AUTO || h->advance.is_taken || h->n_waiting == 0)
+    if (s->context.options.clock != CLOCK_VIRTUAL_AUTO || s->advance.is_taken || s->http.n_waiting == 0)
         return 0;
-    if (li_engine_external(h->current->engine) > 0)
+    if (li_engine_external(s->context.current->engine) > 0)
         return 0;
-    due = li_engine_next_deadline(h->current->engine);
+    due = li_engine_next_deadline(s->context.current->engine);
     if (due == LI_NEVER)
         return 0;
-    now = li_clock_now_ns(h->clock);
-    clock_move(h, due > now ? due - now : 0, &left);
+    now = li_clock_now_ns(s->context.clock);
+    clock_move(s, due > now ? due - now : 0, &left);
     return 1;
 }
 
-static void work(server *h)
+static void do_work(server *s)
 {
-    http_run(h);
-    generations_step(h);
-    admin_work(h);
-    generations_free_old(h);
-}
-
-static uint64_t now_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    http_run(&s->http);
+    generations_step(s);
+    generations_work(s);
+    generations_free_old(s);
 }
 
 /* The first signal begins the shutdown. A later SIGINT ends the wait at once. */
-static void take_signal(server *h, int signal_fd, uint64_t *told_at)
+static void take_signal(server *s, int signal_fd, uint64_t *told_at)
 {
     struct signalfd_siginfo info;
 
     if (read(signal_fd, &info, sizeof info) != sizeof info)
         return;
-    if (!h->shutdown_phase) {
-        *told_at = now_ms();
-        stop_begin(h, (int)info.ssi_signo);
+    if (!s->context.shutdown_phase) {
+        *told_at = clock_ms(CLOCK_MONOTONIC);
+        stop_begin(s, (int)info.ssi_signo);
     } else if (info.ssi_signo == SIGINT) {
-        *told_at = now_ms() - (uint64_t)h->options.stop_time * 1000;
+        *told_at = clock_ms(CLOCK_MONOTONIC) - (uint64_t)s->context.options.stop_time * 1000;
     }
 }
 
-static void wait_for_work(server *h, struct pollfd *fds, int is_last)
+static void wait_for_work(server *s, struct pollfd *fds, int is_last)
 {
-    int timeout = is_last ? 0 : http_wait(h, &fds[FD_DAEMON]), until_saved = watch_wait(h);
+    int timeout = is_last ? 0 : http_wait(&s->http, &fds[FD_DAEMON]), until_saved = watch_wait(&s->project);
 
     if (until_saved >= 0 && (timeout < 0 || timeout > until_saved))
         timeout = until_saved;
-    if (h->is_shared && (timeout < 0 || timeout > SHARED_MS))
+    if (s->context.is_shared && (timeout < 0 || timeout > SHARED_MS))
         timeout = SHARED_MS;
-    if ((h->old || h->shutdown_phase) && (timeout < 0 || timeout > LOOK_AGAIN_MS))
+    if ((s->old || s->context.shutdown_phase) && (timeout < 0 || timeout > LOOK_AGAIN_MS))
         timeout = LOOK_AGAIN_MS;
-    if (h->options.clock != CLOCK_REAL) {
-        if (move_by_itself(h))
+    if (s->context.options.clock != CLOCK_REAL) {
+        if (move_by_itself(s))
             timeout = 0;
-        fds[FD_ENGINE].fd = li_engine_fd(h->current->engine);
+        fds[FD_ENGINE].fd = li_engine_fd(s->context.current->engine);
     }
-    fds[FD_SOCKETS].fd = websockets_fd(h);
+    fds[FD_SOCKETS].fd = websockets_fd(&s->websockets);
     poll(fds, N_FDS, timeout);
 }
 
-uint64_t loop_run(server *h, int signal_fd)
+uint64_t loop_run(server *s, int signal_fd)
 {
     struct pollfd fds[N_FDS] = {
         [FD_DAEMON] = { -1, POLLIN, 0 },
-        [FD_WAKE] = { h->wake_fd, POLLIN, 0 },
+        [FD_WAKE] = { s->context.wake_fd, POLLIN, 0 },
         [FD_ENGINE] = { -1, POLLIN, 0 },
         [FD_SIGNAL] = { signal_fd, POLLIN, 0 },
-        [FD_WATCH] = { h->options.template ? watch_start(h) : -1, POLLIN, 0 },
+        [FD_WATCH] = { s->context.options.template ? watch_start(&s->project) : -1, POLLIN, 0 },
         [FD_SOCKETS] = { -1, POLLIN, 0 },
-        [FD_API_PORTS] = { h->api_ports_fd > 0 ? h->api_ports_fd : -1, POLLIN, 0 },
+        [FD_API_PORTS] = { s->http.api_ports_fd > 0 ? s->http.api_ports_fd : -1, POLLIN, 0 },
     };
     uint64_t told_at = 0;        /* to end */
-    uint64_t took, all = (uint64_t)h->options.stop_time * 1000;
+    uint64_t took, all = (uint64_t)s->context.options.stop_time * 1000;
     int is_last;
 
     do {
-        is_last = h->shutdown_phase && stop_advance(h, now_ms() - told_at);   /* then what is answered by now is still sent */
-        work(h);
-        wait_for_work(h, fds, is_last);
+        is_last = s->context.shutdown_phase && stop_advance(s, clock_ms(CLOCK_MONOTONIC) - told_at);   /* then what is answered by now is still sent */
+        do_work(s);
+        wait_for_work(s, fds, is_last);
         if (fds[FD_WAKE].revents) {
             eventfd_t count;
 
-            eventfd_read(h->wake_fd, &count);
-            h->is_woken = 0;
+            eventfd_read(s->context.wake_fd, &count);
+            s->http.is_woken = 0;
         }
-        websockets_work(h, fds[FD_SOCKETS].revents);
+        websockets_work(&s->websockets, fds[FD_SOCKETS].revents);
         if (fds[FD_WATCH].revents)
-            watch_read(h);
-        if (h->watch && !h->shutdown_phase)
-            watch_work(h);
-        if (fds[FD_API_PORTS].revents && !h->shutdown_phase)
-            api_ports_accept(h);
+            watch_read(&s->project);
+        if (s->project.watch && !s->context.shutdown_phase)
+            watch_work(&s->project);
+        if (fds[FD_API_PORTS].revents && !s->context.shutdown_phase)
+            api_ports_accept(&s->http);
         if (fds[FD_SIGNAL].revents)
-            take_signal(h, signal_fd, &told_at);
+            take_signal(s, signal_fd, &told_at);
     } while (!is_last);
-    took = now_ms() - told_at;
+    took = clock_ms(CLOCK_MONOTONIC) - told_at;
     return took < all ? all - took : 0;
 }

@@ -7,9 +7,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "server/runtime/process.h"
-#include "server/runtime/runtime.h"
-#include "server/project/project.h"
+#include "server/server.h"
 
 static int print_address(FILE *file, const server_options *o)
 {
@@ -48,21 +46,23 @@ static int take_signals(void)
 }
 
 /* 0, or -1 and said on stderr. */
-static int start(server *h)
+static int start(server *s)
 {
-    const server_options *o = &h->options;
+    const server_options *o = &s->context.options;
+    int i;
 
-    h->is_persistent = o->data || (o->queue && strncmp(o->queue, "memory", 6) != 0);
-    h->is_shared = o->queue && strncmp(o->queue, "postgres", 8) == 0 && !o->data;
-    h->is_one_loop = h->is_persistent || o->clock != CLOCK_REAL;
-    h->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pthread_mutex_init(&h->lock, NULL);
-    pthread_mutex_init(&h->run_lock, NULL);
-    if (http_listen(h) != 0 || (o->template && template_load(h) != 0) || modules_load(h) != 0)
+    s->context.is_persistent = o->data || (o->queue && strncmp(o->queue, "memory", 6) != 0);
+    s->context.is_shared = o->queue && strncmp(o->queue, "postgres", 8) == 0 && !o->data;
+    s->context.is_one_loop = s->context.is_persistent || o->clock != CLOCK_REAL;
+    s->context.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (http_listen(&s->http) != 0 || websockets_open(&s->websockets) != 0 || (o->template && template_load(&s->project) != 0))
         return -1;
-    if (clock_start(h) != 0 || runtimes_start(h) != 0)
+    for (i = 0; i < o->n_modules; i++)
+        if (module_load(o->modules[i], &s->modules[i]) != 0)
+            return -1;
+    if (clock_start(s) != 0 || runtimes_start(&s->runtimes) != 0)
         return -1;
-    if (!generation_new(h) || http_start(h) != 0)
+    if (!generation_new(s) || http_start(&s->http) != 0)
         return -1;
     return o->port_file ? write_port_file(o) : 0;
 }
@@ -86,30 +86,39 @@ static void print_banner(const server_options *o)
 
 int main(int argc, char **argv)
 {
-    static server h;
-    int exit_status = argc == 5 && strcmp(argv[1], "--worker") == 0 ? worker_run(argv) : options_read(&h.options, argc, argv);
+    static server s = {
+        .context = { .lock = PTHREAD_MUTEX_INITIALIZER },
+        .runtimes = { .context = &s.context, .process_lock = PTHREAD_MUTEX_INITIALIZER },
+        .http = { .context = &s.context, .runtimes = &s.runtimes, .run_lock = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER },
+        .websockets = { .http = &s.http },
+        .project = { .context = &s.context, .runtimes = &s.runtimes, .http = &s.http, .websockets = &s.websockets },
+    };
+    server_options *o = &s.context.options;
+    int exit_status = argc == 5 && strcmp(argv[1], "--worker") == 0 ? worker_run(argv) : options_read(o, argc, argv);
     int signal_fd;
     uint64_t left_ms;
 
     if (exit_status >= 0)
         return exit_status;
-    if (h.options.dry_run)
-        return template_print(&h.options);
-    log_open(h.options.log_level, h.options.is_log_json);
+    if (o->dry_run)
+        return template_print(o);
+    log_open(o->log_level, o->is_log_json);
     signal_fd = take_signals();
-    if (start(&h) != 0)
+    if (start(&s) != 0)
         return 1;
-    print_banner(&h.options);
-    if (h.options.template)
-        project_print_summary(&h, NULL);
+    print_banner(o);
+    if (o->template)
+        project_print_summary(&s.project, NULL);
     notify("READY=1");
-    left_ms = loop_run(&h, signal_fd);
-    if (!stop_engines(&h, left_ms) || h.n_waiting > 0)
+    left_ms = loop_run(&s, signal_fd);
+    if (!stop_engines(&s, left_ms) || s.http.n_waiting > 0)
         _exit(0);                /* nobody will answer them any more; their connections end with the process */
-    http_stop(&h);
-    if (generation_free(&h, h.current, left_ms))
-        runtimes_stop(&h);
-    processes_close(&h);
-    li_clock_free(h.clock);
+    management_close(&s.websockets);
+    http_stop(&s.http);
+    if (generation_free(&s, s.context.current, left_ms))
+        runtimes_stop(&s.runtimes);
+    workers_free(&s.runtimes);
+    processes_close(&s.runtimes);
+    li_clock_free(s.context.clock);
     return 0;
 }

@@ -5,8 +5,8 @@ HAVE_WSLAY := $(and $(call have,nettle),$(call have,gnutls),$(shell $(CC) $(CPPF
 HOST_SRC := $(filter-out $(patsubst %,lib/server/websocket/%.c,$(if $(HAVE_WSLAY),none,handshake frames events management)),$(call sources_in,server))
 HOST := $(if $(and $(HOST_SRC),$(HAVE_MHD)),$(O)/lambdainvoked)
 
-# Parts that open queues and stores by a URI, or have clients of services: each has a function li_part_NAME. The host loads them when they are
-# wanted (parts.c), and the one that reads templates.
+# Parts that open queues and stores by a URI, or have clients of services: each has a function li_part_NAME. The server loads them only
+# when an option needs them (common/parts.c).
 SERVER_PARTS := $(filter sqlite postgres aws kafka amqp activemq mongo,$(PARTS_MADE))
 
 # The host and the modules that it loads share one copy of the library, the shared one.
@@ -15,7 +15,7 @@ $(call objects,$(HOST_SRC)): MORE_CPPFLAGS := $(call pkg,cflags,libmicrohttpd gn
 # With musl, the stack size of the program is also the default of its threads, including those of libmicrohttpd.
 $(O)/lambdainvoked: $(call objects,$(HOST_SRC)) $(CORE_SO) $(PARTS_SO)
 	$(call say,LD,$@)
-	$(Q)$(LINK) $(RPATH) -Wl,-z,stack-size=8388608 -o $@ $(filter %.o,$^) $(filter-out $(foreach p,$(SERVER_PARTS) template,%-$(p).so),$(ALL_SO)) $(call pkg,libs,libmicrohttpd gnutls) $(CJSON_LIBS) $(if $(HAVE_WSLAY),-lwslay $(call pkg,libs,nettle)) -ldl
+	$(Q)$(LINK) $(RPATH) -Wl,-z,stack-size=8388608 -o $@ $(filter %.o,$^) $(filter-out $(foreach p,$(SERVER_PARTS),%-$(p).so),$(ALL_SO)) $(call pkg,libs,libmicrohttpd gnutls) $(CJSON_LIBS) $(if $(HAVE_WSLAY),-lwslay $(call pkg,libs,nettle)) -ldl
 
 # The page that the host serves is one document of the sources in lib/server/console, whose comments and indentation stay here; its policy
 # names style and script by their hashes.

@@ -4,87 +4,56 @@
  * durable checkpoints. All other requests get 503 meanwhile. */
 #include <signal.h>
 #include <string.h>
-#include <strings.h>
 
-#include "server/http/http.h"
-
-/* ---- which requests are still served */
-
-static li_slice header_of(const li_api_request *given, const char *name)
-{
-    size_t len = strlen(name), i;
-
-    for (i = 0; i < given->n_headers; i++)
-        if (given->headers[i].name.len == len && strncasecmp(given->headers[i].name.ptr, name, len) == 0)
-            return given->headers[i].value;
-    return (li_slice){ "", 0 };
-}
-
-static int contains(li_slice text, const char *part)
-{
-    return memmem(text.ptr, text.len, part, strlen(part)) != NULL;
-}
-
-/* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. An attached runtime or a
- * function with the user's own credentials may do neither, so every SDK call from this machine could be one of theirs. */
-int stop_admits(const server *h, const li_api_request *given)
-{
-    li_slice signature = header_of(given, "Authorization");
-    const char *address = given->peer.ptr;
-
-    if (h->shutdown_phase == SHUTDOWN_CLOSED)
-        return 0;
-    if (contains(signature, "Credential=" KEY_OF_FUNCTIONS "/") || contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=") ||
-        contains(given->target, "/_lambdainvoke/responses/"))
-        return 1;
-    return (h->options.n_attached > 0 || h->options.has_aws_credentials) && contains(signature, "Credential=") &&
-           (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0);
-}
+#include "server/server.h"
 
 /* ---- while work finishes */
 
 /* A virtual clock does not advance any more, so only work outside of the engine can still finish. */
-static int has_work(const server *h, const generation *g)
+static int has_work(const server *s, const generation *g)
 {
     int is_busy = li_engine_drain(g->engine) == LI_E_BUSY;
 
-    if (h->options.clock == CLOCK_REAL)
+    if (s->context.options.clock == CLOCK_REAL)
         return is_busy;
-    return li_engine_external(g->engine) > 0 || li_engine_next_deadline(g->engine) <= li_clock_now_ns(h->clock);
+    return li_engine_external(g->engine) > 0 || li_engine_next_deadline(g->engine) <= li_clock_now_ns(s->context.clock);
 }
 
-static int is_busy(server *h)
+static int is_busy(server *s)
 {
     const generation *g;
-    int has_any = has_work(h, h->current);
+    int has_any = has_work(s, s->context.current);
 
-    for (g = h->old; g; g = g->next)
-        has_any |= has_work(h, g);
-    return has_any || (h->options.clock == CLOCK_REAL && peers_count_served(h) > 0);
+    for (g = s->old; g; g = g->next)
+        has_any |= has_work(s, g);
+    return has_any || (s->context.options.clock == CLOCK_REAL && peers_count_served(&s->http) > 0);
 }
 
-void stop_begin(server *h, int signal_number)
+void stop_begin(server *s, int signal_number)
 {
-    h->shutdown_phase = SHUTDOWN_DRAINING;
-    is_busy(h);                  /* this starts the drain of every engine */
-    admin_leave(h);
-    api_ports_close(h);
+    const postgres_part *postgres = parts_postgres(&s->context);
+
+    s->context.shutdown_phase = SHUTDOWN_DRAINING;
+    is_busy(s);                  /* this starts the drain of every engine */
+    if (postgres)
+        postgres->leave(&s->context.current->store);
+    api_ports_close(&s->http);
     notify("STOPPING=1");
     log_line(LI_LOG_INFO, "%s: shutting down; running work has %u seconds to finish (--stop-time)", strsignal(signal_number),
-             h->options.stop_time);
+             s->context.options.stop_time);
 }
 
-int stop_advance(server *h, uint64_t elapsed_ms)
+int stop_advance(server *s, uint64_t elapsed_ms)
 {
     enum { GRACE_MS = 300 };     /* a client that is connected and about to send gets 503 instead of a connection reset */
-    int is_late = elapsed_ms >= (uint64_t)h->options.stop_time * 1000;
+    int is_late = elapsed_ms >= (uint64_t)s->context.options.stop_time * 1000;
 
-    if (!is_late && is_busy(h))
+    if (!is_late && is_busy(s))
         return 0;
-    if (h->shutdown_phase == SHUTDOWN_CLOSED)
-        return is_late || h->options.clock != CLOCK_REAL || h->n_peers == 0 || elapsed_ms >= GRACE_MS;
-    if (++h->shutdown_phase == SHUTDOWN_CLOSED)
-        http_close_listener(h);
+    if (s->context.shutdown_phase == SHUTDOWN_CLOSED)
+        return is_late || s->context.options.clock != CLOCK_REAL || s->http.n_peers == 0 || elapsed_ms >= GRACE_MS;
+    if (++s->context.shutdown_phase == SHUTDOWN_CLOSED)
+        http_close_listener(&s->http);
     return 0;
 }
 
@@ -126,19 +95,19 @@ static void log_lost_records(void *user, const li_local_stream_info *stream)
     log_lost(stream->is_log ? "Kafka topic" : "stream", stream->name, stream->n_unread, "unread records");
 }
 
-static void log_losses(const server *h, li_engine *engine)
+static void log_losses(const server *s, li_engine *engine)
 {
-    const server_options *o = &h->options;
+    const server_options *o = &s->context.options;
 
     if (o->queue ? strncmp(o->queue, "memory", 6) == 0 : !o->data)
         li_function_each(engine, NULL, 0, SIZE_MAX, log_lost_events, engine);
-    if (!h->current->store.ops || !h->current->store.ops->submit)
+    if (!s->context.current->store.ops || !s->context.current->store.ops->submit)
         li_local_queue_list(engine, log_lost_messages, NULL);
     if (!o->data)
         li_local_stream_each(engine, log_lost_records, NULL);
 }
 
-int stop_engines(server *h, uint64_t left_ms)
+int stop_engines(server *s, uint64_t left_ms)
 {
     enum { LEAST_MS = 100 };     /* for idle threads to exit. With 0, an engine would not prepare its queue for our exit */
     int n_cut = 0, is_stopped = 1;
@@ -148,10 +117,10 @@ int stop_engines(server *h, uint64_t left_ms)
     sigemptyset(&set);
     sigaddset(&set, SIGINT);
     pthread_sigmask(SIG_UNBLOCK, &set, NULL);
-    for (g = h->old; g; g = g->next)
+    for (g = s->old; g; g = g->next)
         is_stopped &= li_engine_stop(g->engine, LEAST_MS, log_cut, &n_cut) == LI_OK;
-    is_stopped &= li_engine_stop(h->current->engine, left_ms > LEAST_MS ? left_ms : LEAST_MS, log_cut, &n_cut) == LI_OK;
-    log_losses(h, h->current->engine);
+    is_stopped &= li_engine_stop(s->context.current->engine, left_ms > LEAST_MS ? left_ms : LEAST_MS, log_cut, &n_cut) == LI_OK;
+    log_losses(s, s->context.current->engine);
     if (!is_stopped && n_cut == 0)
         log_line(LI_LOG_WARN, "some work did not finish within --stop-time, such as the delivery of a record to a destination");
     log_line(n_cut > 0 ? LI_LOG_WARN : LI_LOG_INFO, "the host ends; %d invocations are cut off", n_cut);

@@ -2,6 +2,7 @@
 # layers.sh - arrows point down. A folder of lib/ includes private headers only along the edges of one list; inside the engine a
 # room uses the rooms below it, both in what it includes and, by nm over the objects, in what it calls; and a member of the engine
 # is used by the rooms that its comment in base/state.h names.
+# The folders of the server are ordered in the same way.
 #
 #   layers.sh              checks this project; the calls need the objects of BUILD (build)
 #   layers.sh --mutants    shows that it fails: for an include that goes up, and for a call that does
@@ -40,7 +41,12 @@ connector/mongo base json
 connector/mq base json
 connector/rabbitmq base json connector/mq
 connector/activemq base json connector/mq
-server base json
+server/common base json
+server/runtime base json server/common
+server/http base json server/common server/runtime
+server/websocket base json server/common server/runtime server/http
+server/project base json server/common server/runtime server/http server/websocket
+server base json server/common server/runtime server/http server/websocket server/project
 cli base json
 '
 # Single headers that a folder may include as well. Whoever may include json/ may include base/format/ too.
@@ -61,6 +67,8 @@ samples trigger/template.h
 '
 # the rooms of the engine, the highest first; the whole (engine/*.c) stands above them
 rooms='settings call event environment invocation function base'
+# the folders of the server, in the same way
+server_folders='project websocket http runtime common'
 
 includes() # a folder like lib: lines "FILE HEADER" for each private include that is not allowed
 {
@@ -109,11 +117,18 @@ members() # lines "FILE MEMBER" for each use of a member of struct li_engine out
         }'
 }
 
-calls() # a folder of objects: lines "CALLER FUNCTION CALLED" for each call inside the engine that goes up
+private_in_brackets() # a folder like lib: lines "FILE HEADER" for each private header that the server or the CLI includes with <>
+{
+    (cd "$1" && grep -rHo --include='*.[ch]' '^#include <[^>]*>' server cli | sed 's|:#include <| |; s|>$||' |
+        while read -r file header; do [ ! -f "$header" ] || echo "$file $header"; done)
+}
+
+calls() # objects, their subfolders from the highest down, their sources: lines "CALLER FUNCTION CALLED" for each call that goes up
 {
     (cd "$1" && find . -name '*.o' | sed 's|^\./||' | while read -r object; do
+        [ -z "${3:-}" ] || [ -f "$3/${object%o}c" ] || continue      # its source was moved since an earlier build
         nm "$object" | awk -v o="$object" 'NF == 3 && $2 ~ /[TDBRVW]/ { print "has", $3, o } NF == 2 && $1 == "U" { print "asks", $2, o }'
-    done) | awk -v rooms="$rooms" '
+    done) | awk -v rooms="$2" '
         function room(path, part) { return split(path, part, "/") > 1 ? part[1] : "" }
         BEGIN { n = split(rooms, word, " "); for (i = 1; i <= n; i++) level[word[i]] = n - i + 1; level[""] = n + 1 }
         $1 == "has" { where[$2] = $3 }
@@ -130,17 +145,26 @@ if [ "${1:-}" = --mutants ]; then
     [ "$(includes "$work/lib" | wc -l)" = 2 ] || { echo 'an include that goes up is not seen'; exit 1; }
     echo 'void up(void); void down(void); void down(void) { up(); }' | $CC -c -x c - -o "$work/o/base/timers.o"
     echo 'void up(void); void down(void); void up(void) { down(); }' | $CC -c -x c - -o "$work/o/event/lane.o"
-    [ "$(calls "$work/o")" = 'base/timers.o up event/lane.o' ] || { echo 'a call that goes up is not seen'; exit 1; }
+    [ "$(calls "$work/o" "$rooms")" = 'base/timers.o up event/lane.o' ] || { echo 'a call that goes up is not seen'; exit 1; }
+    mkdir -p "$work/s/server/http" "$work/s/cli" "$work/s/engine" "$work/so/http" "$work/so/project"
+    printf '#include "%s"\n' server/project/project.h server/server.h engine/extend.h server/runtime/runtime.h json/scan.h > "$work/s/server/http/x.c"
+    printf '#include %s\n' '"server/common/common.h"' '<engine/extend.h>' '<stdio.h>' > "$work/s/cli/x.c"
+    : > "$work/s/engine/extend.h"
+    [ "$({ includes "$work/s"; private_in_brackets "$work/s"; } | wc -l)" = 5 ] || { echo 'a private include in the server or the CLI is not seen'; exit 1; }
+    cp "$work/o/base/timers.o" "$work/so/http/x.o" && cp "$work/o/event/lane.o" "$work/so/project/y.o"
+    [ "$(calls "$work/so" "$server_folders")" = 'http/x.o up project/y.o' ] || { echo 'a call that goes up in the server is not seen'; exit 1; }
     exit 0
 fi
 
 sh "$0" --mutants || exit 1
-bad=$(includes lib | sed 's|^|lib/|; s| | includes |')
+bad=$({ includes lib; private_in_brackets lib; } | sed 's|^|lib/|; s| | includes |')
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
 bad=$(members | sort -u | awk '{ print $1 " uses engine->" $2 ", which another room owns" }')
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
 [ -s "$work/owners" ] || { echo 'no member of struct li_engine says who owns it'; exit 1; }
 [ -d "$objects/lib/engine" ] || { echo "$objects/lib/engine is not there: make"; exit 1; }
-bad=$(calls "$objects/lib/engine" | awk '{ print $1 " calls " $2 ", which stands above it in " $3 }')
+bad=$({ calls "$objects/lib/engine" "$rooms" "$PWD/lib/engine"
+    [ ! -d "$objects/lib/server" ] || calls "$objects/lib/server" "$server_folders" "$PWD/lib/server"; } |
+    awk '{ print $1 " calls " $2 ", which stands above it in " $3 }')
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
 echo "$(cat $(find lib -name '*.[ch]') | grep -c '^#include "') edges, and no call that goes up"

@@ -263,8 +263,8 @@ def ids():
 
 
 def libraries():
-    """What only an option wants is loaded with that option, and what reads templates goes when they are read."""
-    late = {"libsqlite3", "libyaml-0", "libcurl", "libpq", "librdkafka", "librabbitmq", "libqpid-proton", "libmongoc-1", "libmongoc2"}
+    """The libraries for storage and connectors are loaded only when an option needs them."""
+    late = {"libsqlite3", "libcurl", "libpq", "librdkafka", "librabbitmq", "libqpid-proton", "libmongoc-1", "libmongoc2"}
     with tempfile.TemporaryDirectory() as folder:
         template = os.path.join(folder, "template.yaml")
         with open(template, "w", encoding="utf-8") as file:

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "server/server.h"
+#include "server/common/common.h"
 
 enum { MAX_KEYS = 1000, KEY = CREDENTIAL };
 

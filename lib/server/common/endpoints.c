@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/server.h"
+#include "server/common/common.h"
 
 enum { TARGET = 600 };
 

@@ -1,12 +1,13 @@
 /* listen.c - sockets that listen. They are there before anything that has their addresses in it. */
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "server/http/http.h"
+#include "server/common/common.h"
 
 /* A socket that listens, or -1 with errno. port: out, the one that it has. */
 static int open_socket(const struct addrinfo *address, uint16_t *port)
@@ -48,19 +49,14 @@ int listen_at(const char *address, uint16_t *port)
     return fd;
 }
 
-int http_listen(server *h)
-{
-    server_options *o = &h->options;
-
-    h->listen_fd = listen_at(o->address, &o->port);
-    if (h->listen_fd < 0)
-        log_line(LI_LOG_ERROR, "cannot listen on %s port %u: %s", o->address, o->port, errno == EADDRINUSE ? "it is in use" : strerror(errno));
-    return h->listen_fd < 0 ? -1 : 0;
-}
-
 void listen_name(const server_options *o, const char *address, uint16_t port, char out[100])
 {
     if (strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0)
         address = "127.0.0.1";
     snprintf(out, 100, strchr(address, ':') ? "http%s://[%s]:%u" : "http%s://%s:%u", o->tls_cert ? "s" : "", address, port);
+}
+
+int is_loopback(const char *address)
+{
+    return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0;
 }

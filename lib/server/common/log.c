@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "server/common/log.h"
+#include "server/common/common.h"
 
 enum { SHORT = 1024,             /* bytes of a message that needs no allocation */
        LONGEST = 262144,         /* bytes of a message of the server itself; the library limits its own */
@@ -56,14 +56,6 @@ static size_t put(char *to, const char *text, size_t len)
     return n;
 }
 
-static long long monotonic_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
-}
-
 /* Whether standard error takes PIPE_BUF more bytes. A long line does not fit into a pipe, so the reader gets some time. After that the
  * server goes on without its log. */
 static int is_writable(void)
@@ -74,7 +66,7 @@ static int is_writable(void)
 
     if (n != 0)
         return 1;
-    now = monotonic_ms();
+    now = (long long)clock_ms(CLOCK_MONOTONIC);
     if (now - out.patient_since_ms >= PATIENCE_S * 1000LL) {
         out.patient_since_ms = now;
         out.waited_ms = 0;
@@ -82,7 +74,7 @@ static int is_writable(void)
     if (out.waited_ms >= PATIENCE_MS)
         return 0;
     n = poll(&fd, 1, (int)(PATIENCE_MS - out.waited_ms));
-    out.waited_ms += monotonic_ms() - now;
+    out.waited_ms += (long long)clock_ms(CLOCK_MONOTONIC) - now;
     return n > 0;
 }
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/server.h"
+#include "server/common/common.h"
 
 /* A name without a slash is a file here, not one of the system's libraries. */
 int module_load(const char *file, li_module *module)
@@ -20,15 +20,5 @@ int module_load(const char *file, li_module *module)
         return -1;
     }
     memcpy(module, &symbol, sizeof symbol);      /* C has no conversion from an object to a function */
-    return 0;
-}
-
-int modules_load(server *h)
-{
-    int i;
-
-    for (i = 0; i < h->options.n_modules; i++)
-        if (module_load(h->options.modules[i], &h->modules[i]) != 0)
-            return -1;
     return 0;
 }

@@ -7,7 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "server/server.h"
+#include "server/common/common.h"
 
 static const char help[] =
     "usage: lambdainvoked [option ...]\n"
@@ -334,7 +334,7 @@ static unsigned long long group_limit(void)
 }
 
 /* A quarter of the memory: a payload exists up to four times, as a body, in the engine, as an answer, and on its way out. */
-unsigned memory_for_bodies(void)
+static unsigned memory_for_bodies(void)
 {
     unsigned long long bytes = (unsigned long long)sysconf(_SC_PHYS_PAGES) * (unsigned long long)sysconf(_SC_PAGESIZE);
     unsigned long long group = group_limit();
@@ -368,7 +368,7 @@ static void set_defaults(server_options *o)
 /* Nobody is authenticated: who listens beyond loopback has to say that he knows. */
 static int check_address(const server_options *o, const char *address)
 {
-    if (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0)
+    if (is_loopback(address))
         return -1;
     if (o->admin)
         return refuse("--admin is for loopback addresses only, not", address);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/project/project.h"
+#include "server/common/common.h"
 
 /* The build says which there are, each with a comma behind it. */
 static const char *const names[] = { SERVER_PARTS NULL };
@@ -61,12 +61,12 @@ size_t parts_list(const server_options *o, const li_part *parts[8])
     return n;
 }
 
-const postgres_part *parts_postgres(const server *h)
+const postgres_part *parts_postgres(const server_context *context)
 {
     static postgres_part part;
     void *library;
 
-    if (!h->is_shared)
+    if (!context->is_shared)
         return NULL;
     if (!part.is_changed) {
         library = load("postgres");
@@ -77,25 +77,4 @@ const postgres_part *parts_postgres(const server *h)
         find(library, "li_postgres_is_changed", &part.is_changed);
     }
     return part.is_changed ? &part : NULL;
-}
-
-static template_part reader;
-
-const template_part *parts_template(void)
-{
-    if (!reader.library) {
-        reader.library = load("template");
-        find(reader.library, "li_template_free", &reader.free);
-        find(reader.library, "li_template_get_call", &reader.get_call);
-        find(reader.library, "li_template_get_problem", &reader.get_problem);
-        find(reader.library, "li_template_read", &reader.read);
-    }
-    return reader.library ? &reader : NULL;
-}
-
-void parts_forget_template(void)
-{
-    if (reader.library)
-        dlclose(reader.library);
-    reader.library = NULL;
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/server.h"
+#include "server/common/common.h"
 
 enum { LONGEST_NAME = 100 };
 
@@ -94,7 +94,7 @@ static void set_kept(const generation *g)
     }
 }
 
-static li_status keep_in(const li_store *store, const li_api_setting *settings, size_t n, li_error *err)
+li_status settings_store(const li_store *store, const li_api_setting *settings, size_t n, li_error *err)
 {
     enum { AT_ONCE = 64, LONGEST = 40 };
     li_store_change changes[AT_ONCE];
@@ -113,32 +113,25 @@ static li_status keep_in(const li_store *store, const li_api_setting *settings, 
     return status;
 }
 
-li_status settings_keep(void *user, const li_api_setting *settings, size_t n, li_error *err)
-{
-    const server *h = user;
-
-    return keep_in(&h->current->store, settings, n, err);
-}
-
-li_status settings_apply(const server *h, const generation *g, li_error *err)
+li_status settings_apply(const server_options *o, const generation *g, li_error *err)
 {
     set_kept(g);
-    return set_all(g->engine, &h->options, err);
+    return set_all(g->engine, o, err);
 }
 
-void settings_keep_given(const server *h, const generation *g)
+void settings_store_given(const server_options *o, const generation *g)
 {
     li_error err = LI_ERROR_INIT;
     int i;
 
-    for (i = 0; i < h->options.n_settings; i++) {
-        const char *text = h->options.settings[i];
+    for (i = 0; i < o->n_settings; i++) {
+        const char *text = o->settings[i];
         char name[LONGEST_NAME];
         li_api_setting setting = { name, 0 };
 
         name_of(text, name);
         li_config_get(g->engine, name, &setting.value);
-        if (keep_in(&g->store, &setting, 1, &err) != LI_OK)
+        if (settings_store(&g->store, &setting, 1, &err) != LI_OK)
             log_line(LI_LOG_WARN, "--set %s holds now, but not after a restart without it: %s", text, err.text);
     }
 }

@@ -9,7 +9,7 @@
 void answer_tell(request *r, struct MHD_Response *response, unsigned status)
 {
     struct MHD_Connection *suspended = NULL;
-    server *h = r->server;
+    http_server *h = r->http;
     int is_left, is_handed_over, wakes;
 
     pthread_mutex_lock(&h->lock);
@@ -44,7 +44,7 @@ void answer_more(void *user)
 static ssize_t read_stream(void *user, uint64_t at, char *out, size_t max)
 {
     request *r = user;
-    server *h = r->server;
+    http_server *h = r->http;
     li_status status;
     size_t n = 0;
 
@@ -100,7 +100,7 @@ void answer_give(void *user, const li_api_response *given)
 {
     request *r = user;
 
-    refusals_count(r->server, given->status, r->target);
+    refusals_count(r->http, given->status, r->target);
     answer_tell(r, make_response(r, given), (unsigned)given->status);
 }
 
@@ -112,7 +112,7 @@ int answer_has_room(const request *r, size_t n_head)
     size_t asked = MHD_get_connection_info(c, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     int n = MHD_get_connection_values(c, MHD_HEADER_KIND | MHD_GET_ARGUMENT_KIND | MHD_COOKIE_KIND, NULL, NULL);
 
-    return asked + (size_t)n * A_HEADER + n_head + OWN <= r->server->options.head_bytes + BESIDE_HEAD;
+    return asked + (size_t)n * A_HEADER + n_head + OWN <= r->http->context->options.head_bytes + BESIDE_HEAD;
 }
 
 static enum MHD_Result send_too_long(request *r)
@@ -135,10 +135,10 @@ enum MHD_Result answer_send(request *r)
 
     peer_does(r->peer, PEER_READS);
     if (!r->response)
-        return answer_without_memory(r->server, r->connection);
+        return answer_without_memory(r->http, r->connection);
     if (r->n_head > ALWAYS_FITS && !answer_has_room(r, r->n_head))
         return send_too_long(r);
-    if (r->server->shutdown_phase && !MHD_get_response_header(r->response, "Connection"))
+    if (r->http->context->shutdown_phase && !MHD_get_response_header(r->response, "Connection"))
         MHD_add_response_header(r->response, "Connection", "close");     /* the client's next request goes to another one */
     result = MHD_queue_response(r->connection, r->status, r->response);
     MHD_destroy_response(r->response);           /* the daemon has its own reference */
@@ -158,7 +158,7 @@ struct MHD_Response *answer_prepare(void)
     return response;
 }
 
-enum MHD_Result answer_without_memory(server *h, struct MHD_Connection *connection)
+enum MHD_Result answer_without_memory(http_server *h, struct MHD_Connection *connection)
 {
     refusals_count(h, 503, "");
     return MHD_queue_response(connection, 503, h->no_memory);

@@ -8,11 +8,10 @@
 #include <unistd.h>
 
 #include "server/http/http.h"
-#include "server/project/project.h"
 
 enum { TRIES = 200 };            /* ports from the first one on, where others are in use */
 
-static api_port *find(const server *h, const char *api)
+api_port *api_ports_find(const http_server *h, const char *api)
 {
     api_port *d;
 
@@ -22,13 +21,15 @@ static api_port *find(const server *h, const char *api)
 }
 
 /* The door's old port, or the next free one. */
-static int open_api_port(server *h, api_port *d)
+int api_port_listen(http_server *h, api_port *d)
 {
-    const server_options *o = &h->options;
+    const server_options *o = &h->context->options;
     struct epoll_event event = { .events = EPOLLIN, .data = { .ptr = d } };
     unsigned first = d->port ? d->port : o->first_api_port, i;
     uint16_t port = 0;
 
+    if (h->api_ports_fd <= 0)
+        h->api_ports_fd = epoll_create1(EPOLL_CLOEXEC);
     d->fd = -1;
     for (i = 0; d->fd < 0 && i < (first ? TRIES : 1) && first + i <= UINT16_MAX; i++) {
         port = (uint16_t)(first + i);
@@ -47,7 +48,7 @@ static int open_api_port(server *h, api_port *d)
     return 0;
 }
 
-static api_port *add(server *h, const char *api, const char *name)
+static api_port *add(http_server *h, const char *api, const char *name)
 {
     api_port *d = calloc(1, sizeof *d), **last;
 
@@ -65,9 +66,8 @@ static api_port *add(server *h, const char *api, const char *name)
 }
 
 /* What a target gets before it. It is as long as the process: there may be requests that have it. */
-static void set_prefix(api_port *d, const cJSON *input)
+static void set_prefix(api_port *d, const char *stage)
 {
-    const char *stage = template_text(input, "Stage");
     char *prefix = malloc(strlen(d->api) + strlen(stage) + 40);
 
     if (!prefix)
@@ -81,38 +81,27 @@ static void set_prefix(api_port *d, const cJSON *input)
     d->stage = strrchr(prefix, '/') + 1;
 }
 
-int api_ports_open(server *h, const project *p)
+api_port *api_ports_want(http_server *h, const char *api, const char *name, const char *stage)
 {
-    const li_template_call *call;
-    call_cursor at = { 0, 0 };
-    int is_right = 1, is_socket;
-    api_port *d;
+    api_port *d = api_ports_find(h, api);
 
-    if (h->api_ports_fd <= 0)
-        h->api_ports_fd = epoll_create1(EPOLL_CLOEXEC);
-    for (d = h->api_ports; d; d = d->next)
-        d->is_wanted = 0;
-    while ((call = template_next(p, &at)) != NULL) {
-        cJSON *input = strcmp(call->name, "CreateApi") == 0 ? cJSON_Parse(call->input) : NULL;
-
-        if (input) {
-            d = find(h, template_text(input, "ApiId"));
-            d = d ? d : add(h, template_text(input, "ApiId"), call->logical_id);
-            if (d) {
-                set_prefix(d, input);
-                d->is_wanted = 1;
-            }
-            is_socket = strcmp(template_text(input, "Kind"), "apigw-ws") == 0;
-            is_right &= d && (d->fd >= 0 || (is_socket && websocket_missing()) || open_api_port(h, d) == 0);
-            if (is_socket)
-                management_open(h);
-        }
-        cJSON_Delete(input);
+    d = d ? d : add(h, api, name);
+    if (d) {
+        set_prefix(d, stage);
+        d->is_wanted = 1;
     }
-    return is_right ? 0 : -1;
+    return d;
 }
 
-void api_ports_close_unwanted(server *h)
+void api_ports_want_none(http_server *h)
+{
+    api_port *d;
+
+    for (d = h->api_ports; d; d = d->next)
+        d->is_wanted = 0;
+}
+
+void api_ports_close_unwanted(http_server *h)
 {
     api_port *d;
 
@@ -123,43 +112,19 @@ void api_ports_close_unwanted(server *h)
         }
 }
 
-void api_ports_accept(server *h)
+void api_ports_accept(http_server *h)
 {
-    struct sockaddr_storage address;
     struct epoll_event events[16];
-    int n = epoll_wait(h->api_ports_fd, events, 16, 0), i, client;
-    socklen_t size;
+    int n = epoll_wait(h->api_ports_fd, events, 16, 0), i;
 
-    for (i = 0; i < n; i++) {
-        const api_port *d = events[i].data.ptr;
-
-        for (size = sizeof address; (client = accept4(d->fd, (struct sockaddr *)&address, &size, SOCK_CLOEXEC | SOCK_NONBLOCK)) >= 0; size = sizeof address)
-            http_add(h, client, (struct sockaddr *)&address, size);
-    }
+    for (i = 0; i < n; i++)
+        http_accept(h, ((const api_port *)events[i].data.ptr)->fd);
 }
 
-void api_ports_close(server *h)
+void api_ports_close(http_server *h)
 {
-    api_port *d;
-
     if (h->api_ports_fd > 0)
-        api_ports_accept(h);         /* who was let in gets an answer */
-    for (d = h->api_ports; d; d = d->next)
-        d->is_wanted = 0;
+        api_ports_accept(h);     /* clients in the backlog still get a response */
+    api_ports_want_none(h);
     api_ports_close_unwanted(h);
-}
-
-const api_port *api_ports_find_locked(const server *h, int fd)
-{
-    union { struct sockaddr any; struct sockaddr_in v4; struct sockaddr_in6 v6; } at = { .v6 = { 0 } };
-    socklen_t size = sizeof at;
-    const api_port *d = h->api_ports;
-    uint16_t port;
-
-    if (!d || getsockname(fd, &at.any, &size) != 0)
-        return NULL;
-    port = ntohs(at.any.sa_family == AF_INET6 ? at.v6.sin6_port : at.v4.sin_port);
-    while (d && (d->port != port || port == h->options.port))
-        d = d->next;
-    return d;
 }

@@ -46,7 +46,7 @@ static void add_headers(struct MHD_Response *response, int is_page)
 enum MHD_Result console_send(request *r)
 {
     const char *known = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "If-None-Match");
-    int is_page = r->server->options.admin, is_known = is_page && known && strstr(known, tag);
+    int is_page = r->http->context->options.admin, is_known = is_page && known && strstr(known, tag);
     const void *text = is_page ? (const void *)console : closed;
     size_t len = is_known ? 0 : is_page ? sizeof console : sizeof closed - 1;
 

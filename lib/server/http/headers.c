@@ -60,7 +60,7 @@ static int is_well_formed(const request *r, const char *method, const char *vers
     const char *next = version + strlen(version) + 2;
     size_t i;
 
-    if (!r->server->is_daemon_lenient)
+    if (!r->http->is_daemon_lenient)
         return 1;
     if (memchr(r->target, ' ', r->target_len))
         return 0;
@@ -79,10 +79,40 @@ static int is_well_formed(const request *r, const char *method, const char *vers
 static int is_too_long(const request *r)
 {
     enum { LEAST = 1024 };       /* for the answer's headers */
-    size_t most = r->server->options.head_bytes;
+    size_t most = r->http->context->options.head_bytes;
     size_t size = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 
     return size > most || (size > most / 4 && !answer_has_room(r, LEAST));
+}
+
+static li_slice header_of(const li_api_request *given, const char *name)
+{
+    size_t len = strlen(name), i;
+
+    for (i = 0; i < given->n_headers; i++)
+        if (given->headers[i].name.len == len && strncasecmp(given->headers[i].name.ptr, name, len) == 0)
+            return given->headers[i].value;
+    return (li_slice){ "", 0 };
+}
+
+static int contains(li_slice text, const char *part)
+{
+    return memmem(text.ptr, text.len, part, strlen(part)) != NULL;
+}
+
+/* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. An attached runtime or a
+ * function with the user's own credentials may do neither, so every SDK call from this machine could be one of theirs. */
+static int is_served_in_shutdown(const http_server *h, const li_api_request *given)
+{
+    li_slice signature = header_of(given, "Authorization");
+
+    if (h->context->shutdown_phase == SHUTDOWN_CLOSED)
+        return 0;
+    if (contains(signature, "Credential=" KEY_OF_FUNCTIONS "/") || contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=") ||
+        contains(given->target, "/_lambdainvoke/responses/"))
+        return 1;
+    return (h->context->options.n_attached > 0 || h->context->options.has_aws_credentials) && contains(signature, "Credential=") &&
+           is_loopback(given->peer.ptr);
 }
 
 const char *headers_check(const request *r, const char *method, const char *version, li_api_request *of, int *status)
@@ -97,13 +127,13 @@ const char *headers_check(const request *r, const char *method, const char *vers
     of->ready = answer_more;
     of->flags = r->peer->api_port ? LI_API_OWN_ORIGIN : 0;
     of->peer = li_z(r->peer->address);
-    if (r->server->options.tls_cert)
+    if (r->http->context->options.tls_cert)
         tls_describe(r->connection, r->peer, of);
     *status = 503;
-    if (r->server->shutdown_phase && !stop_admits(r->server, of))
+    if (r->http->context->shutdown_phase && !is_served_in_shutdown(r->http, of))
         return "The server is shutting down. Retry in a moment.";
     *status = 414;
-    if (of->target.len > r->server->options.line_bytes)
+    if (of->target.len > r->http->context->options.line_bytes)
         return "The first line of the request is longer than this host takes (--line-bytes).";
     *status = 431;
     if (r->n_headers > MAX_HEADERS)

@@ -1,116 +1,210 @@
-/* http.h - what the files around libmicrohttpd share: a request from its first line to the end of its answer.
+/* http.h - serves the Lambda API, the APIs of a template and the web console over HTTP, with libmicrohttpd ("the daemon"). This folder
+ * uses runtime/, whose thread may run the daemon, and common/.
  *
- * The daemon owns a request until it is handed over to the API. From then on its answer, which may come from any thread, and the
- * daemon, which may say that the client has gone, meet under server.lock: who comes second frees it. */
-#ifndef HTTP_H
-#define HTTP_H
+ * The daemon owns a request until it is handed over to the API. After that, the response may come from any thread while the daemon may
+ * report that the client has gone. The two meet under http_server.lock, and the later one frees the request. */
+#ifndef SERVER_HTTP_H
+#define SERVER_HTTP_H
 
 #include <microhttpd.h>
 #include <netinet/in.h>
+#include <poll.h>
 
-#include "server/server.h"
+#include "server/runtime/runtime.h"
 
-typedef struct request {
-    server *server;
+/* The port on which one API of the template is served. It is never freed. */
+typedef struct api_port {
+    struct api_port *next;
+    char *api, *name;            /* the API's ID, and its logical ID in the template */
+    char *_Atomic prefix;        /* is put before each target: /_aws/execute-api/API/STAGE */
+    char *stage;
+    char route_selection[300];   /* RouteSelectionExpression of a WebSocket API; only the main loop uses it */
+    char address[100];           /* http://127.0.0.1:3000 */
+    uint16_t port;
+    int fd;                      /* -1: closed, because the template no longer has the API */
+    int is_wanted;
+} api_port;
+
+/* A client is idle or sending headers; is sending a body; is waiting for the response; is reading it. */
+enum { PEER_IDLE, PEER_SENDS, PEER_WAITS, PEER_READS, PEER_MASK = 3 };
+
+/* A client connection. */
+typedef struct peer {
+    int fd;                      /* 0: this entry is free */
+    const api_port *api_port;    /* where it connected; NULL: at the port of the Lambda API */
+    int is_suspended;
+    int is_ended;                /* it was shut down to make space for others */
+    _Atomic unsigned state;      /* PEER_* in the lowest bits, and a counter of changes above them */
+    unsigned seen;               /* the state at the last check */
+    time_t since, moved;         /* when that state began, and when the last new byte was seen */
+    uint64_t first, last;        /* the byte counts at these two times */
+    uint64_t number;             /* later connections have higher numbers */
+    char address[48];
+    int has_received;            /* with TLS: its first bytes have arrived */
+    char tls_version[10], tls_cipher[60];        /* "": not looked up yet */
+} peer;
+
+typedef struct request request;
+struct websocket;
+
+/* How websocket/ takes over a request. */
+typedef struct upgrade_ops {
+    int (*is_requested)(const request *r);
+    li_status (*connect)(request *r, const li_api_request *given);       /* is called in place of li_api_handle */
+    void (*forget)(struct websocket *w);                                 /* the request has ended before the upgrade */
+} upgrade_ops;
+
+enum { N_REFUSALS = 6 };
+
+typedef struct http_server {
+    server_context *context;
+    runtimes *runtimes;
+    const upgrade_ops *upgrade;  /* NULL: this build has no WebSockets */
+    struct websockets *websockets;
+    int listen_fd;
+    int api_ports_fd;            /* an epoll descriptor for all API ports; 0: there are none */
+    int is_joined;               /* the thread of the runtimes runs the daemon. Otherwise the main loop does, or the daemon's own thread */
+
+    pthread_mutex_t run_lock;    /* is held while the daemon runs on the thread of the runtimes */
+    struct MHD_Daemon *daemon;   /* NULL: not started, or stopped */
+    struct MHD_Response *no_memory; /* is sent when no other response can be allocated */
+    int is_daemon_lenient;       /* this version of libmicrohttpd accepts malformed headers */
+    int is_looking;              /* the daemon's last run left nothing to do but to poll for a response */
+    request *spare;              /* free blocks for the next requests */
+    int n_spare;
+    time_t looked_at;            /* when the main loop last checked the peers */
+    _Atomic int is_woken;        /* a response has woken the main loop, so further ones need not */
+    _Atomic int is_busy;         /* a long body is being transferred, and the last run may not have finished it */
+    _Atomic uint64_t n_waiting;  /* requests that wait for their response, or for its next chunk */
+    _Atomic uint64_t body_bytes; /* memory reserved for long request bodies */
+
+    pthread_mutex_t lock;        /* guards the following, and the shared members of requests */
+    api_port *api_ports;         /* only the main loop changes the list */
+    peer *peers;
+    int max_peers;
+    int n_used;                  /* the entries after these were never used */
+    _Atomic int n_peers;         /* the main loop reads it without the lock */
+    uint64_t n_connected;        /* since the start */
+    struct {
+        time_t told_at;          /* 0: not logged recently */
+        unsigned long n;         /* since then */
+    } refusals[N_REFUSALS];      /* by status */
+} http_server;
+
+struct request {
+    http_server *http;
     struct MHD_Connection *connection;
     peer *peer;
-    generation *generation;             /* NULL: its head was not looked at yet */
+    generation *generation;             /* NULL: the headers have not been read yet */
     char *body;                         /* in room, or a block of its own */
-    size_t len, size;                   /* of its bytes, and of its place */
-    uint64_t declared;                  /* its length; UINT64_MAX: not said */
+    size_t len, size;                   /* the body's length and capacity */
+    uint64_t declared;                  /* Content-Length; UINT64_MAX: chunked */
     uint64_t max_body;
-    uint64_t n_reserved;                /* of server.body_bytes */
-    uint64_t n_dropped;                 /* bytes that came and are not wanted */
-    int is_refused;                     /* before its body was here */
-    int n_looks;                        /* for its answer, by the loop */
-    _Atomic int is_handed_over;         /* changed with server.lock; and not answered. When it is 0, the daemon alone has the request */
-    int is_left;                        /* server.lock; its client has gone */
-    struct MHD_Response *response;      /* server.lock; until it is sent */
-    unsigned status;                    /* of the response; 0: there was none yet */
+    uint64_t n_reserved;                /* its share of http_server.body_bytes */
+    uint64_t n_dropped;                 /* bytes of the body that were discarded */
+    int is_refused;                     /* before its body had arrived */
+    int n_looks;                        /* how often the daemon has polled for the response */
+    _Atomic int is_handed_over;         /* the API has not responded yet; changed under the lock. If 0, only the daemon has the request */
+    int is_left;                        /* under the lock: the client has gone */
+    struct MHD_Response *response;      /* under the lock, until it is sent */
+    unsigned status;                    /* of the response; 0: there is none yet */
     size_t n_head;                      /* bytes of the response's headers */
-    struct websocket *socket;           /* that it wants to become; NULL: it is none, or is one */
-    li_api_stream *stream;              /* where the response's body comes from; NULL: the response has it */
-    char *target;                       /* as it came */
+    struct websocket *socket;           /* during a WebSocket handshake */
+    li_api_stream *stream;              /* the source of a streamed response, or NULL */
+    char *target;                       /* still percent-encoded */
     size_t target_len;
-    li_api_header *headers;             /* in room; their texts are the daemon's, until the request ends */
-    size_t n_headers;                   /* those beyond MAX_HEADERS are counted only */
-    struct request *next;               /* of server.spare */
-    size_t n_taken;                     /* of room */
-    size_t n_room;
-    char room[];                        /* for the target, a small body and a small answer */
-} request;
+    li_api_header *headers;             /* in room; the daemon owns their strings until the request ends */
+    size_t n_headers;                   /* those beyond MAX_HEADERS are only counted */
+    struct request *next;               /* in http_server.spare */
+    size_t n_taken, n_room;             /* bytes of room that are used, and its size */
+    char room[];                        /* for the target, a small body and a small response */
+};
 
-/* A usual request finds all that it needs in one block, and the block was used a moment ago: malloc and free of each piece took a fifth
- * of what we add to the daemon's work. */
+/* A typical request fits into one recycled block. Allocating each piece separately took a fifth of the time that we add to the daemon's. */
 enum { REQUEST_ROOM = 8192 - sizeof(request), MAX_SPARE = 64 };
 
-/* What the daemon has for a connection beside the bytes of a request's head: there it notes each header and pair of the query, and writes
- * the head of the answer. It is cleared after each request, so that more would cost all of them. */
+/* The memory that the daemon gets for a connection in addition to --head-bytes, for its header index and the response headers. It clears
+ * this memory after each request, so more would slow all requests down. */
 enum { BESIDE_HEAD = 2048 };
 
 enum { MAX_HEADERS = 100 };
 
-/* ---- listen.c */
-int listen_at(const char *address, uint16_t *port);      /* a socket, or -1 with errno; port: 0 for any, and out */
-void listen_name(const server_options *o, const char *address, uint16_t port, char out[100]);      /* http://ADDRESS:PORT, for clients */
+/* ==== for the folders above. Functions that return 0 or -1 log their errors. */
 
-/* ---- http.c: one who came in elsewhere is served, or his connection is closed */
-void http_add(server *h, int client, const struct sockaddr *address, socklen_t size);
+/* ---- http.c */
+int http_listen(http_server *h);                         /* also sets the port and the URL in the context */
+int http_start(http_server *h);
+int http_wait(const http_server *h, struct pollfd *fd);  /* sets what the main loop polls, and returns its timeout in milliseconds */
+void http_run(http_server *h);                           /* in each iteration of the main loop */
+void http_wake(http_server *h);                          /* wakes the thread that runs the daemon */
+void http_close_listener(http_server *h);                /* open connections are still served */
+void http_stop(http_server *h);
 
-/* ---- doors.c: that by whose port a connection came in; NULL: the server's own. With the lock */
-const api_port *api_ports_find_locked(const server *h, int fd);
+/* ---- api_ports.c: on the main loop */
+api_port *api_ports_find(const http_server *h, const char *api);
+api_port *api_ports_want(http_server *h, const char *api, const char *name, const char *stage);  /* adds or updates it; NULL: out of memory */
+int api_port_listen(http_server *h, api_port *port);     /* 0 or -1 */
+void api_ports_want_none(http_server *h);
+void api_ports_close_unwanted(http_server *h);
+void api_ports_accept(http_server *h);
+void api_ports_close(http_server *h);
 
-/* ---- head.c */
-void headers_read(request *r);                      /* its headers, and the length that they declare */
-/* NULL, or why the server refuses the head, and with which status. of: out, the request as the API wants it. */
+/* ---- peers.c */
+int peers_count_served(http_server *h);                  /* clients that wait for a response or are reading one */
+void peer_does(peer *p, unsigned what);                  /* PEER_* */
+
+/* ---- answer.c: from any thread */
+void answer_give(void *user, const li_api_response *given);      /* an li_api_respond; user is the request */
+/* Announce the response; or more of a streamed one, with NULL and 0. The request may be freed before this returns. */
+void answer_tell(request *r, struct MHD_Response *response, unsigned status);
+
+/* ==== within this folder */
+
+/* ---- http.c: hands a connection that was accepted elsewhere to the daemon, for each one that waits at a listener */
+void http_accept(http_server *h, int listen_fd);
+
+/* ---- headers.c */
+void headers_read(request *r);
+/* Fill in `of` for the API. Returns NULL, or why the server refuses the request, with *status. */
 const char *headers_check(const request *r, const char *method, const char *version, li_api_request *of, int *status);
 
-/* ---- request.c: callbacks of the daemon */
+/* ---- request.c: the first three are callbacks of the daemon */
 void *request_begin(void *user, const char *uri, struct MHD_Connection *connection);
 enum MHD_Result request_go_on(void *user, struct MHD_Connection *connection, const char *url, const char *method,
                               const char *version, const char *data, size_t *len, void **state);
 void request_end(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code);
-
 void request_free(request *r);
-void request_forget_spare(server *h);              /* when the daemon has stopped */
-void *request_take(request *r, size_t size);     /* of its room, for any type; NULL: it has not so much */
+void request_forget_spare(http_server *h);               /* after the daemon has stopped */
+void *request_take(request *r, size_t size);             /* aligned memory from its room; NULL: it does not fit */
 
-/* ---- answer.c: callbacks of the API, from any thread, perhaps before the call that asked returns */
-void answer_give(void *user, const li_api_response *given);
-void answer_more(void *user);                    /* there is more of a streamed one */
-
-/* A response is there, or more of it: response NULL and status 0. r may be gone then. */
-void answer_tell(request *r, struct MHD_Response *response, unsigned status);
+/* ---- answer.c */
+void answer_more(void *user);                            /* li_api_request.ready */
 enum MHD_Result answer_send(request *r);
-int answer_has_room(const request *r, size_t n_head);            /* beside the request's head, for so many bytes of headers */
-struct MHD_Response *answer_prepare(void);       /* the one that needs no memory; NULL: there is none now */
-enum MHD_Result answer_without_memory(server *h, struct MHD_Connection *connection);
+int answer_has_room(const request *r, size_t n_head);    /* whether the daemon has memory left for n_head bytes of response headers */
+struct MHD_Response *answer_prepare(void);               /* creates http_server.no_memory */
+enum MHD_Result answer_without_memory(http_server *h, struct MHD_Connection *connection);
 
 /* ---- tls.c */
 typedef struct tls_files {
-    char *cert, *key;                            /* PEM; NULL: this is no HTTPS */
+    char *cert, *key;                                    /* PEM; NULL: plain HTTP */
 } tls_files;
-int tls_read(const server_options *o, tls_files *files);           /* 0; -1: they do not do, which is said */
+int tls_read(const server_options *o, tls_files *files); /* 0 or -1 */
 void tls_forget(tls_files *files);
-void tls_begin(struct MHD_Connection *connection, peer *p);      /* one that came in */
-/* How the connection is secured, for functions; nothing without TLS. */
-void tls_describe(struct MHD_Connection *connection, peer *p, li_api_request *of);
+void tls_begin(struct MHD_Connection *connection, peer *p);
+void tls_describe(struct MHD_Connection *connection, peer *p, li_api_request *of);       /* sets the TLS version and cipher suite */
 
-/* ---- websocket.c: the handshake */
-int websocket_is_requested(const request *r);
-li_status websocket_connect(request *r, const li_api_request *given);    /* as li_api_handle with answer_give */
-void websocket_forget(struct websocket *w);      /* the request has ended without it */
-
-/* ---- page.c: the page at / */
+/* ---- console.c */
 int console_is_requested(const request *r, const char *method);
 enum MHD_Result console_send(request *r);
 
-/* ---- peers.c */
-int peers_open(server *h);                         /* places for as many as there may be; -1: said */
-/* A callback of the daemon: whether one from this address may come in. */
+/* ---- peers.c: peers_admit and peers_changed are callbacks of the daemon */
+int peers_open(http_server *h);                          /* 0 or -1 */
 enum MHD_Result peers_admit(void *user, const struct sockaddr *from, socklen_t size);
-void peer_does(peer *p, unsigned what);          /* PEER_* from now on */
-/* A callback of the daemon. */
 void peers_changed(void *user, struct MHD_Connection *connection, void **state, enum MHD_ConnectionNotificationCode code);
+void peers_look(http_server *h, time_t now);             /* closes the connections that have timed out */
+
+/* ---- refusals.c */
+void refusals_count(http_server *h, int status, const char *target);
+void refusals_tell(http_server *h, time_t now);
 
 #endif

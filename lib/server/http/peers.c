@@ -25,9 +25,9 @@ static int count_max_peers(const server_options *o)
     return files.rlim_cur > 2 * OTHER_FILES ? (int)files.rlim_cur - OTHER_FILES : OTHER_FILES;
 }
 
-int peers_open(server *h)
+int peers_open(http_server *h)
 {
-    h->max_peers = count_max_peers(&h->options);
+    h->max_peers = count_max_peers(&h->context->options);
     h->peers = calloc((size_t)h->max_peers, sizeof *h->peers);
     if (!h->peers)
         log_line(LI_LOG_ERROR, "there is no memory for %d connections", h->max_peers);
@@ -110,7 +110,7 @@ static int is_older(const peer *a, const peer *b)
 }
 
 /* With the lock. When places run out, the slowest go: whoever asks and listens finds one. */
-static void make_room_locked(server *h, time_t now)
+static void make_room_locked(http_server *h, time_t now)
 {
     peer *p, *worst = NULL;
     uint64_t least = UINT64_MAX;
@@ -143,14 +143,14 @@ static void read_address(const struct sockaddr *from, char out[48])
 enum MHD_Result peers_admit(void *user, const struct sockaddr *from, socklen_t size)
 {
     enum { OF_OTHERS = 64 };
-    server *h = user;
-    unsigned n = 0, most = h->options.address_connections;
+    http_server *h = user;
+    unsigned n = 0, most = h->context->options.address_connections;
     char address[48];
     const peer *p;
 
     (void)size;
     read_address(from, address);
-    if (most == 0 && (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0))
+    if (most == 0 && is_loopback(address))
         return MHD_YES;
     pthread_mutex_lock(&h->lock);
     for (p = h->peers; p < h->peers + h->n_used; p++)
@@ -162,9 +162,25 @@ enum MHD_Result peers_admit(void *user, const struct sockaddr *from, socklen_t s
     return MHD_NO;
 }
 
+/* The API port that a connection came in on, or NULL. */
+static const api_port *find_api_port_locked(const http_server *h, int fd)
+{
+    union { struct sockaddr any; struct sockaddr_in v4; struct sockaddr_in6 v6; } at = { .v6 = { 0 } };
+    socklen_t size = sizeof at;
+    const api_port *d = h->api_ports;
+    uint16_t port;
+
+    if (!d || getsockname(fd, &at.any, &size) != 0)
+        return NULL;
+    port = ntohs(at.any.sa_family == AF_INET6 ? at.v6.sin6_port : at.v4.sin_port);
+    while (d && (d->port != port || port == h->context->options.port))
+        d = d->next;
+    return d;
+}
+
 void peers_changed(void *user, struct MHD_Connection *connection, void **state, enum MHD_ConnectionNotificationCode code)
 {
-    server *h = user;
+    http_server *h = user;
     peer *p = *state;
 
     pthread_mutex_lock(&h->lock);
@@ -174,7 +190,7 @@ void peers_changed(void *user, struct MHD_Connection *connection, void **state, 
         if (p - h->peers >= h->n_used)
             h->n_used = (int)(p - h->peers) + 1;
         p->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        p->api_port = api_ports_find_locked(h, p->fd);
+        p->api_port = find_api_port_locked(h, p->fd);
         p->since = p->moved = time(NULL);
         p->number = ++h->n_connected;
         read_address(MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr, p->address);
@@ -191,19 +207,19 @@ void peers_changed(void *user, struct MHD_Connection *connection, void **state, 
         http_wake(h);            /* a full daemon listens again with its next turn */
 }
 
-void peers_look(server *h, time_t now)
+void peers_look(http_server *h, time_t now)
 {
     peer *p;
 
     pthread_mutex_lock(&h->lock);
     for (p = h->peers; p < h->peers + h->n_used; p++)
-        if (p->fd > 0 && is_too_slow(p, now, &h->options))
+        if (p->fd > 0 && is_too_slow(p, now, &h->context->options))
             end(p);
     make_room_locked(h, now);
     pthread_mutex_unlock(&h->lock);
 }
 
-int peers_count_served(server *h)
+int peers_count_served(http_server *h)
 {
     const peer *p;
     int n = 0;

@@ -1,7 +1,7 @@
 /* refusals.c - requests that are refused, for the log: the first of its kind at once, and then how many more there were. */
 #include <string.h>
 
-#include "server/server.h"
+#include "server/http/http.h"
 
 enum { AGAIN_SECONDS = 10 };
 
@@ -20,11 +20,11 @@ static int shown(const char *target)
     return (int)i;
 }
 
-void refusals_count(server *h, int status, const char *target)
+void refusals_count(http_server *h, int status, const char *target)
 {
     int is_first, i = 0;
 
-    if (status < 403 || (status == 503 && h->shutdown_phase))
+    if (status < 403 || (status == 503 && h->context->shutdown_phase))
         return;
     while (i < N_REFUSALS && statuses[i] != status)
         i++;
@@ -41,7 +41,7 @@ void refusals_count(server *h, int status, const char *target)
         log_line(LI_LOG_WARN, "refused with %d: %.*s", status, shown(target), target);
 }
 
-void refusals_tell(server *h, time_t now)
+void refusals_tell(http_server *h, time_t now)
 {
     int i;
 

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "server/http/http.h"
-#include "server/runtime/runtime.h"
 
 enum {
     SMALL_BODY = 4096,           /* bytes: judged when all of it is here */
@@ -27,11 +26,11 @@ static void clean(request *r)
     if (r->stream)
         li_api_stream_close(r->stream);
     if (r->socket)
-        websocket_forget(r->socket);
+        r->http->upgrade->forget(r->socket);
     if (r->generation)
         r->generation->n_requests--;
     if (r->n_reserved > 0)
-        r->server->body_bytes -= r->n_reserved;
+        r->http->body_bytes -= r->n_reserved;
     forget_body(r);
 }
 
@@ -41,7 +40,7 @@ void request_free(request *r)
     free(r);
 }
 
-void request_forget_spare(server *h)
+void request_forget_spare(http_server *h)
 {
     request *r;
 
@@ -61,7 +60,7 @@ void *request_take(request *r, size_t size)
     return r->room + at;
 }
 
-static request *take_block(server *h, size_t least)
+static request *take_block(http_server *h, size_t least)
 {
     size_t n_room = least > REQUEST_ROOM ? least : REQUEST_ROOM;
     request *r = h->spare;
@@ -90,7 +89,7 @@ void *request_begin(void *user, const char *uri, struct MHD_Connection *connecti
 
     if (!r)
         return NULL;
-    r->server = user;
+    r->http = user;
     r->connection = connection;
     r->peer = p;
     r->target = request_take(r, size);
@@ -107,17 +106,17 @@ static int leave(request *r)
 
     if (!r->is_handed_over)
         return 0;
-    pthread_mutex_lock(&r->server->lock);
+    pthread_mutex_lock(&r->http->lock);
     is_left = r->is_handed_over;
     r->is_left = is_left;
-    pthread_mutex_unlock(&r->server->lock);
+    pthread_mutex_unlock(&r->http->lock);
     return is_left;
 }
 
 void request_end(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code)
 {
     request *r = *state;
-    server *h = user;
+    http_server *h = user;
 
     (void)connection, (void)code;
     if (!r)
@@ -141,12 +140,12 @@ void request_end(void *user, struct MHD_Connection *connection, void **state, en
 /* Take so many bytes more out of what all bodies may have. 0: there are not so many. */
 static int reserve(request *r, uint64_t bytes)
 {
-    uint64_t all = (uint64_t)r->server->options.body_memory << 20;
+    uint64_t all = (uint64_t)r->http->context->options.body_memory << 20;
 
     if (bytes > all)
         return 0;
-    if (atomic_fetch_add(&r->server->body_bytes, bytes) > all - bytes) {
-        r->server->body_bytes -= bytes;
+    if (atomic_fetch_add(&r->http->body_bytes, bytes) > all - bytes) {
+        r->http->body_bytes -= bytes;
         return 0;
     }
     r->n_reserved += bytes;
@@ -184,10 +183,7 @@ static int is_body_coming(const request *r)
 
 static enum MHD_Result check_head(request *r, const char *method, const char *version)
 {
-    pthread_mutex_lock(&r->server->lock);
-    r->generation = r->server->current;
-    r->generation->n_requests++;
-    pthread_mutex_unlock(&r->server->lock);
+    r->generation = generation_take(r->http->context);
     headers_read(r);
     r->max_body = r->declared;
     if (r->declared <= SMALL_BODY)
@@ -239,7 +235,7 @@ static enum MHD_Result collect(request *r, const char *data, size_t *len)
     r->len += n;
     r->n_dropped += *len - n;
     if (r->len > SMALL_BODY)
-        r->server->is_busy = 1;
+        r->http->is_busy = 1;
     *len = 0;                    /* the daemon is told that all of it was taken */
     return r->n_dropped <= MAX_DRAINED ? MHD_YES : MHD_NO;
 }
@@ -251,8 +247,8 @@ static enum MHD_Result collect(request *r, const char *data, size_t *len)
  * could need a turn before. For others the connection is suspended at once. */
 static enum MHD_Result look(request *r)
 {
-    server *h = r->server;
-    int max_looks = h->is_joined ? h->n_peers == 1 : h->is_one_loop && h->options.clock == CLOCK_REAL ? MAX_LOOKS : 0;
+    http_server *h = r->http;
+    int max_looks = h->is_joined ? h->n_peers == 1 : h->context->is_one_loop && h->context->options.clock == CLOCK_REAL ? MAX_LOOKS : 0;
     int is_open;
 
     if (!r->is_handed_over)
@@ -278,7 +274,8 @@ static int may_take_long(const request *r)
 static enum MHD_Result hand_over(request *r, const char *method, const char *version)
 {
     li_api *api = r->generation->api;
-    int is_aside = may_take_long(r) && runtimes_step_aside(r->server->runtimes);
+    const upgrade_ops *upgrade = r->http->upgrade;
+    int is_aside = may_take_long(r) && runtimes_step_aside(r->http->runtimes);
     li_status status;
     int refusal;
     li_api_request of;
@@ -286,17 +283,17 @@ static enum MHD_Result hand_over(request *r, const char *method, const char *ver
 
     peer_does(r->peer, PEER_WAITS);
     r->is_handed_over = 1;       /* nobody else knows of it yet */
-    r->server->n_waiting++;
-    status = why                     ? li_api_refuse(api, refusal, why, answer_give, r)
-             : websocket_is_requested(r) ? websocket_connect(r, &of)
-                                     : li_api_handle(api, &of, answer_give, r);
+    r->http->n_waiting++;
+    status = why                                   ? li_api_refuse(api, refusal, why, answer_give, r)
+             : upgrade && upgrade->is_requested(r) ? upgrade->connect(r, &of)
+                                                   : li_api_handle(api, &of, answer_give, r);
     if (is_aside)
-        runtimes_come_back(r->server->runtimes);
+        runtimes_come_back(r->http->runtimes);
     forget_body(r);              /* who needs it longer has a copy */
     if (status == LI_OK)
         return look(r);
     r->is_handed_over = 0;
-    r->server->n_waiting--;
+    r->http->n_waiting--;
     return answer_send(r);
 }
 

@@ -6,8 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/http/http.h"
-#include "server/project/make.h"
+#include "server/project/project.h"
 
 #define FUNCTION "functions/{FunctionName}"
 static const operation operations[] = {
@@ -43,23 +42,11 @@ static const operation *find_operation(const char *name)
     return NULL;                 /* of Skip, Output and CreateApi, which make nothing in an engine */
 }
 
-void note_changed(work *w, const cJSON *input)
-{
-    const char *function = template_text(input, "FunctionName");
-    char name[100];
-
-    if (w->is_start)             /* all of it is new, and all is told */
-        return;
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
-    if (name[0] && !template_has(w->g->changed, name))
-        cJSON_AddTrueToObject(w->g->changed, name);
-}
-
 /* ---- what goes */
 
 static void remove_entry(work *w, const cJSON *entry)
 {
-    const operation *op = find_operation(template_text(entry, "Call"));
+    const operation *op = find_operation(member_text(entry, "Call"));
     cJSON *own;
     const cJSON *input = entry_input(entry, &own);
     li_local_queue *queue;
@@ -68,16 +55,16 @@ static void remove_entry(work *w, const cJSON *entry)
 
     note_changed(w, input);
     if (strcmp(op->name, "CreateFunction") == 0)
-        printf("%s is not in the template any more\n", template_text(input, "FunctionName"));
+        printf("%s is not in the template any more\n", member_text(input, "FunctionName"));
     if (!op->keys)
-        li_trigger_remove(w->g->engine, template_text(entry, "Id"), LI_Z, NULL);
+        li_trigger_remove(w->g->engine, member_text(entry, "Id"), LI_Z, NULL);
     else if (strcmp(op->name, "CreateQueue") == 0) {
-        name = template_text(input, "QueueName");
+        name = member_text(input, "QueueName");
         if (li_local_queue_get(w->g->engine, name, LI_Z, &queue) == LI_OK && li_local_queue_count(queue) > 0)
-            fprintf(stderr, "%s: warning: the queue %s is not in the template any more, and stays: it has %llu messages\n", w->h->options.template, name,
+            fprintf(stderr, "%s: warning: the queue %s is not in the template any more, and stays: it has %llu messages\n", w->proj->context->options.template, name,
                     (unsigned long long)li_local_queue_count(queue));
     } else if (op->remove) {
-        make_ask(w, op->remove, input, template_text(entry, "Id"), &a);       /* what is not there need not go */
+        make_ask(w, op->remove, input, member_text(entry, "Id"), &a);       /* what is not there need not go */
         cJSON_Delete(a.body);
     }
     cJSON_Delete(own);
@@ -92,7 +79,7 @@ static void remove_unwanted(work *w, const char *call)
         return;
     for (; entry; entry = before) {
         before = entry == made->child ? NULL : entry->prev;
-        if (template_has(w->wanted, entry->string) || (call && strcmp(template_text(entry, "Call"), call) != 0))
+        if (template_has(w->wanted, entry->string) || (call && strcmp(member_text(entry, "Call"), call) != 0))
             continue;
         remove_entry(w, entry);
         cJSON_Delete(cJSON_DetachItemViaPointer(made, entry));
@@ -146,17 +133,17 @@ static char *make_key(const work *w, const cJSON *input)
 /* Aliases lead to the newest version from now on, and calls may still run on the one before: the one before that goes. */
 static void forget_version(work *w, cJSON *entry, const cJSON *input)
 {
-    const char *old = template_text(entry, "Older");
+    const char *old = member_text(entry, "Older");
     cJSON *which = cJSON_Duplicate(input, 1);
     api_response a;
 
     cJSON_AddStringToObject(which, "Qualifier", old);
-    if (old[0] && strcmp(old, template_text(entry, "Id")) != 0) {
+    if (old[0] && strcmp(old, member_text(entry, "Id")) != 0) {
         make_ask(w, "DELETE /2015-03-31/functions/{FunctionName}{?Qualifier}", which, "", &a);
         cJSON_Delete(a.body);
     }
     cJSON_Delete(which);
-    entry_set(entry, "Older", template_text(entry, "Id"));
+    entry_set(entry, "Older", member_text(entry, "Id"));
 }
 
 /* 0, or -1 with the reason. */
@@ -169,12 +156,14 @@ static int make(work *w, const char *key, cJSON *entry, cJSON *input)
 
     if (strcmp(w->op->name, "CreateFunction") == 0 || strcmp(w->op->name, "PublishLayerVersion") == 0)
         return make_coded(w, entry, input);
-    if (!w->op->make && w->op->keys)
-        return make_source(w, entry, input);     /* also at each start: what it has comes from the store */
+    if (!w->op->make && w->op->keys) {           /* also at each start: what it has comes from the store */
+        make_remote(w, entry, input);
+        return make_source(w, entry, input);
+    }
     if (strcmp(w->op->name, "AddFeed") == 0)
         return make_feed(w, key, entry, input);
     if (before && cJSON_Compare(before, input, 1) &&
-        !(strcmp(w->op->name, "PublishVersion") == 0 && template_has(w->changed, template_text(input, "FunctionName"))))
+        !(strcmp(w->op->name, "PublishVersion") == 0 && template_has(w->changed, member_text(input, "FunctionName"))))
         return 0;
     if (strcmp(w->op->name, "AddTrigger") == 0) {
         remove_unwanted(w, "AddTrigger");        /* one route, one function: the old one goes just before the new one comes */
@@ -183,19 +172,19 @@ static int make(work *w, const char *key, cJSON *entry, cJSON *input)
     sent = cJSON_Duplicate(input, 1);
     if (before)
         make_defaults(before, sent);
-    result = make_ask(w, before && w->op->change ? w->op->change : w->op->make, sent, template_text(entry, "Id"), &a);
+    result = make_ask(w, before && w->op->change ? w->op->change : w->op->make, sent, member_text(entry, "Id"), &a);
     if (a.status == 409 && w->op->change && !before)     /* it is there from a life that ended in the middle */
         result = strcmp(w->op->name, "CreateEventSourceMapping") == 0 ? 0 : (cJSON_Delete(a.body), make_ask(w, w->op->change, sent, "", &a));
     if (result == 0 && strcmp(w->op->name, "PublishVersion") == 0) {
-        cJSON_DeleteItemFromObjectCaseSensitive(w->changed, template_text(input, "FunctionName"));
+        cJSON_DeleteItemFromObjectCaseSensitive(w->changed, member_text(input, "FunctionName"));
         if (before)
             forget_version(w, entry, input);
     }
     if (result == 0) {
-        if (template_text(a.body, "UUID")[0] || template_text(a.body, "Version")[0])
-            entry_set(entry, "Id", template_text(a.body, template_text(a.body, "UUID")[0] ? "UUID" : "Version"));
-        if (strstr(template_text(a.body, "FunctionUrl"), "/_aws/"))
-            entry_set(entry, "Url", strstr(template_text(a.body, "FunctionUrl"), "/_aws/"));     /* the rest can be another one after a restart */
+        if (member_text(a.body, "UUID")[0] || member_text(a.body, "Version")[0])
+            entry_set(entry, "Id", member_text(a.body, member_text(a.body, "UUID")[0] ? "UUID" : "Version"));
+        if (strstr(member_text(a.body, "FunctionUrl"), "/_aws/"))
+            entry_set(entry, "Url", strstr(member_text(a.body, "FunctionUrl"), "/_aws/"));     /* the rest can be another one after a restart */
     }
     cJSON_Delete(a.body);
     cJSON_Delete(sent);
@@ -205,7 +194,7 @@ static int make(work *w, const char *key, cJSON *entry, cJSON *input)
 /* A function that could not be made is an error once, and not again with each call that needs it. */
 static int needs_missing(const work *w, const cJSON *input)
 {
-    const char *function = template_text(input, "FunctionName");
+    const char *function = member_text(input, "FunctionName");
     char name[100];
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
@@ -215,11 +204,11 @@ static int needs_missing(const work *w, const cJSON *input)
 /* A broker, a database, a queue of somebody else, a rule in more of SQL than is known here: not here, and no mistake. */
 static int is_for_aws(const work *w, const cJSON *input)
 {
-    const char *arn = template_text(input, "EventSourceArn"), *name = strrchr(arn, strstr(arn, ":sqs:") ? ':' : '/');
+    const char *arn = member_text(input, "EventSourceArn"), *name = strrchr(arn, strstr(arn, ":sqs:") ? ':' : '/');
     char key[300];
 
     if (strcmp(w->call->name, "AddFeed") == 0)
-        return strstr(template_text(input, "TargetArn"), ":sqs:") != NULL;
+        return strstr(member_text(input, "TargetArn"), ":sqs:") != NULL;
     if (strcmp(w->call->name, "AddTrigger") == 0)
         return strncmp(w->why, "sql: ", 5) == 0;
     if (strcmp(w->call->name, "CreateEventSourceMapping") != 0)
@@ -236,7 +225,7 @@ static void say_wrong(work *w, const cJSON *input)
 
     snprintf(told, sizeof told, "%.90s %s", w->call->logical_id, w->why);
     if (strcmp(w->call->name, "CreateFunction") == 0)
-        cJSON_AddTrueToObject(w->missing, template_text(input, "FunctionName"));
+        cJSON_AddTrueToObject(w->missing, member_text(input, "FunctionName"));
     w->n_wrong += !is_elsewhere;
     if (is_elsewhere && (w->g->is_trial || template_has(w->g->told, told)))
         return;
@@ -248,7 +237,7 @@ static void say_wrong(work *w, const cJSON *input)
 static void look_at(work *w)
 {
     char *text, *key;
-    cJSON *input = template_resolve(w->h, w->g, w->call, &text), *entry, *own = NULL;
+    cJSON *input = template_resolve(w->proj, w->g, w->call, &text), *entry, *own = NULL;
     int is_new, is_other;
 
     key = input ? make_key(w, input) : NULL;
@@ -288,7 +277,7 @@ static void look_at(work *w)
 static void want(work *w)
 {
     char *text, *key;
-    cJSON *input = template_resolve(w->h, w->g, w->call, &text);
+    cJSON *input = template_resolve(w->proj, w->g, w->call, &text);
 
     key = input ? make_key(w, input) : NULL;
     free(text);
@@ -302,8 +291,8 @@ static void for_each(work *w, void (*each)(work *w))
 {
     call_cursor at = { 0, 0 };
 
-    while ((w->call = template_next(&w->h->project, &at)) != NULL) {
-        w->path = w->h->project.stacks[at.stack].path;
+    while ((w->call = template_next(&w->proj->templates, &at)) != NULL) {
+        w->path = w->proj->templates.stacks[at.stack].path;
         w->op = find_operation(w->call->name);
         if (w->op)
             each(w);
@@ -315,42 +304,42 @@ static int has_urls(const cJSON *made)
     const cJSON *entry;
 
     cJSON_ArrayForEach(entry, made)
-        if (template_text(entry, "Url")[0])
+        if (member_text(entry, "Url")[0])
             return 1;
     return 0;
 }
 
 /* ---- from one start to the next: what was made stands beside the functions, in the folder of --data */
 
-static void name_file(const server *h, char out[PATH_MAX])
+static void name_file(const project *proj, char out[PATH_MAX])
 {
-    snprintf(out, PATH_MAX, "%s/template.json", h->options.data);
+    snprintf(out, PATH_MAX, "%s/template.json", proj->context->options.data);
 }
 
-static cJSON *read_made(const server *h)
+static cJSON *read_made(const project *proj)
 {
     char path[PATH_MAX], *text;
     const char *why;
     cJSON *made;
     size_t len;
 
-    name_file(h, path);
-    text = h->options.data ? template_read_file(path, &len, &why) : NULL;
+    name_file(proj, path);
+    text = proj->context->options.data ? template_read_file(path, &len, &why) : NULL;
     made = text ? cJSON_ParseWithLength(text, len) : NULL;
     free(text);
     return made ? made : cJSON_CreateObject();
 }
 
 /* Written beside its place and moved there. */
-static void keep_made(const server *h, const generation *g)
+static void keep_made(const project *proj, const generation *g)
 {
     char path[PATH_MAX], beside[PATH_MAX + 10], *text;
     FILE *file;
     int is_persistent;
 
-    if (!h->options.data || g->is_trial)
+    if (!proj->context->options.data || g->is_trial)
         return;
-    name_file(h, path);
+    name_file(proj, path);
     snprintf(beside, sizeof beside, "%s.part", path);
     text = cJSON_PrintUnformatted(g->made);
     file = fopen(beside, "we");
@@ -362,19 +351,18 @@ static void keep_made(const server *h, const generation *g)
     cJSON_free(text);
 }
 
-li_status template_apply(server *h, generation *g, li_error *err)
+li_status template_apply(project *proj, generation *g, li_error *err)
 {
-    work w = { .h = h, .g = g, .is_start = !g->made };
+    work w = { .proj = proj, .g = g, .is_start = !g->made };
 
-    if (h->project.n_stacks == 0)
+    if (proj->templates.n_stacks == 0)
         return LI_OK;
     if (!g->made)
-        g->made = g->is_trial ? cJSON_CreateObject() : read_made(h);
+        g->made = g->is_trial ? cJSON_CreateObject() : read_made(proj);
     cJSON_Delete(g->changed);
     g->changed = cJSON_CreateObject();
     g->told = g->told ? g->told : cJSON_CreateObject();
-    h->n_looks++;
-    listen_name(&h->options, h->options.address, h->options.port, w.address);
+    proj->n_looks++;
     w.changed = cJSON_CreateObject();
     w.missing = cJSON_CreateObject();
     if (g->made->child) {
@@ -390,9 +378,40 @@ li_status template_apply(server *h, generation *g, li_error *err)
     cJSON_Delete(w.wanted);
     cJSON_Delete(w.missing);
     cJSON_Delete(w.changed);
-    keep_made(h, g);
+    keep_made(proj, g);
     if (w.n_wrong == 0)
         return LI_OK;
-    snprintf(err->text, sizeof err->text, "%s: nothing is started", h->options.template);
+    snprintf(err->text, sizeof err->text, "%s: nothing is started", proj->context->options.template);
     return LI_E_INVALID;
+}
+
+/* An engine of its own, in memory, which never starts. */
+int template_try(project *proj)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_api_options of_api = LI_API_OPTIONS_INIT;
+    generation g = { .is_trial = 1 };
+    li_error err = LI_ERROR_INIT;
+    li_status status;
+
+    options.account = li_z(proj->context->options.account);
+    options.region = li_z(proj->context->options.region);
+    status = li_engine_new(&g.engine, &options, &err);
+    if (status == LI_OK)
+        status = li_services_add(g.engine, &err);
+    if (status == LI_OK)
+        status = li_durable_add(g.engine, &err);
+    li_config_set(g.engine, "local_queues.auto", 1, NULL);
+    if (status == LI_OK)
+        status = settings_apply(&proj->context->options, &g, &err);
+    if (status == LI_OK)
+        status = li_api_new(g.engine, &of_api, &g.api);
+    if (status == LI_OK)
+        status = template_apply(proj, &g, &err);
+    li_api_free(g.api);
+    li_engine_free(g.engine);
+    cJSON_Delete(g.made);
+    cJSON_Delete(g.changed);
+    cJSON_Delete(g.told);
+    return status == LI_OK ? 0 : -1;
 }

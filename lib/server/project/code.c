@@ -9,9 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <lambdainvoke/template.h>
-
-#include "server/runtime/process.h"
 #include "server/project/project.h"
 
 /* ---- where the code of a function or a layer lies */
@@ -46,27 +43,27 @@ static size_t join(char *out, size_t size, const char *const *parts, size_t n)
 }
 
 /* A path of the template, from its folder on. */
-static void whole_path(const server *h, const char *path, char out[2 * PATH_MAX])
+static void whole_path(const project *proj, const char *path, char out[2 * PATH_MAX])
 {
-    const char *parts[] = { h->project.folder, "/", path };
+    const char *parts[] = { proj->templates.folder, "/", path };
 
     join(out, 2 * PATH_MAX, path[0] == '/' ? parts + 2 : parts, path[0] == '/' ? 1 : 3);
 }
 
 /* What `sam build` has made of it: the place is in the template that it has written. */
-static void find_build(const server *h, const char *id, char out[2 * PATH_MAX])
+static void find_build(const project *proj, const char *id, char out[2 * PATH_MAX])
 {
-    const template_calls *build = h->project.build;
+    const li_template_call *call;
     size_t i;
 
     out[0] = '\0';
-    for (i = 0; build && i < build->n; i++)
-        if (build->list[i].code && strcmp(build->list[i].logical_id, id) == 0) {
-            cJSON *code = cJSON_Parse(build->list[i].code);
-            const char *uri = template_text(code, "CodeUri");
+    for (i = 0; (call = li_template_get_call(proj->templates.build, i)) != NULL; i++)
+        if (call->code && strcmp(call->logical_id, id) == 0) {
+            cJSON *code = cJSON_Parse(call->code);
+            const char *uri = member_text(code, "CodeUri");
 
             if (uri[0])
-                snprintf(out, 2 * PATH_MAX, "%s/.aws-sam/build/%s", h->project.folder, uri);
+                snprintf(out, 2 * PATH_MAX, "%s/.aws-sam/build/%s", proj->templates.folder, uri);
             cJSON_Delete(code);
             break;
         }
@@ -102,17 +99,17 @@ static int has_packages(source *s, char runtime)
 
 /* Scripts run where they are written, so that a saved line counts, with the packages of a build behind them. What has to be built runs from
  * there. */
-static void choose(const server *h, const char *id, const cJSON *input, const cJSON *code, source *s, code_location *location)
+static void choose(const project *proj, const char *id, const cJSON *input, const cJSON *code, source *s, code_location *location)
 {
-    const char *runtime = template_text(input, "Runtime");
+    const char *runtime = member_text(input, "Runtime");
     char build[2 * PATH_MAX], path[2 * PATH_MAX + 20];
-    int is_built = template_text(code, "BuildMethod")[0] || !is_script(runtime);
+    int is_built = member_text(code, "BuildMethod")[0] || !is_script(runtime);
 
-    find_build(h, id, build);
+    find_build(proj, id, build);
     put_text(location->folder, sizeof location->folder, is_built && build[0] ? build : s->real);
     if (is_built) {
         snprintf(path, sizeof path, "%s/bootstrap", s->real);
-        if (!build[0] && runtime[0] && !is_there(path) && !strstr(h->project.folder, "/.aws-sam/") && !command_given(&h->options, runtime))
+        if (!build[0] && runtime[0] && !is_there(path) && !strstr(proj->templates.folder, "/.aws-sam/") && !command_given(&proj->context->options, runtime))
             snprintf(location->missing, sizeof location->missing, "%s is not built: run `sam build` beside the template", id);
     } else if (build[0])
         snprintf(location->packages, sizeof location->packages, "%.*s%s", PATH_MAX - 20, build, runtime[0] == 'n' ? "/node_modules" : "");
@@ -123,17 +120,17 @@ static void choose(const server *h, const char *id, const cJSON *input, const cJ
 /* ---- the place as a whole, and its package */
 
 /* On the thread of the loop. NULL: errno says why. */
-static source *find_source(const server *h, const char *path)
+static source *find_source(const project *proj, const char *path)
 {
     static source last;
 
-    if (last.look == h->n_looks && strcmp(last.path, path) == 0)
+    if (last.look == proj->n_looks && strcmp(last.path, path) == 0)
         return &last;
     last.look = 0;
     last.asked = '\0';
     if (!realpath(path, last.real) || stat(last.real, &last.info) != 0)
         return NULL;
-    last.look = h->n_looks;
+    last.look = proj->n_looks;
     put_text(last.path, sizeof last.path, path);
     return &last;
 }
@@ -149,15 +146,15 @@ static int is_package(const char *path)
     return is;
 }
 
-static int locate_path(const server *h, const char *id, const cJSON *input, const cJSON *code, const char *uri, code_location *location, char *why, size_t size)
+static int locate_path(const project *proj, const char *id, const cJSON *input, const cJSON *code, const char *uri, code_location *location, char *why, size_t size)
 {
     char path[2 * PATH_MAX];
     const char *build;
     source *s;
 
-    whole_path(h, uri, path);
+    whole_path(proj, uri, path);
     put_text(location->says, sizeof location->says, uri);
-    s = find_source(h, path);
+    s = find_source(proj, path);
     if (!s) {
         snprintf(why, size, "CodeUri %s: %s", uri, strerror(errno));
         return -1;
@@ -171,7 +168,7 @@ static int locate_path(const server *h, const char *id, const cJSON *input, cons
         location->changed_at = s->info.st_mtim;
         return 0;
     }
-    choose(h, id, input, code, s, location);
+    choose(proj, id, input, code, s, location);
     build = strstr(location->folder, "/.aws-sam/build/");
     if (build)
         put_text(location->says, sizeof location->says, build + 1);
@@ -179,9 +176,9 @@ static int locate_path(const server *h, const char *id, const cJSON *input, cons
 }
 
 /* The path that STACK.assets.json has for a file of this hash. 0: none does. */
-static int find_asset(const server *h, const char *hash, size_t len, char out[PATH_MAX])
+static int find_asset(const project *proj, const char *hash, size_t len, char out[PATH_MAX])
 {
-    DIR *folder = opendir(h->project.folder);
+    DIR *folder = opendir(proj->templates.folder);
     const struct dirent *each;
     const cJSON *file;
     char path[2 * PATH_MAX], *text, key[200];
@@ -195,11 +192,11 @@ static int find_asset(const server *h, const char *hash, size_t len, char out[PA
         mark = strstr(each->d_name, ".assets.json");
         if (!mark || mark[12])
             continue;
-        whole_path(h, each->d_name, path);
+        whole_path(proj, each->d_name, path);
         text = template_read_file(path, &size, &why);
         assets = text ? cJSON_ParseWithLength(text, size) : NULL;
         file = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(assets, "files"), key);
-        snprintf(out, PATH_MAX, "%s", template_text(cJSON_GetObjectItemCaseSensitive(file, "source"), "path"));
+        snprintf(out, PATH_MAX, "%s", member_text(cJSON_GetObjectItemCaseSensitive(file, "source"), "path"));
         cJSON_Delete(assets);
         free(text);
     }
@@ -209,45 +206,45 @@ static int find_asset(const server *h, const char *hash, size_t len, char out[PA
 }
 
 /* S3 has it: CDK and the Serverless Framework leave a copy beside the template. */
-static int locate_stored(const server *h, const char *id, const cJSON *input, const cJSON *code, code_location *location, char *why, size_t size)
+static int locate_stored(const project *proj, const char *id, const cJSON *input, const cJSON *code, code_location *location, char *why, size_t size)
 {
-    const char *key = template_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "S3Key"), *slash = strrchr(key, '/');
+    const char *key = member_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "S3Key"), *slash = strrchr(key, '/');
     char path[2 * PATH_MAX], asset[PATH_MAX];
 
-    whole_path(h, slash ? slash + 1 : key, path);
+    whole_path(proj, slash ? slash + 1 : key, path);
     if (key[0] && is_there(path))
-        return locate_path(h, id, input, code, slash ? slash + 1 : key, location, why, size);
-    if (key[0] && find_asset(h, slash ? slash + 1 : key, strcspn(slash ? slash + 1 : key, "."), asset))
-        return locate_path(h, id, input, code, asset, location, why, size);
+        return locate_path(proj, id, input, code, slash ? slash + 1 : key, location, why, size);
+    if (key[0] && find_asset(proj, slash ? slash + 1 : key, strcspn(slash ? slash + 1 : key, "."), asset))
+        return locate_path(proj, id, input, code, asset, location, why, size);
     snprintf(location->says, sizeof location->says, "S3");
     snprintf(location->missing, sizeof location->missing, "The code of %s is in S3, and not here", id);
     return 0;
 }
 
-int template_locate_code(const server *h, const char *id, const cJSON *input, const cJSON *code, code_location *location, char *why, size_t size)
+int template_locate_code(const project *proj, const char *id, const cJSON *input, const cJSON *code, code_location *location, char *why, size_t size)
 {
-    const char *text = template_text(code, "InlineCode"), *uri = template_text(code, "CodeUri"), *asset = template_text(code, "AssetPath"), *given = NULL;
+    const char *text = member_text(code, "InlineCode"), *uri = member_text(code, "CodeUri"), *asset = member_text(code, "AssetPath"), *given = NULL;
     char path[PATH_MAX];
     int i;
 
-    for (i = 0; i < h->options.n_codes; i++)
-        if (strncmp(h->options.codes[i], id, strlen(id)) == 0 && h->options.codes[i][strlen(id)] == '=')
-            given = h->options.codes[i] + strlen(id) + 1;
+    for (i = 0; i < proj->context->options.n_codes; i++)
+        if (strncmp(proj->context->options.codes[i], id, strlen(id)) == 0 && proj->context->options.codes[i][strlen(id)] == '=')
+            given = proj->context->options.codes[i] + strlen(id) + 1;
     location->text = "";
     location->folder[0] = location->packages[0] = location->file[0] = location->missing[0] = location->says[0] = location->note[0] = '\0';
     location->changed_at = (struct timespec){ 0, 0 };
     if (given)                   /* a path of who gives it, and not of the template */
-        return locate_path(h, id, input, code, realpath(given, path) ? path : given, location, why, size);
-    location->text = text[0] ? text : template_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "ZipFile");
+        return locate_path(proj, id, input, code, realpath(given, path) ? path : given, location, why, size);
+    location->text = text[0] ? text : member_text(cJSON_GetObjectItemCaseSensitive(code, "Code"), "ZipFile");
     if (location->text[0]) {
         snprintf(location->says, sizeof location->says, "the template");
         return 0;
     }
     if (asset[0])
-        return locate_path(h, id, input, code, asset, location, why, size);
+        return locate_path(proj, id, input, code, asset, location, why, size);
     if (strncmp(uri, "s3://", 5) == 0 || cJSON_GetObjectItemCaseSensitive(code, "Code") || cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(code, "CodeUri")))
-        return locate_stored(h, id, input, code, location, why, size);
-    return locate_path(h, id, input, code, uri[0] ? uri : ".", location, why, size);
+        return locate_stored(proj, id, input, code, location, why, size);
+    return locate_path(proj, id, input, code, uri[0] ? uri : ".", location, why, size);
 }
 
 /* What the package of a folder says, and what tells one place from another. The handler's file is a part of it where the template has the
@@ -263,11 +260,11 @@ void template_describe(const code_location *location, int turn, char out[LOCATIO
 /* The file that a handler is in: index.handler of Python is index.py. */
 static char *pack_inline(const cJSON *input, const char *text)
 {
-    const char *handler = template_text(input, "Handler");
+    const char *handler = member_text(input, "Handler");
     char name[200];
 
     snprintf(name, sizeof name, "%.*s.%s", handler[0] ? (int)strcspn(handler, ".") : 5, handler[0] ? handler : "index",
-             strncmp(template_text(input, "Runtime"), "python", 6) == 0 ? "py" : "js");
+             strncmp(member_text(input, "Runtime"), "python", 6) == 0 ? "py" : "js");
     return template_zip(name, text);
 }
 
@@ -287,47 +284,4 @@ char *template_pack(const cJSON *input, const code_location *location, const cha
     if (!packed)
         snprintf(why, size, "%s: %s", location->file, wrong ? wrong : "no memory");
     return packed;
-}
-
-/* ---- what is run of it */
-
-static const template_code *find_locked(const server *h, const char *key)
-{
-    const template_code *c;
-
-    for (c = h->codes; c && strcmp(c->key, key) != 0; c = c->next)
-        ;
-    return c;
-}
-
-int template_trust(server *h, const char *key, const code_location *location)
-{
-    size_t sizes[] = { strlen(key) + 1, strlen(location->folder) + 1, strlen(location->packages) + 1, strlen(location->missing) + 1 };
-    template_code *c = malloc(sizeof *c + sizes[0] + sizes[1] + sizes[2] + sizes[3]);
-
-    if (!c)
-        return -1;
-    c->folder = memcpy(c->key + sizes[0], location->folder, sizes[1]);
-    c->packages = memcpy(c->folder + sizes[1], location->packages, sizes[2]);
-    c->missing = memcpy(c->packages + sizes[2], location->missing, sizes[3]);
-    memcpy(c->key, key, sizes[0]);
-    pthread_mutex_lock(&h->lock);
-    if (find_locked(h, key)) {   /* a package says where it is run, so that equal ones have one place */
-        free(c);
-    } else {
-        c->next = h->codes;
-        h->codes = c;
-    }
-    pthread_mutex_unlock(&h->lock);
-    return 0;
-}
-
-const template_code *template_find_code(server *h, const char *key)
-{
-    const template_code *c;
-
-    pthread_mutex_lock(&h->lock);
-    c = find_locked(h, key);
-    pthread_mutex_unlock(&h->lock);
-    return c;
 }

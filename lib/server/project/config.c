@@ -1,11 +1,41 @@
 /* config.c - what a SAM project has beside its template: samconfig.toml or .yaml, of which the parameters are taken, and variables. */
 #include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/project/project.h"
+
+enum { FILE_MAX = 16 << 20 };
+
+char *template_read_file(const char *path, size_t *len, const char **why)
+{
+    FILE *file = fopen(path, "re");
+    struct stat info;
+    char *text = NULL;
+
+    *why = NULL;
+    if (!file || fstat(fileno(file), &info) != 0)
+        *why = strerror(errno);
+    else if (!S_ISREG(info.st_mode))
+        *why = "it is no file";
+    else if (info.st_size > FILE_MAX)
+        *why = "it has more than 16 MB";
+    else if ((text = malloc((size_t)info.st_size + 1)) == NULL)
+        *why = "no memory";
+    else if ((*len = fread(text, 1, (size_t)info.st_size, file)), ferror(file))
+        *why = "it cannot be read to its end";
+    if (file)
+        fclose(file);
+    if (*why) {
+        free(text);
+        return NULL;
+    }
+    return text;
+}
 
 /* ---- TOML: tables, strings and lists of strings; all else is passed over */
 
@@ -115,14 +145,14 @@ static cJSON *read_yaml(char *text)
 
     options.include = give_file;
     options.user = text;
-    parts_template()->read(around, strlen(around), &options, &read, NULL);
-    for (i = 0; (call = parts_template()->get_call(read, i)) != NULL; i++)
+    li_template_read(around, strlen(around), &options, &read, NULL);
+    for (i = 0; (call = li_template_get_call(read, i)) != NULL; i++)
         if (strcmp(call->name, "Output") == 0) {
             output = cJSON_Parse(call->input);
-            root = cJSON_Parse(template_text(output, "Value"));
+            root = cJSON_Parse(member_text(output, "Value"));
             cJSON_Delete(output);
         }
-    parts_template()->free(read);
+    li_template_free(read);
     return root;
 }
 

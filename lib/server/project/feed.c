@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/project/make.h"
+#include "server/project/project.h"
 
 /* As long as the server: events for it may wait. */
 typedef struct feed {
@@ -42,7 +42,7 @@ static li_status send_remote(const server_options *o, const char *name, const ch
     return status;
 }
 
-static li_status send(const feed *f, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
+static li_status send_message(const feed *f, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
 {
     li_local_send message = LI_LOCAL_SEND_INIT;
     li_local_queue *queue;
@@ -78,15 +78,15 @@ static li_status send_notification(const feed *f, const char *name, cJSON *sns)
         cJSON_ArrayForEach(each, cJSON_GetObjectItemCaseSensitive(sns, "MessageAttributes"))
             if (n < MOST) {
                 attributes[n].name = li_z(each->string);
-                attributes[n].type = li_z(template_text(each, "Type"));
-                attributes[n++].value = li_z(template_text(each, "Value"));
+                attributes[n].type = li_z(member_text(each, "Type"));
+                attributes[n++].value = li_z(member_text(each, "Value"));
             }
-        return send(f, name, "topic", template_text(sns, "Message"), attributes, n);
+        return send_message(f, name, "topic", member_text(sns, "Message"), attributes, n);
     }
     rename_member(sns, "SigningCertUrl", "SigningCertURL");
     rename_member(sns, "UnsubscribeUrl", "UnsubscribeURL");
     text = cJSON_PrintUnformatted(sns);
-    status = text ? send(f, name, "topic", text, NULL, 0) : LI_E_NOMEM;
+    status = text ? send_message(f, name, "topic", text, NULL, 0) : LI_E_NOMEM;
     cJSON_free(text);
     return status;
 }
@@ -133,7 +133,7 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
     if (text && is_topic)
         status = publish(f, invocation, text);
     else if (text)
-        status = sns ? send_notification(f, name, sns) : send(f, name, "events", text, NULL, 0);
+        status = sns ? send_notification(f, name, sns) : send_message(f, name, "events", text, NULL, 0);
     cJSON_Delete(event);
     free(text);
     if (status == LI_OK)
@@ -143,13 +143,13 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
 }
 
 /* to-orders: one for each place. */
-static feed *find(server *h, li_engine *engine, const char *target, int is_raw)
+static feed *find(project *proj, li_engine *engine, const char *target, int is_raw)
 {
     size_t len = strlen(target) + 1;
     feed *f;
     char *c;
 
-    for (f = h->feeds; f; f = f->next)
+    for (f = proj->feeds; f; f = f->next)
         if (f->engine == engine && f->is_raw == is_raw && strcmp(f->target, target) == 0)
             return f;
     f = calloc(1, sizeof *f + len);
@@ -157,20 +157,20 @@ static feed *find(server *h, li_engine *engine, const char *target, int is_raw)
         return NULL;
     memcpy(f->target, target, len);
     f->engine = engine;
-    f->options = &h->options;
+    f->options = &proj->context->options;
     f->is_raw = is_raw;
     snprintf(f->name, sizeof f->name, "to-%.50s%s", strrchr(target, ':') + 1, is_raw ? "-raw" : strstr(target, ":sns:") ? "-topic" : "");
     for (c = f->name; *c; c++)
         if (*c == '.')
             *c = '-';
-    f->next = h->feeds;
-    h->feeds = f;
+    f->next = proj->feeds;
+    proj->feeds = f;
     return f;
 }
 
 int make_feed(work *w, const char *key, cJSON *entry, cJSON *input)
 {
-    const char *target = template_text(input, "TargetArn"), *name = strrchr(target, ':');
+    const char *target = member_text(input, "TargetArn"), *name = strrchr(target, ':');
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
     char queue[300];
@@ -182,7 +182,7 @@ int make_feed(work *w, const char *key, cJSON *entry, cJSON *input)
                  target);
         return -1;
     }
-    f = find(w->h, w->g->engine, target, template_text(input, "Raw")[0] != '\0');
+    f = find(w->proj, w->g->engine, target, member_text(input, "Raw")[0] != '\0');
     if (!f)
         return -1;
     spec.name = li_z(f->name);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/project/make.h"
+#include "server/project/project.h"
 
 static int is_below(const char *path, const char *folder)
 {
@@ -21,12 +21,12 @@ static int is_new_build(const char *path, const char *folder)
 }
 
 /* Was a file of it saved since the last look? */
-static int is_touched(const server *h, const code_location *location)
+static int is_touched(const project *proj, const code_location *location)
 {
     const cJSON *path;
 
-    cJSON_ArrayForEach(path, h->touched)
-        if (!template_has(h->project.files, path->string) &&
+    cJSON_ArrayForEach(path, proj->touched)
+        if (!template_has(proj->templates.files, path->string) &&
             (is_below(path->string, location->folder) || is_below(path->string, location->packages) || is_new_build(path->string, location->folder) ||
              is_new_build(path->string, location->packages)))
             return 1;
@@ -44,13 +44,13 @@ static void describe_entry(cJSON *entry, const code_location *location, const ch
 /* The hash of a package that another function has just brought; "": this one is another. Only at the start, when nobody can remove it meanwhile. */
 static const char *find_sent(const work *w, const char *text)
 {
-    return w->is_start && strcmp(template_text(w->sent, "Code"), text) == 0 ? template_text(w->sent, "CodeSha256") : "";
+    return w->is_start && strcmp(member_text(w->sent, "Code"), text) == 0 ? member_text(w->sent, "CodeSha256") : "";
 }
 
 /* packed: its package, NULL: the code is known by its hash; or, without one, the same as before. */
 static int send_function(work *w, cJSON *entry, cJSON *input, const char *packed, const char *known)
 {
-    int is_new = !template_text(entry, "CodeSha256")[0], result = 0;
+    int is_new = !member_text(entry, "CodeSha256")[0], result = 0;
     cJSON *code = cJSON_CreateObject(), *changed, *own;
     char hash[HASH_SIZE] = "";
     int32_t status;
@@ -66,7 +66,7 @@ static int send_function(work *w, cJSON *entry, cJSON *input, const char *packed
         }
     }
     if (!is_new && (packed || known[0])) {
-        cJSON_AddStringToObject(code, "FunctionName", template_text(input, "FunctionName"));
+        cJSON_AddStringToObject(code, "FunctionName", member_text(input, "FunctionName"));
         result = make_ask_hash(w, "PUT /2015-03-31/functions/{FunctionName}/code", code, hash, &status);
     }
     if (result == 0 && hash[0])
@@ -92,7 +92,7 @@ static int send_layer(work *w, cJSON *entry, cJSON *input, const char *packed)
     result = make_ask(w, w->op->make, input, "", &a);
     cJSON_Delete(cJSON_DetachItemViaPointer(input, content));
     if (result == 0)
-        entry_set(entry, "Id", template_text(a.body, "LayerVersionArn"));
+        entry_set(entry, "Id", member_text(a.body, "LayerVersionArn"));
     cJSON_Delete(a.body);
     return result;
 }
@@ -101,21 +101,21 @@ static int send_layer(work *w, cJSON *entry, cJSON *input, const char *packed)
 int make_coded(work *w, cJSON *entry, cJSON *input)
 {
     cJSON *code = cJSON_Parse(w->call->code ? w->call->code : "{}"), *own = NULL;
-    int is_function = strcmp(w->op->name, "CreateFunction") == 0, turn = template_text(entry, "Turn")[0] == '1', is_new_code, is_same, result = 0;
+    int is_function = strcmp(w->op->name, "CreateFunction") == 0, turn = member_text(entry, "Turn")[0] == '1', is_new_code, is_same, result = 0;
     char text[LOCATION_TEXT], *packed = NULL;
     const char *known = "";
     code_location location;
 
-    if (template_locate_code(w->h, w->call->logical_id, input, code, &location, w->why, sizeof w->why) != 0) {
+    if (template_locate_code(w->proj, w->call->logical_id, input, code, &location, w->why, sizeof w->why) != 0) {
         cJSON_Delete(code);
         return -1;
     }
-    turn ^= !w->is_second && is_touched(w->h, &location);
+    turn ^= !w->is_second && is_touched(w->proj, &location);
     template_describe(&location, turn, text);
-    is_new_code = location.text[0] != '\0' || strcmp(template_text(entry, "Code"), text) != 0;
+    is_new_code = location.text[0] != '\0' || strcmp(member_text(entry, "Code"), text) != 0;
     if (location.text[0]) {
         packed = template_pack(input, &location, text, w->why, sizeof w->why);
-        is_new_code = packed && strcmp(template_text(entry, "Code"), packed) != 0;
+        is_new_code = packed && strcmp(member_text(entry, "Code"), packed) != 0;
     }
     is_same = !is_new_code && cJSON_Compare(entry_input(entry, &own), input, 1);
     cJSON_Delete(own);
@@ -128,12 +128,13 @@ int make_coded(work *w, cJSON *entry, cJSON *input)
                  : is_function                       ? send_function(w, entry, input, is_new_code ? packed : NULL, known)
                                                      : send_layer(w, entry, input, packed ? packed : "");
         note_changed(w, input);
-        cJSON_AddTrueToObject(w->changed, template_text(input, is_function ? "FunctionName" : "LayerName"));
+        cJSON_AddTrueToObject(w->changed, member_text(input, is_function ? "FunctionName" : "LayerName"));
     }
     if (result == 0) {
         describe_entry(entry, &location, location.text[0] && packed ? packed : text);
         entry_set(entry, "Turn", turn ? "1" : "");
-        result = template_trust(w->h, template_text(entry, is_function ? "CodeSha256" : "Id"), &location);
+        result = local_code_add(w->proj->runtimes, member_text(entry, is_function ? "CodeSha256" : "Id"), location.folder, location.packages,
+                                location.missing);
         w->sent = result == 0 && is_function ? entry : w->sent;
     }
     free(packed);

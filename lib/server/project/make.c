@@ -3,8 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/http/http.h"
-#include "server/project/make.h"
+#include "server/project/project.h"
 
 void entry_set(cJSON *entry, const char *name, const char *text)
 {
@@ -50,7 +49,7 @@ void entry_read(const cJSON *entry, const char *name, char *out, size_t size)
     if (cJSON_IsRaw(input))
         find_text((li_slice){ input->valuestring, strlen(input->valuestring) }, name, out, size);
     else
-        snprintf(out, size, "%s", template_text(input, name));
+        snprintf(out, size, "%s", member_text(input, name));
 }
 
 void entry_keep_input(const work *w, cJSON *entry, cJSON *input, char *text)
@@ -64,6 +63,18 @@ void entry_keep_input(const work *w, cJSON *entry, cJSON *input, char *text)
         cJSON_Delete(input);
     cJSON_free(printed);
     free(text);
+}
+
+void note_changed(work *w, const cJSON *input)
+{
+    const char *function = member_text(input, "FunctionName");
+    char name[100];
+
+    if (w->is_start)             /* all of it is new, and all is told */
+        return;
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
+    if (name[0] && !template_has(w->g->changed, name))
+        cJSON_AddTrueToObject(w->g->changed, name);
 }
 
 /* ---- requests */
@@ -95,7 +106,7 @@ static void expand(const char *path, const cJSON *input, const char *id, char *o
         path += 1 + is_query;
         snprintf(name, sizeof name, "%.*s", (int)strcspn(path, "}"), path);
         path += strcspn(path, "}") + 1;
-        value = strcmp(name, "Id") == 0 ? id : template_text(input, name);
+        value = strcmp(name, "Id") == 0 ? id : member_text(input, name);
         if (value[0])
             len += (size_t)snprintf(out + len, size - len, "%s%s%s%s", is_query ? "?" : "", is_query ? name : "", is_query ? "=" : "", value);
     }
@@ -111,7 +122,7 @@ static int ask(work *w, const char *what, const cJSON *input, const char *id, ap
 
     a->status = 0;
     a->body = NULL;
-    headers[1].value = li_z(strstr(w->address, "//") + 2);
+    headers[1].value = li_z(strstr(w->proj->context->url, "//") + 2);
     expand(what + method + 1, input, id, target, sizeof target);
     asked.method = (li_slice){ what, method };
     asked.target = li_z(target);
@@ -119,7 +130,7 @@ static int ask(work *w, const char *what, const cJSON *input, const char *id, ap
     li_api_handle(w->g->api, &asked, take_response, a);
     if (a->status / 100 == 2)
         return 0;
-    snprintf(w->why, sizeof w->why, "%s", template_text(a->body, template_text(a->body, "Message")[0] ? "Message" : "message"));
+    snprintf(w->why, sizeof w->why, "%s", member_text(a->body, member_text(a->body, "Message")[0] ? "Message" : "message"));
     return -1;
 }
 
@@ -147,7 +158,7 @@ static void leave_virtual_host(const cJSON *before, cJSON *input)
     const cJSON *was;
 
     cJSON_ArrayForEach(was, cJSON_GetObjectItemCaseSensitive(before, member))
-        for (each = strcmp(template_text(was, "Type"), "VIRTUAL_HOST") == 0 && list ? list->child : NULL; each; each = next) {
+        for (each = strcmp(member_text(was, "Type"), "VIRTUAL_HOST") == 0 && list ? list->child : NULL; each; each = next) {
             next = each->next;
             if (cJSON_Compare(was, each, 1))
                 cJSON_Delete(cJSON_DetachItemViaPointer(list, each));
@@ -170,7 +181,7 @@ void make_defaults(const cJSON *before, cJSON *input)
         if (!template_has(input, each->string) && template_has(defaults, each->string))
             cJSON_AddItemToObject(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
     if (template_has(before, "BatchSize") && !template_has(input, "BatchSize"))
-        cJSON_AddNumberToObject(input, "BatchSize", strstr(template_text(input, "EventSourceArn"), ":sqs:") ? 10 : 100);
+        cJSON_AddNumberToObject(input, "BatchSize", strstr(member_text(input, "EventSourceArn"), ":sqs:") ? 10 : 100);
     if (cJSON_IsObject(durable) && !template_has(durable, retention) &&
         template_has(cJSON_GetObjectItemCaseSensitive(before, "DurableConfig"), retention))
         cJSON_AddNumberToObject(durable, retention, 14);
@@ -198,7 +209,7 @@ static li_status make_queue(li_engine *engine, const cJSON *input, int is_change
 {
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
     const cJSON *redrive = cJSON_GetObjectItemCaseSensitive(input, "RedrivePolicy");
-    const char *name = template_text(input, "QueueName"), *dead = last_part(template_text(redrive, "deadLetterTargetArn"));
+    const char *name = member_text(input, "QueueName"), *dead = last_part(member_text(redrive, "deadLetterTargetArn"));
 
     o.name = li_z(name);
     o.is_change = (uint64_t)is_changed;
@@ -208,7 +219,7 @@ static li_status make_queue(li_engine *engine, const cJSON *input, int is_change
     o.max_receive_count = dead[0] ? (uint64_t)number_in(redrive, "maxReceiveCount", 10) : 0;
     o.is_fifo = strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0;
     o.is_content_based = o.is_fifo && (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(input, "ContentBasedDeduplication")) ||
-                                       strcmp(template_text(input, "ContentBasedDeduplication"), "true") == 0);
+                                       strcmp(member_text(input, "ContentBasedDeduplication"), "true") == 0);
     return li_local_queue_new(engine, &o, NULL, err);
 }
 
@@ -220,11 +231,10 @@ int make_source(work *w, cJSON *entry, const cJSON *input)
     const cJSON *before = cJSON_GetObjectItemCaseSensitive(entry, "Input");
     int is_changed = !cJSON_Compare(before, input, 1);
 
-    make_remote(w, entry, input);
     if (strcmp(w->op->name, "CreateQueue") == 0)
         status = make_queue(w->g->engine, input, is_changed, &err);
     else if (strcmp(w->op->name, "CreateStream") == 0) {
-        s.name = li_z(template_text(input, "StreamName"));
+        s.name = li_z(member_text(input, "StreamName"));
         s.n_shards = (uint32_t)number_in(input, "ShardCount", 1);
         status = li_local_stream_new(w->g->engine, &s, NULL, &err);
     }
@@ -255,10 +265,10 @@ int make_trigger(work *w, const char *key, cJSON *entry, const cJSON *input)
 
     name_trigger(key, id);
     spec.id = li_z(id);
-    spec.kind = li_z(template_text(input, "Kind"));
-    spec.function = li_z(template_text(input, "FunctionName"));
+    spec.kind = li_z(member_text(input, "Kind"));
+    spec.function = li_z(member_text(input, "FunctionName"));
     spec.options = li_z(options ? options : "{}");
-    spec.is_disabled = strcmp(template_text(input, "State"), "DISABLED") == 0;
+    spec.is_disabled = strcmp(member_text(input, "State"), "DISABLED") == 0;
     status = li_trigger_put(w->g->engine, &spec, NULL, &err);
     cJSON_free(options);
     entry_set(entry, "Id", id);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/project/make.h"
+#include "server/project/project.h"
 
 static const struct maker {
     const char *call, *service, *action;
@@ -26,7 +26,7 @@ static void put_attribute(cJSON *attributes, const char *name, const cJSON *valu
 static char *write_body(const struct maker *m, const cJSON *input)
 {
     static const char *const same[] = { "VisibilityTimeout", "DelaySeconds", "RedrivePolicy", "ContentBasedDeduplication" };
-    const char *name = template_text(input, "QueueName");
+    const char *name = member_text(input, "QueueName");
     cJSON *body = m->service[0] == 's' ? cJSON_CreateObject() : cJSON_Duplicate(input, 1), *attributes;
     char *text;
     size_t i;
@@ -52,11 +52,11 @@ static void keep_stream(work *w, cJSON *entry, const cJSON *input, const char *m
     li_error err = LI_ERROR_INIT;
     char *text, *described = NULL;
 
-    cJSON_AddStringToObject(which, "TableName", template_text(input, "TableName"));
+    cJSON_AddStringToObject(which, "TableName", member_text(input, "TableName"));
     text = cJSON_PrintUnformatted(which);
-    if (!said && text && endpoints_ask(&w->h->options, "dynamodb", "DynamoDB_20120810.DescribeTable", text, &described, &err) == LI_OK)
+    if (!said && text && endpoints_ask(&w->proj->context->options, "dynamodb", "DynamoDB_20120810.DescribeTable", text, &described, &err) == LI_OK)
         said = cJSON_Parse(described);
-    entry_set(entry, "Id", template_text(said && said->child ? said->child : NULL, "LatestStreamArn"));
+    entry_set(entry, "Id", member_text(said && said->child ? said->child : NULL, "LatestStreamArn"));
     cJSON_free(text);
     free(described);
     cJSON_Delete(which);
@@ -72,16 +72,16 @@ void make_remote(work *w, cJSON *entry, const cJSON *input)
 
     while (strcmp(m->call, w->op->name) != 0)
         m++;
-    if (w->g->is_trial || w->is_second || !endpoints_find(&w->h->options, m->service) ||
+    if (w->g->is_trial || w->is_second || !endpoints_find(&w->proj->context->options, m->service) ||
         (!w->is_start && cJSON_Compare(cJSON_GetObjectItemCaseSensitive(entry, "Input"), input, 1)))
         return;
     body = write_body(m, input);
-    status = body ? endpoints_ask(&w->h->options, m->service, m->action, body, &made, &err) : LI_E_NOMEM;
+    status = body ? endpoints_ask(&w->proj->context->options, m->service, m->action, body, &made, &err) : LI_E_NOMEM;
     if (m->service[0] == 'd' && (status == LI_OK || status == LI_E_CONFLICT))
         keep_stream(w, entry, input, made);
     if (status != LI_OK && status != LI_E_CONFLICT && status != LI_E_NOTSUP)
         fprintf(stderr, "%s:%u: warning: %s: %s at %s: %s\n", w->path, w->call->line, w->call->logical_id, w->op->name,
-                endpoints_find(&w->h->options, m->service), err.text[0] ? err.text : li_strerror(status));
+                endpoints_find(&w->proj->context->options, m->service), err.text[0] ? err.text : li_strerror(status));
     cJSON_free(body);
     free(made);
 }

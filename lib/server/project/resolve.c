@@ -6,15 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/http/http.h"
 #include "server/project/project.h"
-
-const char *template_text(const cJSON *map, const char *name)
-{
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(map, name));
-
-    return text ? text : "";
-}
 
 /* cJSON's own question takes Hello for hello. What came last is asked for most. */
 int template_has(const cJSON *map, const char *name)
@@ -33,18 +25,18 @@ static const char *find_url(const generation *g, const char *id, size_t len)
 
     cJSON_ArrayForEach(entry, g->made)
     {
-        const char *name = template_text(entry, "LogicalId");
+        const char *name = member_text(entry, "LogicalId");
         size_t n = strlen(name);
 
-        if (strcmp(template_text(entry, "Call"), "CreateFunctionUrlConfig") == 0 && n <= len && strncasecmp(name, id, n) == 0 &&
+        if (strcmp(member_text(entry, "Call"), "CreateFunctionUrlConfig") == 0 && n <= len && strncasecmp(name, id, n) == 0 &&
             (n == len || (len == n + 3 && strncasecmp(id + n, "url", 3) == 0)))
-            return template_text(entry, "Url");
+            return member_text(entry, "Url");
     }
     return "";
 }
 
 /* The local address of a URL of AWS; NULL: it stays as it is. *end: what follows it. */
-static const char *find_address(const server *h, const generation *g, const char *id, const char **end, char room[300])
+static const char *find_address(const project *proj, const generation *g, const char *id, const char **end, char room[300])
 {
     size_t len = strcspn(id, "."), n;
     const char *rest = id + len + strspn(id + len, "abcdefghijklmnopqrstuvwxyz0123456789.-"), *url;
@@ -54,27 +46,24 @@ static const char *find_address(const server *h, const generation *g, const char
     if (strncmp(id + len, ".lambda-url.", 12) == 0) {
         url = find_url(g, id, len);
         *end = rest + (*rest == '/');
-        listen_name(&h->options, h->options.address, h->options.port, room);
-        snprintf(room + strlen(room), 200, "%s", url);
+        snprintf(room, 300, "%s%.200s", proj->context->url, url);
         return url[0] ? room : NULL;
     }
     if (strncmp(id + len, ".execute-api.", 13) != 0)
         return NULL;
-    for (d = h->api_ports; d && (strncmp(d->api, id, len) != 0 || d->api[len] != '\0'); d = d->next)
+    for (d = proj->http->api_ports; d && (strncmp(d->api, id, len) != 0 || d->api[len] != '\0'); d = d->next)
         ;
     if (!d)
         return NULL;
-    if (d->port == 0) {          /* its messages are fired by hand: what asks for it is told so, and not by AWS */
-        listen_name(&h->options, h->options.address, h->options.port, room);
-        snprintf(room + strlen(room), 200, "%s", d->prefix);
-    }
+    if (d->port == 0)            /* its messages are fired by hand: what asks for it is told so, and not by AWS */
+        snprintf(room, 300, "%s%.200s", proj->context->url, d->prefix);
     n = strlen(d->stage);
     if (*rest == '/' && strncmp(rest + 1, d->stage, n) == 0 && !isalnum((unsigned char)rest[n + 1]) && !strchr("-_", rest[n + 1] ? rest[n + 1] : ' '))
         *end = rest + n + 1;
     return d->port ? d->address : room;
 }
 
-char *template_localize(const server *h, const generation *g, const char *text)
+char *template_localize(const project *proj, const generation *g, const char *text)
 {
     char *out = NULL;
     const char *mark, *address;
@@ -92,7 +81,7 @@ char *template_localize(const server *h, const generation *g, const char *text)
 
         mark -= is_socket ? 2 : mark - text >= 4 ? 4 : 0;
         fwrite(text, 1, (size_t)(mark - text), to);
-        address = find_address(h, g, strstr(mark, "://") + 3, &text, room);
+        address = find_address(proj, g, strstr(mark, "://") + 3, &text, room);
         if (address)
             fprintf(to, "%s%s", is_socket ? "ws" : "", address + (is_socket ? 4 : 0));
         else
@@ -115,25 +104,25 @@ static void add_variables(cJSON *variables, const cJSON *given)
         text = cJSON_IsString(each) ? NULL : cJSON_PrintUnformatted(each);
         cJSON_DeleteItemFromObjectCaseSensitive(variables, each->string);
         if (!cJSON_IsNull(each))
-            cJSON_AddStringToObject(variables, each->string, text ? text : template_text(given, each->string));
+            cJSON_AddStringToObject(variables, each->string, text ? text : member_text(given, each->string));
         cJSON_free(text);
     }
 }
 
-static void give_variables(const server *h, const char *id, cJSON *input)
+static void give_variables(const project *proj, const char *id, cJSON *input)
 {
-    const char *keys[] = { "Parameters", template_text(input, "FunctionName"), id };
+    const char *keys[] = { "Parameters", member_text(input, "FunctionName"), id };
     cJSON *environment, *variables;
     size_t i;
 
-    if (!h->project.variables)
+    if (!proj->templates.variables)
         return;
     environment = cJSON_GetObjectItemCaseSensitive(input, "Environment");
     environment = environment ? environment : cJSON_AddObjectToObject(input, "Environment");
     variables = cJSON_GetObjectItemCaseSensitive(environment, "Variables");
     variables = variables ? variables : cJSON_AddObjectToObject(environment, "Variables");
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        add_variables(variables, cJSON_GetObjectItemCaseSensitive(h->project.variables, keys[i]));
+        add_variables(variables, cJSON_GetObjectItemCaseSensitive(proj->templates.variables, keys[i]));
 }
 
 /* ---- what has more than one version */
@@ -152,7 +141,7 @@ static void choose_layers(const generation *g, cJSON *input)
         snprintf(key, sizeof key, "PublishLayerVersion %.*s", mark ? (int)strcspn(mark + 7, ":") : 0, mark ? mark + 7 : "");
         entry = cJSON_GetObjectItemCaseSensitive(g->made, key);
         if (entry)
-            cJSON_ReplaceItemInArray(layers, i++, cJSON_CreateString(template_text(entry, "Id")));
+            cJSON_ReplaceItemInArray(layers, i++, cJSON_CreateString(member_text(entry, "Id")));
         else
             cJSON_DeleteItemFromArray(layers, i);
     }
@@ -163,16 +152,16 @@ static void choose_version(const generation *g, cJSON *input)
     char key[300];
     const char *version;
 
-    snprintf(key, sizeof key, "PublishVersion %.200s", template_text(input, "FunctionName"));
-    version = template_text(cJSON_GetObjectItemCaseSensitive(g->made, key), "Id");
-    if (strcmp(template_text(input, "FunctionVersion"), "$LATEST") != 0)
+    snprintf(key, sizeof key, "PublishVersion %.200s", member_text(input, "FunctionName"));
+    version = member_text(cJSON_GetObjectItemCaseSensitive(g->made, key), "Id");
+    if (strcmp(member_text(input, "FunctionVersion"), "$LATEST") != 0)
         cJSON_ReplaceItemInObjectCaseSensitive(input, "FunctionVersion", cJSON_CreateString(version[0] ? version : "$LATEST"));
 }
 
 /* A handler that a module has registered under the function's id or Handler is the function. */
 static void find_handler(const generation *g, const char *id, cJSON *input)
 {
-    const char *names[2] = { id, template_text(input, "Handler") };
+    const char *names[2] = { id, member_text(input, "Handler") };
     char binding[200];
     int i;
 
@@ -188,13 +177,13 @@ static void find_handler(const generation *g, const char *id, cJSON *input)
 /* The stream of a table has the name that its server gave it. */
 static void find_stream(const generation *g, cJSON *input)
 {
-    const char *arn = template_text(input, "EventSourceArn"), *table = strstr(arn, ":table/"), *id;
+    const char *arn = member_text(input, "EventSourceArn"), *table = strstr(arn, ":table/"), *id;
     char key[300];
 
     if (!table || !strstr(table, "/stream/"))
         return;
     snprintf(key, sizeof key, "CreateTable %.*s", (int)strcspn(table + 7, "/"), table + 7);
-    id = template_text(cJSON_GetObjectItemCaseSensitive(g->made, key), "Id");
+    id = member_text(cJSON_GetObjectItemCaseSensitive(g->made, key), "Id");
     if (id[0])
         cJSON_ReplaceItemInObjectCaseSensitive(input, "EventSourceArn", cJSON_CreateString(id));
 }
@@ -206,28 +195,28 @@ static void name_alias(cJSON *input)
     char name[300];
 
     if (qualifier) {
-        snprintf(name, sizeof name, "%s:%s", template_text(input, "FunctionName"), qualifier->valuestring);
+        snprintf(name, sizeof name, "%s:%s", member_text(input, "FunctionName"), qualifier->valuestring);
         cJSON_ReplaceItemInObjectCaseSensitive(input, "FunctionName", cJSON_CreateString(name));
     }
     cJSON_Delete(qualifier);
 }
 
-cJSON *template_resolve(const server *h, const generation *g, const li_template_call *call, char **same)
+cJSON *template_resolve(const project *proj, const generation *g, const li_template_call *call, char **same)
 {
-    char *text = template_localize(h, g, call->input);
+    char *text = template_localize(proj, g, call->input);
     cJSON *input = text ? cJSON_Parse(text) : NULL;
 
     *same = NULL;
-    if (input && strcmp(call->name, "CreateFunction") == 0 && !h->project.variables && h->options.n_modules == 0 && !template_has(input, "Layers"))
+    if (input && strcmp(call->name, "CreateFunction") == 0 && !proj->templates.variables && proj->context->options.n_modules == 0 && !template_has(input, "Layers"))
         *same = text;            /* nothing below changes it */
     else
         free(text);
     if (!input)
         return NULL;
     if (strcmp(call->name, "CreateFunction") == 0) {
-        give_variables(h, call->logical_id, input);
+        give_variables(proj, call->logical_id, input);
         choose_layers(g, input);
-        if (h->options.n_modules > 0)
+        if (proj->context->options.n_modules > 0)
             find_handler(g, call->logical_id, input);
     } else if (strcmp(call->name, "CreateAlias") == 0)
         choose_version(g, input);

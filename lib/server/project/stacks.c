@@ -8,27 +8,26 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/http/http.h"
 #include "server/project/project.h"
 
-const li_template_call *template_next(const project *p, call_cursor *at)
+const li_template_call *template_next(const template_set *p, call_cursor *at)
 {
     for (; at->stack < p->n_stacks; at->stack++, at->next = 0) {
-        const template_calls *its = p->stacks[at->stack].calls;
+        const li_template_call *call = li_template_get_call(p->stacks[at->stack].calls, at->next++);
 
-        if (its && at->next < its->n)
-            return &its->list[at->next++];
+        if (call)
+            return call;
     }
     return NULL;
 }
 
-void template_forget(project *p)
+void template_forget(template_set *p)
 {
     while (p->n_stacks > 0) {
         free(p->stacks[--p->n_stacks].path);
-        free(p->stacks[p->n_stacks].calls);
+        li_template_free(p->stacks[p->n_stacks].calls);
     }
-    free(p->build);
+    li_template_free(p->build);
     cJSON_Delete(p->variables);
     cJSON_Delete(p->files);
 }
@@ -47,7 +46,7 @@ static int by_path(const void *a, const void *b)
     return strcmp(((const struct stack *)a)->path, ((const struct stack *)b)->path);
 }
 
-static void add(project *p, const char *folder, const char *name)
+static void add(template_set *p, const char *folder, const char *name)
 {
     char *path;
 
@@ -56,7 +55,7 @@ static void add(project *p, const char *folder, const char *name)
 }
 
 /* cdk.out has a template for each stack; .serverless one for the bucket, and one for all. */
-static void find_stacks(const char *path, project *p)
+static void find_stacks(const char *path, template_set *p)
 {
     static const char serverless[] = "cloudformation-template-update-stack.json";
     char one[PATH_MAX];
@@ -84,7 +83,7 @@ static void find_stacks(const char *path, project *p)
 
 /* ---- what they export to one another */
 
-static cJSON *list_exports(const project *p)
+static cJSON *list_exports(const template_set *p)
 {
     cJSON *list = cJSON_CreateArray(), *input;
     const li_template_call *call;
@@ -93,8 +92,8 @@ static cJSON *list_exports(const project *p)
 
     while ((call = template_next(p, &at)) != NULL) {
         input = strcmp(call->name, "Output") == 0 ? cJSON_Parse(call->input) : NULL;
-        if (template_text(input, "Export")[0]) {
-            snprintf(text, sizeof text, "Fn::ImportValue:%s=%s", template_text(input, "Export"), template_text(input, "Value"));
+        if (member_text(input, "Export")[0]) {
+            snprintf(text, sizeof text, "Fn::ImportValue:%s=%s", member_text(input, "Export"), member_text(input, "Value"));
             cJSON_AddItemToArray(list, cJSON_CreateString(text));
         }
         cJSON_Delete(input);
@@ -103,7 +102,7 @@ static cJSON *list_exports(const project *p)
 }
 
 /* Until nothing new comes of it: a stack may export what it has imported. */
-static void read_exports(reading *r, project *p)
+static void read_exports(reading *r, template_set *p)
 {
     int turn, k;
     cJSON *now;
@@ -111,7 +110,7 @@ static void read_exports(reading *r, project *p)
     r->is_quiet = 1;
     for (turn = 0; turn <= p->n_stacks; turn++) {
         for (k = 0; k < p->n_stacks; k++) {
-            free(p->stacks[k].calls);
+            li_template_free(p->stacks[k].calls);
             p->stacks[k].calls = template_read(r, p->stacks[k].path);
         }
         now = list_exports(p);
@@ -124,23 +123,18 @@ static void read_exports(reading *r, project *p)
     r->is_quiet = 0;
 }
 
-int project_read(reading *r, project *p)
+static int project_read(reading *r, template_set *p)
 {
     int k, is_right = 1;
     char *slash;
 
-    if (!parts_template()) {
-        fprintf(stderr, "lambdainvoked: --template needs liblambdainvoke-template, which is not installed\n");
-        template_forget(p);
-        return -1;
-    }
     find_stacks(r->options->template, p);
     if (p->n_stacks == 0)
         fprintf(stderr, "lambdainvoked: %s: there is no template in this folder\n", r->options->template);
     if (p->n_stacks > 1)
         read_exports(r, p);
     for (k = 0; k < p->n_stacks; k++) {
-        free(p->stacks[k].calls);
+        li_template_free(p->stacks[k].calls);
         p->stacks[k].calls = template_read(r, p->stacks[k].path);
         is_right &= p->stacks[k].calls != NULL;
     }
@@ -154,13 +148,55 @@ int project_read(reading *r, project *p)
     return -1;
 }
 
+static void print_text(const char *name, const char *text)
+{
+    const unsigned char *c;
+
+    printf(",\"%s\":\"", name);
+    for (c = (const unsigned char *)text; *c; c++)
+        if (*c == '"' || *c == '\\')
+            printf("\\%c", *c);
+        else if (*c < 0x20)
+            printf("\\u%04x", *c);
+        else
+            putchar(*c);
+    putchar('"');
+}
+
+int template_print(const server_options *o)
+{
+    reading r = { .options = o };
+    const li_template_call *call;
+    call_cursor at = { 0, 0 };
+    template_set p = { .n_stacks = 0 };
+
+    if (project_read(&r, &p) != 0)
+        return 1;
+    while ((call = template_next(&p, &at)) != NULL) {
+        printf("{\"Call\":\"%s\"", call->name);
+        print_text("LogicalId", call->logical_id);
+        printf(",\"Line\":%u", call->line);
+        if (call->type)
+            print_text("Type", call->type);
+        if (call->reason)
+            print_text("Reason", call->reason);
+        if (call->input)
+            printf(",\"Input\":%s", call->input);
+        if (call->code)
+            printf(",\"Code\":%s", call->code);
+        puts("}");
+    }
+    template_forget(&p);
+    return fflush(stdout) == 0 ? 0 : 1;
+}
+
 /* --code for what is not there would be without effect. */
-static void check_codes(const server *h, const project *p)
+static void check_codes(const project *proj, const template_set *p)
 {
     int i;
 
-    for (i = 0; i < h->options.n_codes; i++) {
-        const char *given = h->options.codes[i];
+    for (i = 0; i < proj->context->options.n_codes; i++) {
+        const char *given = proj->context->options.codes[i];
         const li_template_call *call;
         call_cursor at = { 0, 0 };
         size_t len = strcspn(given, "=");
@@ -168,32 +204,54 @@ static void check_codes(const server *h, const project *p)
         while ((call = template_next(p, &at)) != NULL && (strncmp(call->logical_id, given, len) != 0 || call->logical_id[len]))
             ;
         if (!call)
-            fprintf(stderr, "%s: warning: --code %s: the template has no resource \"%.*s\"\n", h->options.template, given, (int)len, given);
+            fprintf(stderr, "%s: warning: --code %s: the template has no resource \"%.*s\"\n", proj->context->options.template, given, (int)len, given);
     }
 }
 
-static int load(server *h)
+int template_open_ports(project *proj, const template_set *p)
 {
-    project p = { .files = cJSON_CreateObject() };
-    reading r = { .options = &h->options, .files = p.files };
+    const li_template_call *call;
+    call_cursor at = { 0, 0 };
+    int is_right = 1;
+
+    api_ports_want_none(proj->http);
+    while ((call = template_next(p, &at)) != NULL) {
+        cJSON *input = strcmp(call->name, "CreateApi") == 0 ? cJSON_Parse(call->input) : NULL;
+        api_port *port = input ? api_ports_want(proj->http, member_text(input, "ApiId"), call->logical_id, member_text(input, "Stage")) : NULL;
+        int is_socket = strcmp(member_text(input, "Kind"), "apigw-ws") == 0;
+
+        is_right &= !input || (port && (port->fd >= 0 || (is_socket && websocket_missing()) || api_port_listen(proj->http, port) == 0));
+        if (port && is_socket) {
+            snprintf(port->route_selection, sizeof port->route_selection, "%s", member_text(input, "RouteSelectionExpression"));
+            proj->runtimes->ca_bundle = management_open(proj->websockets);
+        }
+        cJSON_Delete(input);
+    }
+    return is_right ? 0 : -1;
+}
+
+int template_load(project *proj)
+{
+    template_set p = { .files = cJSON_CreateObject() };
+    reading r = { .options = &proj->context->options, .files = p.files };
     char endpoint[400], build[PATH_MAX + 40];
     const char *queues;
 
-    listen_name(&h->options, h->options.address, h->options.port, endpoint);
-    queues = endpoints_find(&h->options, "sqs");
+    snprintf(endpoint, sizeof endpoint, "%s", proj->context->url);
+    queues = endpoints_find(&proj->context->options, "sqs");
     if (queues && strncmp(queues, "http://", 7) == 0)    /* a queue's URL leads to where SQS is answered */
         snprintf(endpoint, sizeof endpoint, "//%.*s", (int)strcspn(queues + 7, "/"), queues + 7);
     r.endpoint = strstr(endpoint, "//") + 2;
-    if (h->options.env_vars && realpath(h->options.env_vars, build))
+    if (proj->context->options.env_vars && realpath(proj->context->options.env_vars, build))
         cJSON_AddTrueToObject(p.files, build);
-    if (h->options.env_vars && variables_read(h->options.env_vars, &p.variables) != 0) {
+    if (proj->context->options.env_vars && variables_read(proj->context->options.env_vars, &p.variables) != 0) {
         template_forget(&p);
         return -1;
     }
     if (project_read(&r, &p) != 0)
         return -1;
-    check_codes(h, &p);
-    if (api_ports_open(h, &p) != 0) {
+    check_codes(proj, &p);
+    if (template_open_ports(proj, &p) != 0) {
         template_forget(&p);
         return -1;
     }
@@ -201,14 +259,6 @@ static int load(server *h)
     r.is_quiet = 1;
     r.files = NULL;
     p.build = template_read(&r, build);
-    h->project = p;
+    proj->templates = p;
     return 0;
-}
-
-int template_load(server *h)
-{
-    int failed = load(h);
-
-    parts_forget_template();     /* until it is saved again: an idle server has no use for it */
-    return failed;
 }

@@ -5,32 +5,22 @@
 #include <string.h>
 #include <time.h>
 
-#include "server/http/http.h"
 #include "server/project/project.h"
 
-static const api_port *find_api_port(const server *h, const char *api)
-{
-    const api_port *d;
-
-    for (d = h->api_ports; d && (strcmp(d->api, api) != 0 || d->fd < 0); d = d->next)
-        ;
-    return d;
-}
-
 /* METHOD and address of a route. */
-static void print_route(const server *h, const cJSON *options, int is_socket)
+static void print_route(const project *proj, const cJSON *options, int is_socket)
 {
-    const api_port *d = find_api_port(h, template_text(options, "apiId"));
-    const char *key = template_text(options, "routeKey"), *path = strchr(key, '/');
+    const api_port *d = api_ports_find(proj->http, member_text(options, "apiId"));
+    const char *key = member_text(options, "routeKey"), *path = strchr(key, '/');
 
-    if (!d)
+    if (!d || d->fd < 0)
         printf("WebSocket route %s, which is not served: %s", key, websocket_missing());
     else if (is_socket)
         printf("%s ws%s", key, d->address + 4);
     else if (key[0])
         printf("%.*s %s%s", path ? (int)(path - key) - 1 : 3, path ? key : "ANY", d->address, path ? path : "/");
     else
-        printf("%s %s%s", template_text(options, "method"), d->address, template_text(options, "path"));
+        printf("%s %s%s", member_text(options, "method"), d->address, member_text(options, "path"));
 }
 
 static void take_created(void *user, const li_trigger_info *info)
@@ -39,18 +29,18 @@ static void take_created(void *user, const li_trigger_info *info)
 }
 
 /* When it fires next, by the clock of the engine. */
-static void print_next(const server *h, const char *id, const char *expression, const cJSON *options, int is_rule)
+static void print_next(const project *proj, const char *id, const char *expression, const cJSON *options, int is_rule)
 {
     li_schedule_options o = LI_SCHEDULE_OPTIONS_INIT;
-    const char *zone = template_text(options, "timezone");
+    const char *zone = member_text(options, "timezone");
     li_schedule *schedule = NULL;
     char text[60] = "never";
-    int64_t next = 0, now = (int64_t)(li_engine_now_ms(h->current->engine) / 1000);
+    int64_t next = 0, now = (int64_t)(li_engine_now_ms(proj->context->current->engine) / 1000);
     size_t n = 0;
     struct tm day;
     time_t at;
 
-    li_trigger_get(h->current->engine, id, LI_Z, take_created, &o.created_s, NULL);
+    li_trigger_get(proj->context->current->engine, id, LI_Z, take_created, &o.created_s, NULL);
     o.kind = is_rule ? LI_SCHEDULE_RULE : LI_SCHEDULE_SCHEDULER;
     if (zone[0])
         o.zone = li_z(zone);
@@ -74,50 +64,50 @@ static const struct caller {
     { "cognito", "the user pool, at", "trigger", NULL },
 };
 
-static void print_caller(const server *h, const char *address, const struct caller *c, const char *source)
+static void print_caller(const project *proj, const char *address, const struct caller *c, const char *source)
 {
     printf("%s %s", c->says, source);
-    if (h->options.admin && c->sample)
+    if (proj->context->options.admin && c->sample)
         printf(": curl -d '{\"%s\":\"%s\",%s}' %s/_lambdainvoke/occur/%s", c->member, source, c->sample, address, c->kind);
 }
 
-static void print_mapping(const server *h, const char *address, const char *arn)
+static void print_mapping(const project *proj, const char *address, const char *arn)
 {
     const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL, *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
 
     printf("    %s of %s", stream ? "records" : "messages", arn);
-    if (h->options.admin && stream && !endpoints_find(&h->options, "kinesis"))
+    if (proj->context->options.admin && stream && !endpoints_find(&proj->context->options, "kinesis"))
         printf(": curl -d hello '%s/_lambdainvoke/streams/%s/records?key=a'", address, stream + 8);
-    if (h->options.admin && queue && !endpoints_find(&h->options, "sqs"))
+    if (proj->context->options.admin && queue && !endpoints_find(&proj->context->options, "sqs"))
         printf(": curl -d '{\"MessageBody\":\"hello\"%s}' %s/_lambdainvoke/queues/%s/messages",
                strstr(queue, ".fifo") ? ",\"MessageGroupId\":\"a\"" : "", address, queue);
     putchar('\n');
 }
 
-static void print_trigger(const server *h, const char *address, const cJSON *entry)
+static void print_trigger(const project *proj, const char *address, const cJSON *entry)
 {
     const cJSON *input = cJSON_GetObjectItemCaseSensitive(entry, "Input"), *options = cJSON_GetObjectItemCaseSensitive(input, "Options");
-    const char *kind = template_text(input, "Kind"), *expression = template_text(options, "schedule");
+    const char *kind = member_text(input, "Kind"), *expression = member_text(options, "schedule");
     size_t i = 0;
 
     printf("    ");
-    expression = expression[0] ? expression : template_text(options, "expression");
+    expression = expression[0] ? expression : member_text(options, "expression");
     while (i < sizeof callers / sizeof callers[0] && strcmp(callers[i].kind, kind) != 0)
         i++;
     if (strncmp(kind, "apigw-", 6) == 0)
-        print_route(h, options, strcmp(kind, "apigw-ws") == 0);
+        print_route(proj, options, strcmp(kind, "apigw-ws") == 0);
     else if (expression[0])
-        print_next(h, template_text(entry, "Id"), expression, options, strcmp(kind, "events") == 0);
+        print_next(proj, member_text(entry, "Id"), expression, options, strcmp(kind, "events") == 0);
     else if (i < sizeof callers / sizeof callers[0])
-        print_caller(h, address, &callers[i], template_text(options, callers[i].member));
+        print_caller(proj, address, &callers[i], member_text(options, callers[i].member));
     else
         printf("%s", kind);
-    printf(strcmp(template_text(input, "State"), "DISABLED") == 0 ? " (disabled)\n" : "\n");
+    printf(strcmp(member_text(input, "State"), "DISABLED") == 0 ? " (disabled)\n" : "\n");
 }
 
 static int calls(const cJSON *entry, const char *function)
 {
-    const char *name = template_text(cJSON_GetObjectItemCaseSensitive(entry, "Input"), "FunctionName");
+    const char *name = member_text(cJSON_GetObjectItemCaseSensitive(entry, "Input"), "FunctionName");
     size_t len = strlen(function);
 
     return strncmp(name, function, len) == 0 && (name[len] == ':' || name[len] == '\0');
@@ -130,33 +120,33 @@ static const cJSON **list_callers(const cJSON *made)
     size_t n = 0;
 
     cJSON_ArrayForEach(entry, made)
-        if (list && strcmp(template_text(entry, "Call"), "CreateFunction") != 0)
+        if (list && strcmp(member_text(entry, "Call"), "CreateFunction") != 0)
             list[n++] = entry;
     return list;
 }
 
-static void print_callers(const server *h, const char *address, const cJSON *const *callers_of, const char *function)
+static void print_callers(const project *proj, const char *address, const cJSON *const *callers_of, const char *function)
 {
     const cJSON *entry;
 
     while (callers_of && (entry = *callers_of++) != NULL) {
-        const char *call = template_text(entry, "Call");
+        const char *call = member_text(entry, "Call");
 
         if (!calls(entry, function))
             continue;
         if (strcmp(call, "AddTrigger") == 0)
-            print_trigger(h, address, entry);
+            print_trigger(proj, address, entry);
         else if (strcmp(call, "CreateFunctionUrlConfig") == 0)
-            printf("    %s%s\n", address, template_text(entry, "Url"));
+            printf("    %s%s\n", address, member_text(entry, "Url"));
         else if (strcmp(call, "CreateEventSourceMapping") == 0)
-            print_mapping(h, address, template_text(cJSON_GetObjectItemCaseSensitive(entry, "Input"), "EventSourceArn"));
+            print_mapping(proj, address, member_text(cJSON_GetObjectItemCaseSensitive(entry, "Input"), "EventSourceArn"));
     }
 }
 
 /* only: names of functions, NULL: all. */
-static void print_function(const server *h, const char *address, const cJSON *const *callers_of, const cJSON *entry, const cJSON *only)
+static void print_function(const project *proj, const char *address, const cJSON *const *callers_of, const cJSON *entry, const cJSON *only)
 {
-    const char *note = template_text(entry, "Note");
+    const char *note = member_text(entry, "Note");
     char name[200], handler[200], runtime[60];
     li_function_info info = { .size = sizeof info };
 
@@ -168,32 +158,32 @@ static void print_function(const server *h, const char *address, const cJSON *co
     if (strncmp(handler, "c:", 2) == 0)
         printf("%s: the C handler %s\n", name, handler + 2);
     else
-        printf("%s: %s from %s%s%s%s\n", name, runtime, template_text(entry, "Says"), note[0] ? " (" : "", note, note[0] ? ")" : "");
-    print_callers(h, address, callers_of, name);
-    if (li_function_describe(h->current->engine, name, LI_Z, NULL, 0, &info, NULL) == LI_OK && info.flags & LI_FUNCTION_DURABLE)
+        printf("%s: %s from %s%s%s%s\n", name, runtime, member_text(entry, "Says"), note[0] ? " (" : "", note, note[0] ? ")" : "");
+    print_callers(proj, address, callers_of, name);
+    if (li_function_describe(proj->context->current->engine, name, LI_Z, NULL, 0, &info, NULL) == LI_OK && info.flags & LI_FUNCTION_DURABLE)
         printf("    curl -d '{}' '%s/2015-03-31/functions/%s:$LATEST/invocations'\n", address, name);      /* without a qualifier it is refused (DUR-5) */
     else
         printf("    curl -d '{}' %s/2015-03-31/functions/%s/invocations\n", address, name);
 }
 
-void project_print_summary(const server *h, const cJSON *only)
+void project_print_summary(const project *proj, const cJSON *only)
 {
     const li_template_call *call;
     call_cursor at = { 0, 0 };
     const cJSON *entry;
-    const cJSON **callers_of = list_callers(h->current->made);
-    char address[100], *text;
+    const cJSON **callers_of = list_callers(proj->context->current->made);
+    const char *address = proj->context->url;
+    char *text;
 
-    listen_name(&h->options, h->options.address, h->options.port, address);
-    cJSON_ArrayForEach(entry, h->current->made)
-        if (strcmp(template_text(entry, "Call"), "CreateFunction") == 0)
-            print_function(h, address, callers_of, entry, only);
+    cJSON_ArrayForEach(entry, proj->context->current->made)
+        if (strcmp(member_text(entry, "Call"), "CreateFunction") == 0)
+            print_function(proj, address, callers_of, entry, only);
     free(callers_of);
-    while (!only && (call = template_next(&h->project, &at)) != NULL)
-        if (strcmp(call->name, "Output") == 0 && (text = template_localize(h, h->current, call->input)) != NULL) {
+    while (!only && (call = template_next(&proj->templates, &at)) != NULL)
+        if (strcmp(call->name, "Output") == 0 && (text = template_localize(proj, proj->context->current, call->input)) != NULL) {
             cJSON *input = cJSON_Parse(text);
 
-            printf("%s = %s\n", call->logical_id, template_text(input, "Value"));
+            printf("%s = %s\n", call->logical_id, member_text(input, "Value"));
             cJSON_Delete(input);
             free(text);
         }

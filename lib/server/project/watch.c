@@ -19,12 +19,12 @@ typedef struct watched {
     char *path;                  /* NULL: not watched any more */
     int is_wanted;
 } watched;
-struct watch {
+typedef struct watch {
     int fd, n, n_wanted;
     watched *folders;
     uint64_t due_ms;             /* of the monotonic clock; 0: nothing was saved */
     int is_full;                 /* it was said that not all can be watched */
-};
+} watch;
 
 /* ---- what is watched */
 
@@ -106,11 +106,11 @@ static void want_folder_of(watch *w, const char *file)
         want(w, folder);
 }
 
-static void renew(server *h)
+static void renew(project *proj)
 {
-    watch *w = h->watch;
+    watch *w = proj->watch;
     char build[PATH_MAX + 20];
-    const template_code *code;
+    const local_code *code;
     const cJSON *each;
     const char *last = "";
     int i;
@@ -118,18 +118,18 @@ static void renew(server *h)
     w->n_wanted = 0;
     for (i = 0; i < w->n; i++)
         w->folders[i].is_wanted = 0;
-    want(w, h->project.folder);
-    snprintf(build, sizeof build, "%s/.aws-sam", h->project.folder);
+    want(w, proj->templates.folder);
+    snprintf(build, sizeof build, "%s/.aws-sam", proj->templates.folder);
     if (want(w, build) == 0)
         want(w, strcat(build, "/build"));
-    cJSON_ArrayForEach(each, h->project.files)
+    cJSON_ArrayForEach(each, proj->templates.files)
         want_folder_of(w, each->string);
-    cJSON_ArrayForEach(each, h->current->made)
+    cJSON_ArrayForEach(each, proj->context->current->made)
     {
-        code = template_find_code(h, template_text(each, template_text(each, "CodeSha256")[0] ? "CodeSha256" : "Id"));
+        code = local_code_find(proj->runtimes, member_text(each, member_text(each, "CodeSha256")[0] ? "CodeSha256" : "Id"));
         if (code && code->folder[0] && !strstr(code->folder, "/.aws-sam/") && strcmp(code->folder, last) != 0)
             want_all(w, last = code->folder, 0);         /* functions often share one */
-        want_folder_of(w, template_text(each, "File"));
+        want_folder_of(w, member_text(each, "File"));
     }
     for (i = 0; i < w->n; i++)
         if (w->folders[i].path && !w->folders[i].is_wanted) {
@@ -141,17 +141,9 @@ static void renew(server *h)
 
 /* ---- what was saved */
 
-static uint64_t now_ms(void)
+static void note(project *proj, const struct inotify_event *event)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
-static void note(server *h, const struct inotify_event *event)
-{
-    watch *w = h->watch;
+    watch *w = proj->watch;
     const char *folder = event->wd >= 0 && event->wd < w->n ? w->folders[event->wd].path : NULL, *name = event->len > 0 ? event->name : "";
     char path[2 * PATH_MAX];
     int is_new_file = event->mask & IN_CREATE && !(event->mask & IN_ISDIR);      /* its bytes are still to come */
@@ -159,126 +151,126 @@ static void note(server *h, const struct inotify_event *event)
     if (!folder || is_new_file || (is_nothing(name) && strcmp(name, ".aws-sam") != 0))
         return;
     snprintf(path, sizeof path, "%s/%s", folder, name);
-    if (!h->touched)
-        h->touched = cJSON_CreateObject();
-    if (cJSON_GetArraySize(h->touched) < 1000 && !template_has(h->touched, path))
-        cJSON_AddTrueToObject(h->touched, path);
+    if (!proj->touched)
+        proj->touched = cJSON_CreateObject();
+    if (cJSON_GetArraySize(proj->touched) < 1000 && !template_has(proj->touched, path))
+        cJSON_AddTrueToObject(proj->touched, path);
     if (w->due_ms == 0)
-        w->due_ms = now_ms() + GATHER_MS;
+        w->due_ms = clock_ms(CLOCK_MONOTONIC) + GATHER_MS;
 }
 
-void watch_read(server *h)
+void watch_read(project *proj)
 {
     union { struct inotify_event event; char bytes[16384]; } room;
     ssize_t n, at;
 
-    while ((n = read(h->watch->fd, &room, sizeof room)) > 0)
+    while ((n = read(proj->watch->fd, &room, sizeof room)) > 0)
         for (at = 0; at < n;) {
             const struct inotify_event *event = (const void *)(room.bytes + at);
 
-            note(h, event);
+            note(proj, event);
             at += (ssize_t)(sizeof *event + event->len);
         }
 }
 
-int watch_wait(const server *h)
+int watch_wait(const project *proj)
 {
     uint64_t now;
 
-    if (!h->watch || h->watch->due_ms == 0)
+    if (!proj->watch || proj->watch->due_ms == 0)
         return -1;
-    now = now_ms();
-    return h->watch->due_ms > now ? (int)(h->watch->due_ms - now) : 0;
+    now = clock_ms(CLOCK_MONOTONIC);
+    return proj->watch->due_ms > now ? (int)(proj->watch->due_ms - now) : 0;
 }
 
 /* The template, and what is read with it. */
-static int is_project(const server *h, const char *path)
+static int is_project(const project *proj, const char *path)
 {
-    size_t len = strlen(h->project.folder);
-    const char *name = strncmp(path, h->project.folder, len) == 0 && path[len] == '/' ? path + len + 1 : "";
+    size_t len = strlen(proj->templates.folder);
+    const char *name = strncmp(path, proj->templates.folder, len) == 0 && path[len] == '/' ? path + len + 1 : "";
 
-    return template_has(h->project.files, path) || strncmp(name, "samconfig.", 10) == 0 || strcmp(name, ".aws-sam") == 0 ||
+    return template_has(proj->templates.files, path) || strncmp(name, "samconfig.", 10) == 0 || strcmp(name, ".aws-sam") == 0 ||
            strcmp(name, ".aws-sam/build") == 0 || strcmp(name, ".aws-sam/build/template.yaml") == 0;
 }
 
-static int has_changed_project(const server *h)
+static int has_changed_project(const project *proj)
 {
     const cJSON *path;
 
-    cJSON_ArrayForEach(path, h->touched)
-        if (is_project(h, path->string))
+    cJSON_ArrayForEach(path, proj->touched)
+        if (is_project(proj, path->string))
             return 1;
     return 0;
 }
 
 /* The new template is in force, or the old one stays. */
-static int read_again(server *h)
+static int read_again(project *proj)
 {
-    project old = h->project;
+    template_set old = proj->templates;
 
-    if (template_load(h) != 0) {
-        fprintf(stderr, "%s: what was there stays\n", h->options.template);
+    if (template_load(proj) != 0) {
+        fprintf(stderr, "%s: what was there stays\n", proj->context->options.template);
         return -1;
     }
-    if (generation_try(h) == 0) {
+    if (template_try(proj) == 0) {
         template_forget(&old);
         return 0;
     }
-    fprintf(stderr, "%s: what was there stays\n", h->options.template);
-    template_forget(&h->project);
-    h->project = old;
-    api_ports_open(h, &old);
+    fprintf(stderr, "%s: what was there stays\n", proj->context->options.template);
+    template_forget(&proj->templates);
+    proj->templates = old;
+    template_open_ports(proj, &old);
     return -1;
 }
 
-static void tell(const server *h, int is_new_template)
+static void tell(const project *proj, int is_new_template)
 {
     const cJSON *function;
 
     if (is_new_template) {
-        project_print_summary(h, h->current->changed);
+        project_print_summary(proj, proj->context->current->changed);
         return;
     }
-    cJSON_ArrayForEach(function, h->current->changed)
+    cJSON_ArrayForEach(function, proj->context->current->changed)
         printf("%s has new code\n", function->string);
     fflush(stdout);
 }
 
-void watch_work(server *h)
+void watch_work(project *proj)
 {
     li_error err = LI_ERROR_INIT;
     int is_new_template;
 
-    if (watch_wait(h) != 0)
+    if (watch_wait(proj) != 0)
         return;
-    watch_read(h);
-    h->watch->due_ms = 0;
-    renew(h);                    /* what is saved from here on is seen, also in new folders */
-    is_new_template = has_changed_project(h);
-    if (!is_new_template || read_again(h) == 0) {
-        template_apply(h, h->current, &err);
-        tell(h, is_new_template);
+    watch_read(proj);
+    proj->watch->due_ms = 0;
+    renew(proj);                    /* what is saved from here on is seen, also in new folders */
+    is_new_template = has_changed_project(proj);
+    if (!is_new_template || read_again(proj) == 0) {
+        template_apply(proj, proj->context->current, &err);
+        tell(proj, is_new_template);
     }
-    api_ports_close_unwanted(h);
-    cJSON_Delete(h->touched);
-    h->touched = NULL;
-    renew(h);
+    api_ports_close_unwanted(proj->http);
+    cJSON_Delete(proj->touched);
+    proj->touched = NULL;
+    renew(proj);
 }
 
-int watch_start(server *h)
+int watch_start(project *proj)
 {
-    h->watch = calloc(1, sizeof *h->watch);
-    if (!h->watch)
+    proj->watch = calloc(1, sizeof *proj->watch);
+    if (!proj->watch)
         return -1;
-    h->watch->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (h->watch->fd < 0) {
+    proj->watch->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    if (proj->watch->fd < 0) {
         log_line(LI_LOG_WARN, "the project is not watched (%s): what is saved counts after a restart", strerror(errno));
-        free(h->watch);
-        h->watch = NULL;
+        free(proj->watch);
+        proj->watch = NULL;
         return -1;
     }
-    renew(h);
-    printf("%s: it is watched, what is saved counts with the next request\n", h->options.template);
+    renew(proj);
+    printf("%s: it is watched, what is saved counts with the next request\n", proj->context->options.template);
     fflush(stdout);
-    return h->watch->fd;
+    return proj->watch->fd;
 }

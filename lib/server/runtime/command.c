@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/runtime/process.h"
+#include "server/runtime/runtime.h"
 #include "replay.h"
 
 /* AWS's client where it is installed; otherwise the function fails with what would install it, as with an error of its own. */
@@ -238,7 +238,7 @@ static int make_own(const process_spec *of, process_command *c, char *why, size_
 static const struct {
     const char *pattern;
     int (*make)(const process_spec *of, process_command *command, char *why, size_t size);
-} runtimes[] = { { "python3*", make_python }, { "nodejs*", make_node }, { "provided*", make_own }, { "go1.x", make_own } };
+} languages[] = { { "python3*", make_python }, { "nodejs*", make_node }, { "provided*", make_own }, { "go1.x", make_own } };
 
 const char *command_given(const server_options *o, const char *runtime)
 {
@@ -255,7 +255,7 @@ const char *command_given(const server_options *o, const char *runtime)
 
 int command_make(const process_spec *of, process_command *c, char *why, size_t size)
 {
-    const char *given = command_given(&of->server->options, of->runtime);
+    const char *given = command_given(&of->context->options, of->runtime);
     size_t i;
 
     memset(c->arguments, 0, sizeof c->arguments);
@@ -270,9 +270,9 @@ int command_make(const process_spec *of, process_command *c, char *why, size_t s
         c->arguments[2] = given;
         return 0;
     }
-    for (i = 0; i < sizeof runtimes / sizeof runtimes[0]; i++)
-        if (fnmatch(runtimes[i].pattern, of->runtime, 0) == 0)
-            return runtimes[i].make(of, c, why, size);
+    for (i = 0; i < sizeof languages / sizeof languages[0]; i++)
+        if (fnmatch(languages[i].pattern, of->runtime, 0) == 0)
+            return languages[i].make(of, c, why, size);
     snprintf(why, size, "This host has no command for the runtime %s: start it with --runtime '%s=COMMAND'", of->runtime, of->runtime);
     return -1;
 }

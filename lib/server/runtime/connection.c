@@ -14,6 +14,30 @@ enum { LONGEST_HEAD = 1 << 20, PIECE = 65536, SMALL = 4096 };
 
 enum { IN_HEAD, IN_BODY, IN_CHUNK_LINE, IN_CHUNK, IN_TRAILERS, ASKED }; /* v->state */
 
+struct runtime_connection {
+    runtimes *all;
+    runtime_connection *next, **link;
+    runtime_connection *next_again;
+    li_runtime *runtime;
+    li_runtime_request *request; /* until it has ended */
+    char *in;                    /* unconsumed input; it may be all->scratch while the thread serves this connection */
+    size_t n_in, size_in;
+    uint64_t left;               /* bytes of the body or of the current chunk */
+    int fd;
+    int state;
+    int is_last;                 /* the connection closes after this response */
+    uint32_t events;             /* that epoll waits for */
+
+    /* Responses come from any thread, so runtimes.lock guards the rest. */
+    int is_asked;                /* the response has not been written yet */
+    int is_full;                 /* the library accepts no more of the body for now */
+    int is_due;                  /* it is in runtimes.again */
+    int has_more;                /* the client has sent more before it got its response */
+    int is_gone;                 /* the client has disconnected; the connection is freed after its response */
+    char *out;                   /* the part of a response that the socket did not take at once */
+    size_t n_out, at_out;
+};
+
 /* ---- they come and go */
 
 static void watch(runtime_connection *c, uint32_t events)
@@ -25,7 +49,7 @@ static void watch(runtime_connection *c, uint32_t events)
     c->events = events;
 }
 
-void connection_new(struct runtimes *all, li_runtime *runtime, int fd)
+void connection_new(runtimes *all, li_runtime *runtime, int fd)
 {
     runtime_connection *c = all->n_connections < all->max_connections ? calloc(1, sizeof *c) : NULL;
 
@@ -91,7 +115,7 @@ static void connection_free(runtime_connection *c)
     free(c);
 }
 
-void connections_free(struct runtimes *all)
+void connections_free(runtimes *all)
 {
     while (all->connections)
         connection_free(all->connections);
@@ -169,7 +193,7 @@ static size_t write_head(const runtime_connection *c, const li_api_response *giv
     return (size_t)((char *)mempcpy(out, "\r\n", 2) - begin);
 }
 
-void connection_respond(void *user, const li_api_response *given)
+static void connection_respond(void *user, const li_api_response *given)
 {
     runtime_connection *c = user;
     size_t size = 128;
@@ -193,7 +217,7 @@ void connection_respond(void *user, const li_api_response *given)
     pthread_mutex_unlock(&c->all->lock);
 }
 
-void connection_resume(void *user)
+static void connection_resume(void *user)
 {
     runtime_connection *c = user;
 
@@ -438,7 +462,7 @@ void connection_serve(runtime_connection *c)
     watch(c, is_full ? 0 : !is_asked && c->n_out > 0 ? EPOLLOUT : EPOLLIN);
 }
 
-void connections_serve_due(struct runtimes *all)
+void connections_serve_due(runtimes *all)
 {
     runtime_connection *c;
 

@@ -12,15 +12,23 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "server/runtime/process.h"
 #include "server/runtime/runtime.h"
 
+enum { N_PORTS = 65536 };
 enum { DAEMON = N_PORTS + 1, NO_ADDRESS }; /* for epoll, beside ports */
 
 enum { CONNECTIONS = 4,          /* of a runtime: most have one, Node has another for a stream */
        BACKLOG = 64 };           /* beyond it a client waits a second for its connection */
 
 /* ---- ports */
+
+typedef struct runtime_port {
+    runtimes *all;
+    li_runtime *runtime;         /* retained until the port is closed */
+    void *process;               /* of process_start */
+    int fd;
+    uint16_t number;
+} runtime_port;
 
 /* A socket on a port of loopback; number 0: any. -1 with errno. */
 static int open_port(uint16_t *number)
@@ -44,7 +52,7 @@ static int open_port(uint16_t *number)
 }
 
 /* A runtime gets a port. NULL: there is none, and errno says why. */
-static runtime_port *port_new(struct runtimes *all, li_runtime *runtime, uint16_t number)
+static runtime_port *port_new(runtimes *all, li_runtime *runtime, uint16_t number)
 {
     runtime_port *port = calloc(1, sizeof *port);
     struct epoll_event event = { .events = EPOLLIN | EPOLLET };      /* once: without descriptors nobody can come in, and we rest */
@@ -71,7 +79,7 @@ static runtime_port *port_new(struct runtimes *all, li_runtime *runtime, uint16_
 
 static void port_free(runtime_port *port)
 {
-    struct runtimes *all = port->all;
+    runtimes *all = port->all;
 
     pthread_mutex_lock(&all->lock);
     all->ports[port->number] = NULL;
@@ -86,7 +94,7 @@ static void port_free(runtime_port *port)
 /* ---- the thread */
 
 /* Take in one that has come to a port. 0: there is none. With the lock the port stays open, and no other file has its descriptor. */
-static int take_in(struct runtimes *all, uint32_t number)
+static int take_in(runtimes *all, uint32_t number)
 {
     li_runtime *runtime = NULL;
     int fd = -1, on = 1;
@@ -106,21 +114,28 @@ static int take_in(struct runtimes *all, uint32_t number)
     return 1;
 }
 
+static void watch_daemon(runtimes *all)
+{
+    struct epoll_event event = { .events = EPOLLIN, .data.u64 = DAEMON };
+
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, all->daemon_fd, &event);
+}
+
 /* Some turns together: the next request has often come with the answer to the last. */
-static void serve_daemon(struct runtimes *all)
+static void serve_daemon(runtimes *all)
 {
     enum { TURNS = 8 };
     int i;
 
     all->is_with_daemon = 1;
     for (i = 0; i < TURNS && atomic_exchange(&all->is_daemon_due, 0); i++)
-        if (http_run_once(all->server))
+        if (all->run_daemon(all->daemon))
             all->is_daemon_due = 1;
     all->is_with_daemon = 0;
 }
 
 /* What epoll tells of: a port by its number, N_PORTS for wake_fd, DAEMON, or the address of a connection. */
-static void serve_runtimes(struct runtimes *all, int timeout)
+static void serve_runtimes(runtimes *all, int timeout)
 {
     enum { N_EVENTS = 64 };
     struct epoll_event events[N_EVENTS];
@@ -142,7 +157,7 @@ static void serve_runtimes(struct runtimes *all, int timeout)
     connections_serve_due(all);
 }
 
-static int is_set(struct runtimes *all, const int *flag)
+static int is_set(runtimes *all, const int *flag)
 {
     int is;
 
@@ -154,7 +169,7 @@ static int is_set(struct runtimes *all, const int *flag)
 
 static void *serve(void *user)
 {
-    struct runtimes *all = user;
+    runtimes *all = user;
 
     while (!is_set(all, &all->is_over)) {
         serve_runtimes(all, all->is_daemon_due ? 0 : -1);
@@ -167,14 +182,14 @@ static void *serve(void *user)
 
 static void *stand_in(void *user)
 {
-    struct runtimes *all = user;
+    runtimes *all = user;
 
     while (is_set(all, &all->has_deputy))
         serve_runtimes(all, -1);
     return NULL;
 }
 
-int runtimes_step_aside(struct runtimes *all)
+int runtimes_step_aside(runtimes *all)
 {
     if (!pthread_equal(pthread_self(), all->thread) || !all->is_with_daemon || all->has_deputy)
         return 0;
@@ -183,34 +198,28 @@ int runtimes_step_aside(struct runtimes *all)
     if (pthread_create(&all->deputy, NULL, stand_in, all) == 0)
         return 1;
     all->has_deputy = 0;
-    runtimes_join(all, all->daemon_fd);
+    watch_daemon(all);
     return 0;
 }
 
-void runtimes_come_back(struct runtimes *all)
+void runtimes_come_back(runtimes *all)
 {
     pthread_mutex_lock(&all->lock);
     all->has_deputy = 0;
     pthread_mutex_unlock(&all->lock);
     eventfd_write(all->wake_fd, 1);
     pthread_join(all->deputy, NULL);
-    runtimes_join(all, all->daemon_fd);
+    watch_daemon(all);
 }
 
 /* ---- its life */
 
-int runtimes_start(server *h)
+int runtimes_start(runtimes *all)
 {
-    struct runtimes *all = calloc(1, sizeof *all);
     struct epoll_event wake = { .events = EPOLLIN, .data.u64 = N_PORTS };
 
-    if (!all)
-        return -1;
-    h->runtimes = all;
-    h->is_joined = !h->is_one_loop && h->options.n_modules == 0;
-    all->server = h;
     pthread_mutex_init(&all->lock, NULL);
-    all->max_connections = h->options.max_processes * CONNECTIONS;
+    all->max_connections = all->context->options.max_processes * CONNECTIONS;
     /* Pages that nobody touches take no memory; calloc may clear what was in use before, and so touch all. */
     all->ports = mmap(NULL, N_PORTS * sizeof(runtime_port *), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
@@ -222,24 +231,25 @@ int runtimes_start(server *h)
     return -1;
 }
 
-void runtimes_join(struct runtimes *all, int daemon_fd)
+void runtimes_join(runtimes *all, int fd, int (*run)(void *daemon), void *daemon)
 {
-    struct epoll_event event = { .events = EPOLLIN, .data.u64 = DAEMON };
-
-    all->daemon_fd = daemon_fd;
-    epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, daemon_fd, &event);
+    pthread_mutex_lock(&all->lock);      /* the thread takes it in each iteration, and so sees these */
+    all->daemon_fd = fd;
+    all->run_daemon = run;
+    all->daemon = daemon;
+    pthread_mutex_unlock(&all->lock);
+    watch_daemon(all);
 }
 
 /* The thread itself finds out before it sleeps. */
-void runtimes_serve_daemon(struct runtimes *all)
+void runtimes_serve_daemon(runtimes *all)
 {
     if (!atomic_exchange(&all->is_daemon_due, 1) && !pthread_equal(pthread_self(), all->thread))
         eventfd_write(all->wake_fd, 1);
 }
 
-void runtimes_stop(server *h)
+void runtimes_stop(runtimes *all)
 {
-    struct runtimes *all = h->runtimes;
     uint32_t i;
 
     pthread_mutex_lock(&all->lock);
@@ -255,35 +265,33 @@ void runtimes_stop(server *h)
     close(all->wake_fd);
     pthread_mutex_destroy(&all->lock);
     munmap(all->ports, N_PORTS * sizeof(runtime_port *));
-    free(all);
 }
 
 /* ---- what the library asks for */
 
 static int32_t start(void *user, li_runtime *runtime, li_init *init, void **process)
 {
-    server *h = user;
-    struct runtimes *all = h->runtimes;
+    runtimes *all = user;
     runtime_port *port = NULL;
     char address[32], why[128];
     int is_full, is_aside;
     int32_t verdict;
 
     pthread_mutex_lock(&all->lock);
-    is_full = all->n_ports >= h->options.max_processes;
+    is_full = all->n_ports >= all->context->options.max_processes;
     pthread_mutex_unlock(&all->lock);
     errno = EMFILE;
     if (!is_full)
         port = port_new(all, runtime, 0);
     if (!port) {
-        snprintf(why, sizeof why, "There is no place for another runtime: %s; --programs is %u", strerror(errno), h->options.max_processes);
+        snprintf(why, sizeof why, "There is no place for another runtime: %s; --programs is %u", strerror(errno), all->context->options.max_processes);
         li_init_fail(init, "Runtime.StartError", why);
         return LI_FAILED;
     }
     snprintf(address, sizeof address, "127.0.0.1:%u", port->number);
     *process = port;
     is_aside = runtimes_step_aside(all);         /* its code may have to be unpacked first */
-    verdict = process_start(h, runtime, init, address, &port->process);
+    verdict = process_start(all, runtime, init, address, &port->process);
     if (is_aside)
         runtimes_come_back(all);
     if (verdict != LI_DONE)
@@ -309,11 +317,11 @@ static void drain(void *user, void *process)
 /* ---- attached ones */
 
 /* NAME=PORT: the function is there for who attaches to it, whether it has code or not. */
-static li_status attach(server *h, generation *g, const char *text, li_error *err)
+static li_status attach(runtimes *all, generation *g, const char *text, li_error *err)
 {
     size_t len = strcspn(text, "=");
     uint16_t number = (uint16_t)strtoul(text + len + 1, NULL, 10);
-    runtime_port *port = h->runtimes->ports[number];
+    runtime_port *port = all->ports[number];
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_function_info info = { .size = sizeof info };
     li_runtime *runtime;
@@ -333,13 +341,13 @@ static li_status attach(server *h, generation *g, const char *text, li_error *er
     if (status != LI_OK)
         return status;
     if (port) {                  /* after a reset: its next connections are the new engine's */
-        pthread_mutex_lock(&h->runtimes->lock);
+        pthread_mutex_lock(&all->lock);
         li_runtime_release(port->runtime);
         port->runtime = runtime;
-        pthread_mutex_unlock(&h->runtimes->lock);
+        pthread_mutex_unlock(&all->lock);
         return LI_OK;
     }
-    port = port_new(h->runtimes, runtime, number);
+    port = port_new(all, runtime, number);
     li_runtime_release(runtime);
     if (port)
         return LI_OK;
@@ -347,7 +355,7 @@ static li_status attach(server *h, generation *g, const char *text, li_error *er
     return LI_E_IO;
 }
 
-li_status runtimes_open(server *h, generation *g, li_error *err)
+li_status runtimes_open(runtimes *all, generation *g, li_error *err)
 {
     li_runtimes_options options = LI_RUNTIMES_OPTIONS_INIT;
 
@@ -355,16 +363,16 @@ li_status runtimes_open(server *h, generation *g, li_error *err)
     options.stop = stop;
     options.drain = drain;
     options.is_there = connection_is_open;
-    options.user = h;
+    options.user = all;
     return li_runtimes_new(g->engine, &options, &g->runtimes, err);
 }
 
-li_status runtimes_attach(server *h, generation *g, li_error *err)
+li_status runtimes_attach(runtimes *all, generation *g, li_error *err)
 {
     li_status status = LI_OK;
     int i;
 
-    for (i = 0; status == LI_OK && i < h->options.n_attached; i++)
-        status = attach(h, g, h->options.attached[i], err);
+    for (i = 0; status == LI_OK && i < all->context->options.n_attached; i++)
+        status = attach(all, g, all->context->options.attached[i], err);
     return status;
 }

@@ -4,8 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/runtime/process.h"
-#include "server/project/project.h"
+#include "server/runtime/runtime.h"
 
 enum { GRACE_MS = 300 }; /* to end in good order (INV-334) */
 
@@ -72,6 +71,49 @@ static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
     release(p);
 }
 
+/* ---- code that a template names */
+
+static const local_code *find_locked(const runtimes *all, const char *key)
+{
+    const local_code *c;
+
+    for (c = all->local_codes; c && strcmp(c->key, key) != 0; c = c->next)
+        ;
+    return c;
+}
+
+int local_code_add(runtimes *all, const char *key, const char *folder, const char *packages, const char *missing)
+{
+    size_t sizes[] = { strlen(key) + 1, strlen(folder) + 1, strlen(packages) + 1, strlen(missing) + 1 };
+    local_code *c = malloc(sizeof *c + sizes[0] + sizes[1] + sizes[2] + sizes[3]);
+
+    if (!c)
+        return -1;
+    c->folder = memcpy(c->key + sizes[0], folder, sizes[1]);
+    c->packages = memcpy(c->folder + sizes[1], packages, sizes[2]);
+    c->missing = memcpy(c->packages + sizes[2], missing, sizes[3]);
+    memcpy(c->key, key, sizes[0]);
+    pthread_mutex_lock(&all->process_lock);
+    if (find_locked(all, key)) {   /* a package says where it is run, so that equal ones have one place */
+        free(c);
+    } else {
+        c->next = all->local_codes;
+        all->local_codes = c;
+    }
+    pthread_mutex_unlock(&all->process_lock);
+    return 0;
+}
+
+const local_code *local_code_find(runtimes *all, const char *key)
+{
+    const local_code *c;
+
+    pthread_mutex_lock(&all->process_lock);
+    c = find_locked(all, key);
+    pthread_mutex_unlock(&all->process_lock);
+    return c;
+}
+
 /* ---- start */
 
 static int32_t refuse(li_init *init, const char *why)
@@ -80,18 +122,18 @@ static int32_t refuse(li_init *init, const char *why)
     return LI_FAILED;
 }
 
-li_processes *processes_get(server *h, li_error *err)
+li_processes *processes_get(runtimes *all, li_error *err)
 {
-    pthread_mutex_lock(&h->lock);
-    if (!h->processes)
-        li_processes_new(&h->processes, err);
-    pthread_mutex_unlock(&h->lock);
-    return h->processes;
+    pthread_mutex_lock(&all->process_lock);
+    if (!all->processes)
+        li_processes_new(&all->processes, err);
+    pthread_mutex_unlock(&all->process_lock);
+    return all->processes;
 }
 
-static li_status open_code(server *h, const char *sha256, li_api_code **code, li_error *err)
+static li_status open_code(runtimes *all, const char *sha256, li_api_code **code, li_error *err)
 {
-    generation *g = generation_take(h);
+    generation *g = generation_take(all->context);
     li_status status;
 
     status = li_api_code_open(g->api, sha256, LI_Z, code, err);
@@ -100,18 +142,18 @@ static li_status open_code(server *h, const char *sha256, li_api_code **code, li
 }
 
 /* The folder with all code goes with this process, also when that is killed. */
-static void clean(server *h, const char *folder)
+static void clean(runtimes *all, const char *folder)
 {
-    char all[PATH_TEXT];
+    char parent[PATH_TEXT];
     int is_new;
 
-    snprintf(all, sizeof all, "%.*s", (int)(strrchr(folder, '/') - folder), folder);
-    pthread_mutex_lock(&h->lock);
-    is_new = strcmp(h->code_folder, all) != 0;
-    memcpy(h->code_folder, all, sizeof all);
-    pthread_mutex_unlock(&h->lock);
+    snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(folder, '/') - folder), folder);
+    pthread_mutex_lock(&all->process_lock);
+    is_new = strcmp(all->code_folder, parent) != 0;
+    memcpy(all->code_folder, parent, sizeof parent);
+    pthread_mutex_unlock(&all->process_lock);
     if (is_new)
-        li_processes_clean(h->processes, all, NULL);
+        li_processes_clean(all->processes, parent, NULL);
 }
 
 li_process_options process_options(const process_spec *of, const process_command *command, char **variables)
@@ -125,11 +167,11 @@ li_process_options process_options(const process_spec *of, const process_command
     return options;
 }
 
-static int32_t run(server *h, runtime_process *p, const process_spec *of, li_init *init)
+static int32_t run(runtimes *all, runtime_process *p, const process_spec *of, li_init *init)
 {
     li_process_options options;
     li_error err = LI_ERROR_INIT;
-    li_processes *processes = processes_get(h, &err);
+    li_processes *processes = processes_get(all, &err);
     process_command command;
     char why[PATH_TEXT], **variables;
     li_status status = LI_E_NOMEM;
@@ -153,28 +195,21 @@ static int32_t run(server *h, runtime_process *p, const process_spec *of, li_ini
     return refuse(init, why);
 }
 
-static const char *text_of(const cJSON *attributes, const char *name)
-{
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(attributes, name));
-
-    return text ? text : "";
-}
-
 /* Those of AWS and of other accounts are not here: the log says so, and the function may do without. */
-static void open_layers(server *h, process_code *code, process_spec *of, li_runtime *log)
+static void open_layers(runtimes *all, process_code *code, process_spec *of, li_runtime *log)
 {
     li_error err = LI_ERROR_INIT;
-    const template_code *named;
+    const local_code *named;
     const cJSON *layer;
 
     cJSON_ArrayForEach(layer, cJSON_GetObjectItemCaseSensitive(of->attributes, "Layers"))
     {
         if (of->n_layers == MAX_LAYERS)
             return;
-        named = template_find_code(h, text_of(layer, "Arn"));
+        named = local_code_find(all, member_text(layer, "Arn"));
         if (named && named->folder[0])
             of->layers[of->n_layers++] = named->folder;
-        else if (open_code(h, text_of(layer, "Arn"), &code->layers[of->n_layers], &err) == LI_OK) {
+        else if (open_code(all, member_text(layer, "Arn"), &code->layers[of->n_layers], &err) == LI_OK) {
             of->layers[of->n_layers] = li_api_code_get_path(code->layers[of->n_layers]);
             of->n_layers++;
         } else if (log) {
@@ -183,31 +218,32 @@ static void open_layers(server *h, process_code *code, process_spec *of, li_runt
     }
 }
 
-const char *process_find_code(server *h, process_spec *of, process_code *code, li_runtime *log, li_error *err)
+const char *process_find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
 {
-    const template_code *named = template_find_code(h, text_of(of->attributes, "CodeSha256"));
+    const local_code *named = local_code_find(all, member_text(of->attributes, "CodeSha256"));
 
-    of->server = h;
-    of->runtime = text_of(of->attributes, "Runtime");
-    of->handler = text_of(of->attributes, "Handler");
-    if (!h->options.allow_code && !named)
+    of->context = all->context;
+    of->ca_bundle = all->ca_bundle;
+    of->runtime = member_text(of->attributes, "Runtime");
+    of->handler = member_text(of->attributes, "Handler");
+    if (!all->context->options.allow_code && !named)
         return "This host runs no code that came over the network: start it with --allow-code";
     if (named && named->missing[0])
         return named->missing;
-    if (strcmp(text_of(of->attributes, "PackageType"), "Image") == 0)
+    if (strcmp(member_text(of->attributes, "PackageType"), "Image") == 0)
         return "This host runs no images: give the function a zip";
-    if (!(named && named->folder[0]) && open_code(h, text_of(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
+    if (!(named && named->folder[0]) && open_code(all, member_text(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
         return err->text;
     of->folder = named && named->folder[0] ? named->folder : li_api_code_get_path(code->code);
-    if (code->code && processes_get(h, err))
-        clean(h, of->folder);
+    if (code->code && processes_get(all, err))
+        clean(all, of->folder);
     of->packages = named ? named->packages : "";
     of->is_of_template = named != NULL;
-    open_layers(h, code, of, log);
+    open_layers(all, code, of, log);
     return NULL;
 }
 
-static int32_t start(server *h, li_runtime *runtime, li_init *init, const char *address, const cJSON *attributes, runtime_process **out)
+static int32_t start(runtimes *all, li_runtime *runtime, li_init *init, const char *address, const cJSON *attributes, runtime_process **out)
 {
     process_spec of = { .attributes = attributes, .address = address };
     runtime_process *p = calloc(1, sizeof *p);
@@ -221,11 +257,11 @@ static int32_t start(server *h, li_runtime *runtime, li_init *init, const char *
     of.initialization = li_init_get_initialization_type(init);
     li_runtime_retain(runtime);
     p->runtime = runtime;
-    why = process_find_code(h, &of, &p->code, runtime, &err);
+    why = process_find_code(all, &of, &p->code, runtime, &err);
     p->n_users = 2;
     if (why)
         refuse(init, why);
-    else if (run(h, p, &of, init) == LI_DONE) {
+    else if (run(all, p, &of, init) == LI_DONE) {
         *out = p;
         return LI_DONE;
     }
@@ -234,13 +270,13 @@ static int32_t start(server *h, li_runtime *runtime, li_init *init, const char *
     return LI_FAILED;
 }
 
-int32_t process_start(server *h, li_runtime *runtime, li_init *init, const char *address, void **out)
+int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const char *address, void **out)
 {
     size_t len;
     const char *json = li_init_get_attributes(init, &len);
     cJSON *attributes = cJSON_ParseWithLength(json, len);
     runtime_process *started = NULL;
-    int32_t verdict = start(h, runtime, init, address, attributes, &started);
+    int32_t verdict = start(all, runtime, init, address, attributes, &started);
 
     cJSON_Delete(attributes);
     *out = started;
@@ -263,9 +299,8 @@ void process_drain(void *of)
     tell_memory(of);
 }
 
-void processes_close(server *h)
+void processes_close(runtimes *all)
 {
-    workers_free(h);
-    li_processes_free(h->processes);
-    h->processes = NULL;
+    li_processes_free(all->processes);
+    all->processes = NULL;
 }

@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/runtime/process.h"
+#include "server/runtime/runtime.h"
 
 enum { START_S = 30 };           /* to load its modules; then it has its own time */
 
 typedef struct replay {
-    server *h;
+    runtimes *all;
     char *function, *history;
     size_t function_len, history_len;
     void (*done)(void *user, li_status status, const li_error *err);
@@ -109,7 +109,7 @@ static li_status read_answer(replay *r, int file, li_slice *answer, li_error *er
 
 static li_status start(replay *r, const process_spec *of, int file, li_process **process, li_error *err)
 {
-    li_processes *processes = processes_get(r->h, err);
+    li_processes *processes = processes_get(r->all, err);
     li_process_options options;
     char **variables = processes ? variables_make(of) : NULL, why[PATH_TEXT];
     li_status status = LI_E_NOMEM;
@@ -146,7 +146,7 @@ static li_status run(void *user, li_slice event, li_slice *answer, li_error *err
     status = li_function_describe(r->g->engine, r->function, r->function_len, NULL, 0, &of.info, err);
     if (status == LI_OK && (file < 0 || pwrite(file, event.ptr, event.len, 0) != (ssize_t)event.len))
         status = fail(err, LI_E_IO, strerror(errno));
-    if (status == LI_OK && (why = process_find_code(r->h, &of, &code, NULL, err)) != NULL)
+    if (status == LI_OK && (why = process_find_code(r->all, &of, &code, NULL, err)) != NULL)
         status = why == err->text ? LI_E_INVALID : fail(err, LI_E_NOTSUP, why);
     if (status == LI_OK)
         status = start(r, &of, file, &process, err);
@@ -188,15 +188,14 @@ static void *work(void *user)
     return NULL;
 }
 
-void replay_begin(void *user, li_slice function, li_slice history, void (*done)(void *done_user, li_status status, const li_error *err), void *done_user)
+void replay_begin(runtimes *all, li_slice function, li_slice history, void (*done)(void *done_user, li_status status, const li_error *err), void *done_user)
 {
     replay *r = calloc(1, sizeof *r + function.len + history.len);
     li_error err = LI_ERROR_INIT;
-    server *h = user;
     pthread_t thread;
 
     if (r) {
-        r->h = h;
+        r->all = all;
         r->function = memcpy(r + 1, function.ptr, function.len);
         r->function_len = function.len;
         r->history = memcpy(r->function + function.len, history.ptr, history.len);
@@ -205,10 +204,7 @@ void replay_begin(void *user, li_slice function, li_slice history, void (*done)(
         r->done_user = done_user;
         pthread_mutex_init(&r->lock, NULL);
         pthread_cond_init(&r->ended, NULL);
-        pthread_mutex_lock(&h->lock);
-        r->g = h->current;
-        r->g->n_requests++;              /* it stays for so long */
-        pthread_mutex_unlock(&h->lock);
+        r->g = generation_take(all->context);
         if (pthread_create(&thread, NULL, work, r) == 0) {
             pthread_detach(thread);
             return;

@@ -1,115 +1,169 @@
-/* runtime.h - where runtimes reach us: a port of its own for each, since clients drop a path, and one thread for all.
+/* runtime.h - runs functions in processes, and serves the Lambda Runtime API to them. This folder uses only common/.
  *
- * Where it can, that thread serves the clients, too: who reads the answer of a runtime then sends it on, and wakes nobody for it. It cannot
- * where handlers of modules run on the thread of their client: one may wait for a runtime.
+ * Each runtime gets a loopback port of its own, because runtime clients drop any path from AWS_LAMBDA_RUNTIME_API. One thread serves all
+ * of these ports. Where possible it also runs the HTTP daemon, so that a runtime's response reaches the caller without waking another
+ * thread. That is not possible with C handlers, which run on the daemon's thread and may wait for a runtime.
  *
- * Runtimes have a small server of their own. What waits for work takes no client's place, and a few hundred bytes; a head may be long,
- * since clients tell the stack of an error there; and when a client goes, in the middle of an answer or while it waits, we know. With
- * libmicrohttpd a runtime that has had an event took 287 KB, and the end of a connection was missed when it came with its last bytes. */
-#ifndef RUNTIMES_H
-#define RUNTIMES_H
+ * The Runtime API has a small HTTP server of its own. With libmicrohttpd, a runtime that had received an event took 287 KB instead of a
+ * few hundred bytes, and a disconnect was missed when it came with the last bytes. Headers may also be very long here, because runtime
+ * clients put stack traces in them. */
+#ifndef SERVER_RUNTIME_H
+#define SERVER_RUNTIME_H
 
-#include <lambdainvoke/runtime.h>
+#include <lambdainvoke/process.h>
 
-#include "server/server.h"
+#include "server/common/common.h"
 
-enum { N_PORTS = 65536 };
-
-/* A port of 127.0.0.1. */
-typedef struct runtime_port {
-    struct runtimes *all;
-    li_runtime *runtime;         /* retained, until the port is closed */
-    void *process;               /* that was told of the port; programs.c */
-    int fd;
-    uint16_t number;
-} runtime_port;
-
-/* A connection. Its thread has it, but for what both it and answers touch. */
 typedef struct runtime_connection runtime_connection;
-struct runtime_connection {
-    struct runtimes *all;
-    runtime_connection *next, **link;
-    runtime_connection *next_again;
-    li_runtime *runtime;
-    li_runtime_request *request; /* until it has ended */
-    char *in;                    /* what came and was not taken yet; all->scratch while the thread looks at it */
-    size_t n_in, size_in;
-    uint64_t left;               /* of the body, or of a chunk */
-    int fd;
-    int state;
-    int is_last;                 /* the connection ends with this answer */
-    uint32_t events;             /* that epoll tells of; 0: it is not asked */
-    int is_asked;                /* the lock, and all below: its answer is not written yet */
-    int is_full;                 /* the library takes no more for now */
-    int is_due;                  /* the thread is to look again */
-    int has_more;                /* its client has sent more before it had its answer */
-    int is_gone;                 /* its client; it is freed with its answer */
-    char *out;                   /* of an answer: what the socket did not take at once */
-    size_t n_out, at_out;
-};
 
-struct runtimes {
-    server *server;
+/* Code that a template names, by the hash of its package or the ARN of its layer. It may run without --allow-code. */
+typedef struct local_code {
+    struct local_code *next;
+    char *folder, *packages, *missing;           /* as in code_location of project/project.h */
+    char key[];
+} local_code;
+
+typedef struct runtimes {
+    server_context *context;
+    const char *_Atomic ca_bundle;               /* a file of certificates that functions trust; NULL: those of the system */
+
     pthread_t thread;
-    _Atomic int is_daemon_due;   /* it has something to do, and the thread serves it */
-    int daemon_fd;
-    int is_with_daemon;          /* the thread's: it serves clients now, and has no runtime at hand */
-    pthread_t deputy;            /* that serves runtimes meanwhile */
     int epoll_fd, wake_fd;
-    pthread_mutex_t lock;        /* of what follows, and of what answers and the thread both touch */
-    runtime_port **ports;        /* by number */
-    unsigned n_ports;
-    runtime_connection *connections;           /* connections; the thread's */
+    runtime_connection *connections;             /* these belong to the thread */
     unsigned n_connections, max_connections;
-    runtime_connection *again;              /* those that the thread has to look at once more */
-    char scratch[4096];          /* the thread's: most requests come whole, and need no block of their own */
+    char scratch[4096];                          /* most requests arrive whole, and need no buffer of their own */
+    int daemon_fd;                               /* the HTTP daemon, if the thread runs it too */
+    int (*run_daemon)(void *daemon);
+    void *daemon;
+    _Atomic int is_daemon_due;
+    int is_with_daemon;                          /* the thread is running the daemon right now */
+    pthread_t deputy;                            /* serves the runtimes while the thread is busy for long */
+
+    pthread_mutex_t lock;                        /* guards the following, and the shared members of connections */
+    struct runtime_port **ports;                 /* indexed by port number */
+    unsigned n_ports;
+    runtime_connection *again;                   /* connections that the thread must look at again */
     int is_over;
     int has_deputy;
-};
 
-/* ---- runtimes.c */
+    pthread_mutex_t process_lock;                /* guards the following */
+    li_processes *processes;                     /* NULL: no process has been started yet */
+    local_code *local_codes;                     /* they are never freed */
+    char code_folder[4096];                      /* the folder of unpacked code that is removed when the server exits */
 
-int runtimes_start(server *h);                                   /* 0; -1: said on stderr */
-void runtimes_join(struct runtimes *all, int daemon_fd);       /* the daemon is served, too, when this is readable */
-void runtimes_serve_daemon(struct runtimes *all);              /* soon, by their thread */
-/* What a client asks for takes long: until runtimes_come_back another thread serves the runtimes, whose answers have to come in time. 0: there is
- * no need of it, or no thread. */
-int runtimes_step_aside(struct runtimes *all);
-void runtimes_come_back(struct runtimes *all);
-void runtimes_stop(server *h);                                   /* when all engines are gone */
-li_status runtimes_open(server *h, generation *g, li_error *err); /* of an engine */
-/* Those of --attach; after the template, which knows more of its functions. */
-li_status runtimes_attach(server *h, generation *g, li_error *err);
+    struct worker_kind *worker_kinds;            /* handlers of --handlers-in-processes; only the main loop uses the list */
+} runtimes;
 
-/* ---- runtimes_http.c: connections, on the thread */
+/* ==== for the folders above */
 
-void connection_new(struct runtimes *all, li_runtime *runtime, int fd);     /* takes both */
-void connection_serve(runtime_connection *c);                                 /* there is something to read, or room to write */
-void connections_serve_due(struct runtimes *all);
-void connections_free(struct runtimes *all);
+/* ---- ports.c */
+int runtimes_start(runtimes *all);               /* 0, or -1 after logging the error */
+void runtimes_stop(runtimes *all);               /* after all engines are freed */
+li_status runtimes_open(runtimes *all, generation *g, li_error *err);
+li_status runtimes_attach(runtimes *all, generation *g, li_error *err);  /* --attach; call it after the template is applied */
+/* From now on the thread calls run(daemon) when fd is readable, and again for as long as that returns 1. */
+void runtimes_join(runtimes *all, int fd, int (*run)(void *daemon), void *daemon);
+void runtimes_serve_daemon(runtimes *all);       /* makes the thread call it soon */
+/* Call these around slow work on the thread, so that a deputy serves the runtimes meanwhile. Skip runtimes_come_back if the result is 0. */
+int runtimes_step_aside(runtimes *all);
+void runtimes_come_back(runtimes *all);
 
-/* ---- runtimes_answer.c: callbacks of the library, from any thread */
+/* ---- process.c */
+int local_code_add(runtimes *all, const char *key, const char *folder, const char *packages, const char *missing);       /* -1: out of memory */
+const local_code *local_code_find(runtimes *all, const char *key);       /* NULL: no template names it */
+void processes_close(runtimes *all);             /* stops all processes, after all engines are freed */
 
-void connection_respond(void *user, const li_api_response *response);
-void connection_resume(void *user);
-int32_t connection_is_open(void *user, void *request);
+/* ---- command.c: the command that --runtime gives for a runtime, or NULL */
+const char *command_given(const server_options *o, const char *runtime);
 
-/* ---- runtimes_parse.c: heads and chunks, in place */
+/* ---- workers.c */
+/* Move the handlers that a module has just registered into processes. `file` must stay valid. */
+li_status workers_take(runtimes *all, li_engine *engine, const char *file, li_error *err);
+void workers_free(runtimes *all);                /* after all engines are freed */
+int worker_run(char **argv);                     /* the main function of such a process */
+
+/* ---- replay.c: as li_api_options.replay */
+void replay_begin(runtimes *all, li_slice function, li_slice history, void (*done)(void *user, li_status status, const li_error *err), void *user);
+
+/* ==== within this folder */
+
+/* ---- connection.c: on the thread, except for connection_is_open */
+void connection_new(runtimes *all, li_runtime *runtime, int fd);         /* takes the reference to runtime, and fd */
+void connection_serve(runtime_connection *c);                            /* its socket is readable or writable */
+void connections_serve_due(runtimes *all);
+void connections_free(runtimes *all);
+int32_t connection_is_open(void *user, void *request);                   /* li_runtimes_options.is_there */
+
+/* ---- parse.c */
 
 enum { MAX_HEADERS_OF_RUNTIME = 64 };
+
 typedef struct runtime_headers {
-    li_api_request request;      /* its texts are the buffer's */
+    li_api_request request;      /* its strings point into the buffer */
     li_api_header headers[MAX_HEADERS_OF_RUNTIME];
-    uint64_t length;             /* of the body; of a chunked one 0 */
-    int is_chunked, is_last;     /* is_last: the connection ends with the answer */
+    uint64_t length;             /* of the body; 0 if it is chunked */
+    int is_chunked;
+    int is_last;                 /* the connection closes after the response */
     int wants_continue;
 } runtime_headers;
 
-/* The bytes of a head, up to its empty line and with it: 0: not all of it is here. */
-size_t runtime_headers_size(const char *text, size_t len);
-int runtime_headers_read(const char *text, size_t size, runtime_headers *head);             /* -1: it is malformed */
-size_t runtime_trailers_read(const char *text, size_t size, li_api_header *headers);  /* how many; SIZE_MAX: malformed */
-/* The line before a chunk: how long it is with its end; 0: not all of it is here; SIZE_MAX: malformed. */
+size_t runtime_headers_size(const char *text, size_t len);                            /* including the empty line; 0: incomplete */
+int runtime_headers_read(const char *text, size_t size, runtime_headers *head);       /* -1: malformed */
+size_t runtime_trailers_read(const char *text, size_t size, li_api_header *headers);  /* their number; SIZE_MAX: malformed */
+/* Returns the length of the line before a chunk, including CR LF; 0: incomplete; SIZE_MAX: malformed. */
 size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size);
+
+/* ---- process.c */
+
+enum { MAX_LAYERS = 5, PATH_TEXT = 4096 };
+
+/* The function that a process is to run, and where its code is. */
+typedef struct process_spec {
+    const server_context *context;
+    const char *ca_bundle;
+    li_function_info info;
+    const cJSON *attributes;     /* {"Runtime":…,"Handler":…,"Environment":…} */
+    const char *runtime, *handler; /* "": none */
+    const char *address, *initialization;
+    const char *folder;
+    const char *packages;        /* a second folder on the module path; "": none */
+    int is_of_template;
+    int is_replay;               /* it runs once, against a history (replay.c) */
+    const char *layers[MAX_LAYERS]; /* folders */
+    int n_layers;
+} process_spec;
+
+/* The unpacked code that a process holds open. */
+typedef struct process_code {
+    li_api_code *code, *layers[MAX_LAYERS];      /* code is NULL if the function runs from a folder of the project */
+} process_code;
+
+typedef struct process_command {
+    const char *arguments[10];   /* ends in NULL */
+    char executable[PATH_TEXT];  /* storage for one of them */
+} process_command;
+
+/* Start the process of a runtime, which will connect to address ("127.0.0.1:PORT"), without waiting for it. Its output and its exit are
+ * reported to `runtime`. Returns LI_DONE, or LI_FAILED after li_init_fail. */
+int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const char *address, void **process);
+void process_stop(void *process, int32_t reason);        /* with all its children; does not wait. reason: LI_RETIRE_* */
+void process_drain(void *process);                       /* passes on the output so far */
+li_processes *processes_get(runtimes *all, li_error *err);       /* starts the supervisor on first use; NULL: see err */
+/* Find the code by the function's attributes. Returns NULL, or why the function cannot run. Missing layers are logged to `log`, if given. */
+const char *process_find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err);
+void process_close_code(process_code *code);
+/* The result borrows command and variables. The caller adds the callbacks. */
+li_process_options process_options(const process_spec *of, const process_command *command, char **variables);
+
+/* ---- command.c */
+int command_make(const process_spec *of, process_command *command, char *why, size_t size);      /* 0, or -1 with the reason in why */
+/* The node_modules folder that holds the Node runtime client, or "". The AWS SDK can be installed beside it, as it is on AWS. */
+void command_find_packages(const process_spec *of, char out[PATH_TEXT]);
+/* Advice on an error that the Node runtime client prints without explaining it; NULL: the output has no such error. */
+const char *command_advice(const char *output, size_t len);
+
+/* ---- variables.c */
+char **variables_make(const process_spec *of);   /* "NAME=VALUE", ending in NULL; NULL: out of memory */
+void variables_free(char **variables);
 
 #endif

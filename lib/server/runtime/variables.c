@@ -6,8 +6,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "server/http/http.h"
-#include "server/runtime/process.h"
+#include "server/runtime/runtime.h"
 
 /* Where a variable is in the list; at its end if it is not there. */
 static size_t find(char **variables, const char *name)
@@ -72,7 +71,7 @@ static char **set_endpoints(const process_spec *of, char **variables)
 {
     static const char *const others[][2] = { { "events", "EVENTBRIDGE" }, { "states", "SFN" }, { "secretsmanager", "SECRETS_MANAGER" },
                                              { "logs", "CLOUDWATCH_LOGS" }, { "monitoring", "CLOUDWATCH" }, { "cognito-idp", "COGNITO_IDENTITY_PROVIDER" } };
-    const server_options *o = &of->server->options;
+    const server_options *o = &of->context->options;
     char name[100];
     size_t k;
     int i;
@@ -97,7 +96,7 @@ static char **set_endpoints(const process_spec *of, char **variables)
 /* Defaults that a function may change. */
 static char **set_defaults(const process_spec *of, char **variables)
 {
-    char address[100], python[100], node[60], packages[PATH_TEXT];
+    char python[100], node[60], packages[PATH_TEXT];
 
     command_find_packages(of, packages);
     snprintf(python, sizeof python, "python/lib/%.60s/site-packages", of->runtime);
@@ -114,16 +113,15 @@ static char **set_defaults(const process_spec *of, char **variables)
         variables = set(variables, "AWS_SAM_LOCAL", "true");
         variables = set(variables, "PYTHONDONTWRITEBYTECODE", "1");      /* two changes within a second look alike in its cache */
     }
-    if (management_ca_bundle(of->server)) {
-        variables = set(variables, "AWS_CA_BUNDLE", management_ca_bundle(of->server));
-        variables = set(variables, "NODE_EXTRA_CA_CERTS", management_ca_bundle(of->server));
+    if (of->ca_bundle) {
+        variables = set(variables, "AWS_CA_BUNDLE", of->ca_bundle);
+        variables = set(variables, "NODE_EXTRA_CA_CERTS", of->ca_bundle);
     }
-    listen_name(&of->server->options, of->server->options.address, of->server->options.port, address);
-    variables = set(variables, "AWS_ENDPOINT_URL_LAMBDA", address);      /* functions call each other here, */
+    variables = set(variables, "AWS_ENDPOINT_URL_LAMBDA", of->context->url);     /* functions call each other here, */
     variables = set_endpoints(of, variables);
-    if (of->server->options.has_aws_credentials)
+    if (of->context->options.has_aws_credentials)
         return variables;
-    return set(variables, "AWS_ENDPOINT_URL", address);  /* and nothing of AWS by accident */
+    return set(variables, "AWS_ENDPOINT_URL", of->context->url);  /* and nothing of AWS by accident */
 }
 
 /* Folders that a function names itself come before ours and do not replace them: what it has in /opt on AWS is in ours. */
@@ -198,7 +196,7 @@ static char **set_keys(const process_spec *of, char **variables)
 {
     static const char *const names[] = { "AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN", "AWS_SECRET_ACCESS_KEY" };
     static const char *const files[] = { "HOME", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE" };
-    int is_real = of->server->options.has_aws_credentials;
+    int is_real = of->context->options.has_aws_credentials;
     size_t i;
 
     for (i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -215,7 +213,7 @@ static char **set_keys(const process_spec *of, char **variables)
 /* What a function cannot change (INV-420). */
 static char **set_reserved(const process_spec *of, char **variables)
 {
-    const char *region = of->server->options.region;
+    const char *region = of->context->options.region;
     char text[100];
 
     variables = set(variables, "_HANDLER", of->handler);

@@ -3,17 +3,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <lambdainvoke/process.h>
-
-#include "server/runtime/process.h"
+#include "server/runtime/runtime.h"
 
 /* The handler of a symbol of a module; the same one serves all generations. */
-struct worker_kind {
-    worker_kind *next;
+typedef struct worker_kind {
+    struct worker_kind *next;
     const char *file;
     char symbol[136];
     li_executor executor;
-};
+} worker_kind;
 
 /* ---- a handler here that asks one there */
 
@@ -41,18 +39,18 @@ static void end(void *environment, void *user, int32_t reason)
 /* ---- which */
 
 typedef struct search {
-    server *h;
+    runtimes *all;
     li_engine *engine;
     const char *file;
     li_status status;
     li_error *err;
 } search;
 
-static worker_kind *find(server *h, const char *file, const char *symbol, li_error *err)
+static worker_kind *find(runtimes *all, const char *file, const char *symbol, li_error *err)
 {
     const char *const arguments[] = { "/proc/self/exe", "--worker", file, symbol, NULL };
-    li_processes *processes = processes_get(h, err);
-    worker_kind *kind = h->worker_kinds;
+    li_processes *processes = processes_get(all, err);
+    worker_kind *kind = all->worker_kinds;
 
     while (kind && (strcmp(kind->symbol, symbol) != 0 || strcmp(kind->file, file) != 0))
         kind = kind->next;
@@ -65,14 +63,14 @@ static worker_kind *find(server *h, const char *file, const char *symbol, li_err
     }
     kind->file = file;
     snprintf(kind->symbol, sizeof kind->symbol, "%s", symbol);
-    kind->next = h->worker_kinds;
-    h->worker_kinds = kind;
+    kind->next = all->worker_kinds;
+    all->worker_kinds = kind;
     return kind;
 }
 
-static int is_known(const server *h, const char *symbol, const char *file)
+static int is_known(const runtimes *all, const char *symbol, const char *file)
 {
-    const worker_kind *kind = h->worker_kinds;
+    const worker_kind *kind = all->worker_kinds;
 
     while (kind && (strcmp(kind->symbol, symbol) != 0 || strcmp(kind->file, file) == 0))
         kind = kind->next;
@@ -86,26 +84,26 @@ static void take(void *user, const li_function_info *info)
     const char *symbol = info->binding + 2;
     worker_kind *kind;
 
-    if (s->status != LI_OK || !info->is_bound || strncmp(info->binding, "c:", 2) != 0 || is_known(s->h, symbol, s->file))
+    if (s->status != LI_OK || !info->is_bound || strncmp(info->binding, "c:", 2) != 0 || is_known(s->all, symbol, s->file))
         return;
-    kind = find(s->h, s->file, symbol, s->err);
+    kind = find(s->all, s->file, symbol, s->err);
     s->status = kind ? li_handler_register(s->engine, symbol, LI_Z, handle, init, end, kind) : LI_E_NOMEM;
 }
 
-li_status workers_take(server *h, li_engine *engine, const char *file, li_error *err)
+li_status workers_take(runtimes *all, li_engine *engine, const char *file, li_error *err)
 {
-    search s = { h, engine, file, LI_OK, err };
+    search s = { all, engine, file, LI_OK, err };
 
     li_function_each(engine, NULL, 0, SIZE_MAX, take, &s);
     return s.status;
 }
 
-void workers_free(server *h)
+void workers_free(runtimes *all)
 {
     worker_kind *kind;
 
-    while ((kind = h->worker_kinds) != NULL) {
-        h->worker_kinds = kind->next;
+    while ((kind = all->worker_kinds) != NULL) {
+        all->worker_kinds = kind->next;
         li_workers_free(&kind->executor);
         free(kind);
     }

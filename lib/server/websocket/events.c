@@ -1,12 +1,32 @@
 /* events.c - what a client does becomes an event of its API's route, and what the function answers goes back to it. */
+#include <nettle/base64.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
+#include <wslay/wslay.h>
 
-#include "server/project/project.h"
 #include "server/websocket/websocket.h"
 
 enum { COMMON = 7, ROUTE_MAX = 128 };
+
+/* As API Gateway has them: 11 bytes in base64, which stand in paths. The last four are the place, by the first four. */
+void socket_name(char id[20], uint32_t slot)
+{
+    uint8_t bytes[11];
+    char *c;
+    int i;
+
+    while (getrandom(bytes, 7, 0) != 7) {
+    }
+    memcpy(bytes + 7, &slot, sizeof slot);
+    for (i = 0; i < 4; i++)
+        bytes[7 + i] ^= bytes[i];
+    base64_encode_raw(id, sizeof bytes, bytes);
+    id[BASE64_ENCODE_RAW_LENGTH(sizeof bytes)] = '\0';
+    for (c = id; *c; c++)
+        *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
+}
 
 /* What all events have. */
 static void describe(const websocket *w, const char *route, const char *type, li_member m[COMMON + 1])
@@ -94,32 +114,16 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
 
 /* ---- messages, and the end */
 
-/* RouteSelectionExpression of the API, as the template has it; the loop alone changes that. */
-static void find_expression(const server *h, const char *api, char out[300])
-{
-    const li_template_call *call;
-    call_cursor at = { 0, 0 };
-
-    strcpy(out, "$request.body.action");
-    while ((call = template_next(&h->project, &at)) != NULL) {
-        cJSON *input = strcmp(call->name, "CreateApi") == 0 ? cJSON_Parse(call->input) : NULL;
-        const char *text = template_text(input, "RouteSelectionExpression");
-
-        if (text[0] && strcmp(template_text(input, "ApiId"), api) == 0)
-            snprintf(out, 300, "%s", text);
-        cJSON_Delete(input);
-    }
-}
-
 /* $request.body.a.b, also in braces: the text at that place of the message. $default: there is none, or the message is no JSON. */
 static void choose_route(const websocket *w, const char *text, size_t len, char out[ROUTE_MAX + 1])
 {
-    char expression[300], *rest = expression, *name;
+    const api_port *port = api_ports_find(w->all->http, w->api);
+    char expression[sizeof port->route_selection], *rest = expression, *name;
     cJSON *body = cJSON_ParseWithLength(text, len);
     const cJSON *at = body;
     const char *found;
 
-    find_expression(w->all->server, w->api, expression);
+    snprintf(expression, sizeof expression, "%s", port && port->route_selection[0] ? port->route_selection : "$request.body.action");
     rest += strspn(rest, "${");
     rest[strcspn(rest, "}")] = '\0';
     if (strncmp(rest, "request.body.", 13) != 0)
@@ -194,12 +198,11 @@ void event_deliver(client_event *d)
 {
     static const li_trigger_answer failed = { .size = sizeof failed, .n_matched = 1 };
     asked *one = calloc(1, sizeof *one);
-    server *h = d->socket->all->server;
 
     if (one) {
         one->socket = d->socket;
         one->is_end = d->is_end;
-        one->generation = generation_take(h);
+        one->generation = generation_take(d->socket->all->http->context);
         socket_name(one->id, (uint32_t)d->len);
         if (begin(d, one) != LI_OK)
             answered(one, &failed);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <wslay/wslay.h>
 
 #include "server/websocket/websocket.h"
 
@@ -17,19 +18,16 @@ enum {
 
 uint64_t websockets_now(const websockets *all)
 {
-    struct timespec t;
+    const server_context *context = all->http->context;
 
-    if (all->server->clock)
-        return li_clock_wall_ms(all->server->clock);
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return context->clock ? li_clock_wall_ms(context->clock) : clock_ms(CLOCK_REALTIME);
 }
 
 /* ---- what wslay asks for */
 
 static int may_read(const websocket *w)
 {
-    return !w->all->server->shutdown_phase && w->n_running < MOST_RUNNING && wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
+    return !w->all->http->context->shutdown_phase && w->n_running < MOST_RUNNING && wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
 }
 
 static ssize_t take_bytes(wslay_event_context_ptr link, uint8_t *out, size_t len, int flags, void *user)
@@ -205,7 +203,7 @@ static void finish(websocket *w)
     if (w->handle) {
         epoll_ctl(w->all->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL);
         MHD_upgrade_action(w->handle, MHD_UPGRADE_ACTION_CLOSE);
-        http_wake(w->all->server);
+        http_wake(w->all->http);
         w->handle = NULL;
         w->fd = -1;
     }
@@ -230,11 +228,11 @@ static void look_at_all(websockets *all)
     time_t now = time(NULL);
     unsigned i;
 
-    all->looked_at = all->server->looked_at;
+    all->looked_at = all->http->looked_at;
     for (i = 0; i < all->n_slots; i++)
         if (all->slots[i]) {
             look_at_time(all->slots[i], now_ms, now);
-            if (all->server->shutdown_phase >= SHUTDOWN_WEBSOCKETS && all->slots[i]->state == SOCKET_OPEN) {
+            if (all->http->context->shutdown_phase >= SHUTDOWN_WEBSOCKETS && all->slots[i]->state == SOCKET_OPEN) {
                 link_close(all->slots[i], WSLAY_CODE_GOING_AWAY, "The host ends");
                 all->slots[i]->state = SOCKET_OVER;
             }
@@ -243,14 +241,14 @@ static void look_at_all(websockets *all)
         }
 }
 
-void websockets_work(server *h, int is_readable)
+void websockets_work(websockets *all, int is_readable)
 {
     struct epoll_event events[64];
-    websockets *all = h->websockets;
+    const http_server *h = all->http;
     client_event *d, *next;
     int n, i;
 
-    if (!all || all->n_taken == 0 || (!is_readable && !h->shutdown_phase && all->looked_at == h->looked_at))
+    if (all->n_taken == 0 || (!is_readable && !h->context->shutdown_phase && all->looked_at == h->looked_at))
         return;
     n = epoll_wait(all->epoll_fd, events, 64, 0);
     pthread_mutex_lock(&all->lock);
@@ -261,7 +259,7 @@ void websockets_work(server *h, int is_readable)
         if (w->state == SOCKET_OVER)
             finish(w);
     }
-    if (h->shutdown_phase || all->looked_at != h->looked_at)
+    if (h->context->shutdown_phase || all->looked_at != h->looked_at)
         look_at_all(all);
     d = all->events;
     all->events = NULL;

@@ -10,8 +10,8 @@
 #include <strings.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/random.h>
 #include <unistd.h>
+#include <wslay/wslay.h>
 
 #include "server/websocket/websocket.h"
 
@@ -20,23 +20,6 @@ static const char API_PREFIX[] = "/_aws/execute-api/";
 const char *websocket_missing(void)
 {
     return NULL;
-}
-
-int websockets_open(server *h)
-{
-    websockets *all = calloc(1, sizeof *all);
-
-    if (!all || (all->slots = calloc((size_t)h->max_peers, sizeof(websocket *))) == NULL) {
-        free(all);
-        return -1;
-    }
-    all->server = h;
-    all->n_slots = (unsigned)h->max_peers;
-    all->last = &all->events;
-    all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    pthread_mutex_init(&all->lock, NULL);
-    h->websockets = all;
-    return 0;
 }
 
 /* ---- what a request says */
@@ -58,9 +41,9 @@ static int has_word(const char *list, const char *word)
     return 0;
 }
 
-int websocket_is_requested(const request *r)
+static int websocket_is_requested(const request *r)
 {
-    return r->server->websockets && strncmp(r->target, API_PREFIX, sizeof API_PREFIX - 1) == 0 && has_word(header(r, "Upgrade"), "websocket");
+    return strncmp(r->target, API_PREFIX, sizeof API_PREFIX - 1) == 0 && has_word(header(r, "Upgrade"), "websocket");
 }
 
 static const char *find_fault(const request *r, const char *method)
@@ -78,24 +61,6 @@ static void find_kind(void *user, const li_trigger_info *info)
 }
 
 /* ---- the place of a client */
-
-/* As API Gateway has them: 11 bytes in base64, which stand in paths. The last four are the place, by the first four. */
-void socket_name(char id[20], uint32_t slot)
-{
-    uint8_t bytes[11];
-    char *c;
-    int i;
-
-    while (getrandom(bytes, 7, 0) != 7) {
-    }
-    memcpy(bytes + 7, &slot, sizeof slot);
-    for (i = 0; i < 4; i++)
-        bytes[7 + i] ^= bytes[i];
-    base64_encode_raw(id, sizeof bytes, bytes);
-    id[BASE64_ENCODE_RAW_LENGTH(sizeof bytes)] = '\0';
-    for (c = id; *c; c++)
-        *c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
-}
 
 static int take_slot(websockets *all, websocket *w)
 {
@@ -157,10 +122,11 @@ static void write_accept(const request *r, char out[ACCEPT + 1])
 
 static websocket *make_socket(request *r)
 {
-    websockets *all = r->server->websockets;
+    websockets *all = r->http->websockets;
     const char *name = r->target + sizeof API_PREFIX - 1;
+    const api_port *port = r->peer->api_port;
+    const char *url = port ? port->address : r->http->context->url;
     websocket *w = calloc(1, sizeof *w);
-    char address[100];
 
     if (!w)
         return NULL;
@@ -172,25 +138,19 @@ static websocket *make_socket(request *r)
     snprintf(w->about.source_ip, sizeof w->about.source_ip, "%s", r->peer->address);
     snprintf(w->about.user_agent, sizeof w->about.user_agent, "%s", header(r, "User-Agent"));
     snprintf(w->api, sizeof w->api, "%.*s", (int)strcspn(name, "/?"), name);
-    if (r->peer->api_port && management_domain(r->server))
-        snprintf(address, sizeof address, "https://%s", management_domain(r->server));
-    else if (r->peer->api_port)
-        snprintf(address, sizeof address, "%s", r->peer->api_port->address);
-    else
-        listen_name(&r->server->options, r->server->options.address, r->server->options.port, address);
-    snprintf(w->domain, sizeof w->domain, "%s", strstr(address, "//") + 2);
+    snprintf(w->domain, sizeof w->domain, "%s", port && all->management ? all->management_domain : strstr(url, "//") + 2);
     if (take_slot(all, w) == 0)
         return w;
     free(w);
     return NULL;
 }
 
-int websockets_fd(const server *h)
+int websockets_fd(const websockets *all)
 {
-    return h->websockets && h->websockets->n_taken > 0 ? h->websockets->epoll_fd : -1;
+    return all->n_taken > 0 ? all->epoll_fd : -1;
 }
 
-void websocket_forget(websocket *w)
+static void websocket_forget(websocket *w)
 {
     pthread_mutex_lock(&w->all->lock);
     w->asked = NULL;
@@ -225,7 +185,7 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
     w->state = link_open(w) == 0 && (n_early == 0 || w->early) ? SOCKET_OPEN : SOCKET_OVER;
     link_watch(w);
     pthread_mutex_unlock(&w->all->lock);
-    eventfd_write(r->server->wake_fd, 1);  /* the loop did not wait for any, perhaps */
+    eventfd_write(r->http->context->wake_fd, 1);  /* the loop did not wait for any, perhaps */
 }
 
 static void let_in(websocket *w, const li_trigger_answer *a)
@@ -260,7 +220,7 @@ static void answered(void *user, const li_trigger_answer *a)
     answer_give(w->asked, &refusal);
 }
 
-li_status websocket_connect(request *r, const li_api_request *given)
+static li_status websocket_connect(request *r, const li_api_request *given)
 {
     li_api *api = r->generation->api;
     li_error err = LI_ERROR_INIT;
@@ -288,14 +248,11 @@ li_status websocket_connect(request *r, const li_api_request *given)
 
 /* ---- what functions ask: /@connections/ID */
 
-li_status websocket_ask(void *user, int32_t what, const char *id, li_slice message, li_api_connection *found)
+li_status websocket_ask(websockets *all, int32_t what, const char *id, li_slice message, li_api_connection *found)
 {
-    websockets *all = ((server *)user)->websockets;
     li_status status = LI_OK;
     websocket *w;
 
-    if (!all)
-        return LI_E_NOT_FOUND;
     pthread_mutex_lock(&all->lock);
     w = find_locked(all, id);
     if (!w || w->state != SOCKET_OPEN || w->code != 0)
@@ -310,4 +267,20 @@ li_status websocket_ask(void *user, int32_t what, const char *id, li_slice messa
     }
     pthread_mutex_unlock(&all->lock);
     return status;
+}
+
+int websockets_open(websockets *all)
+{
+    static const upgrade_ops upgrade = { websocket_is_requested, websocket_connect, websocket_forget };
+
+    all->slots = calloc((size_t)all->http->max_peers, sizeof(websocket *));
+    if (!all->slots)
+        return -1;
+    all->n_slots = (unsigned)all->http->max_peers;
+    all->last = &all->events;
+    all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    pthread_mutex_init(&all->lock, NULL);
+    all->http->upgrade = &upgrade;
+    all->http->websockets = all;
+    return 0;
 }

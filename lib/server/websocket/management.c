@@ -11,11 +11,6 @@
 
 enum { CLIENTS = 256, SILENT_S = 60, BODY_MAX = MESSAGE_MAX + 1, YEARS = 10 };       /* one byte more is kept: the API then says so */
 
-typedef struct management {
-    struct MHD_Daemon *daemon;
-    char domain[24], ca_bundle[40];
-} management;
-
 /* ---- the certificate */
 
 static int sign(gnutls_x509_crt_t cert, gnutls_x509_privkey_t key)
@@ -63,7 +58,7 @@ static int make_pair(gnutls_datum_t *cert, gnutls_datum_t *secret)
 }
 
 /* What functions trust: those whom this machine trusts, and us. The file is in memory, and goes with the process. */
-static void publish(management *b, const gnutls_datum_t *cert)
+static void publish(websockets *all, const gnutls_datum_t *cert)
 {
     static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem" };
     FILE *system = NULL;
@@ -77,7 +72,7 @@ static void publish(management *b, const gnutls_datum_t *cert)
     while (file && system && (n = fread(piece, 1, sizeof piece, system)) > 0)
         fwrite(piece, 1, n, file);
     if (file && fwrite(cert->data, 1, cert->size, file) == cert->size && fflush(file) == 0)
-        snprintf(b->ca_bundle, sizeof b->ca_bundle, "/proc/%d/fd/%d", (int)getpid(), fd);
+        snprintf(all->ca_bundle, sizeof all->ca_bundle, "/proc/%d/fd/%d", (int)getpid(), fd);
     if (system)
         fclose(system);
 }
@@ -189,46 +184,40 @@ static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, cons
 
 /* ---- the daemon */
 
-void management_open(server *h)
+static void start(websockets *all)
 {
     gnutls_datum_t cert = { NULL, 0 }, secret = { NULL, 0 };
-    management *b = h->management || MHD_is_feature_supported(MHD_FEATURE_TLS) != MHD_YES ? NULL : calloc(1, sizeof *b);
+    struct MHD_Daemon *daemon = NULL;
     uint16_t port = 0;
-    int fd;
+    int fd = make_pair(&cert, &secret) == 0 ? listen_at("127.0.0.1", &port) : -1;
 
-    if (!b)
-        return;
-    fd = make_pair(&cert, &secret) == 0 ? listen_at("127.0.0.1", &port) : -1;
     if (fd >= 0)
-        b->daemon = MHD_start_daemon(MHD_USE_TLS | MHD_USE_EPOLL_INTERNAL_THREAD, 0, NULL, NULL, go_on, h, MHD_OPTION_LISTEN_SOCKET, fd,
-                                     MHD_OPTION_HTTPS_MEM_CERT, cert.data, MHD_OPTION_HTTPS_MEM_KEY, secret.data, MHD_OPTION_CONNECTION_LIMIT, CLIENTS, MHD_OPTION_CONNECTION_TIMEOUT, SILENT_S,
-                                     MHD_OPTION_URI_LOG_CALLBACK, take_target, NULL, MHD_OPTION_NOTIFY_COMPLETED, forget, NULL, MHD_OPTION_END);
-    if (b->daemon) {
-        snprintf(b->domain, sizeof b->domain, "127.0.0.1:%u", port);
-        publish(b, &cert);
-        h->management = b;
+        daemon = MHD_start_daemon(MHD_USE_TLS | MHD_USE_EPOLL_INTERNAL_THREAD, 0, NULL, NULL, go_on, all->http->context, MHD_OPTION_LISTEN_SOCKET, fd,
+                                  MHD_OPTION_HTTPS_MEM_CERT, cert.data, MHD_OPTION_HTTPS_MEM_KEY, secret.data, MHD_OPTION_CONNECTION_LIMIT, CLIENTS,
+                                  MHD_OPTION_CONNECTION_TIMEOUT, SILENT_S, MHD_OPTION_URI_LOG_CALLBACK, take_target, NULL,
+                                  MHD_OPTION_NOTIFY_COMPLETED, forget, NULL, MHD_OPTION_END);
+    if (daemon) {
+        snprintf(all->management_domain, sizeof all->management_domain, "127.0.0.1:%u", port);
+        publish(all, &cert);
+        all->management = daemon;
     } else {
         log_line(LI_LOG_WARN, "functions reach clients of WebSocket APIs by http:// only: there is no TLS for them");
         if (fd >= 0)
             close(fd);
-        free(b);
     }
     gnutls_free(cert.data);
     gnutls_free(secret.data);
 }
 
-void management_close(server *h)
+const char *management_open(websockets *all)
 {
-    if (h->management)
-        MHD_stop_daemon(h->management->daemon);
+    if (!all->management && MHD_is_feature_supported(MHD_FEATURE_TLS) == MHD_YES)
+        start(all);
+    return all->ca_bundle[0] ? all->ca_bundle : NULL;
 }
 
-const char *management_domain(const server *h)
+void management_close(websockets *all)
 {
-    return h->management ? h->management->domain : NULL;
-}
-
-const char *management_ca_bundle(const server *h)
-{
-    return h->management && h->management->ca_bundle[0] ? h->management->ca_bundle : NULL;
+    if (all->management)
+        MHD_stop_daemon(all->management);
 }

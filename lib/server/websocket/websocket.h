@@ -1,45 +1,71 @@
-/* websocket.h - clients of WebSocket APIs (TRG-103..105). websocket.c lets them in, websocket_link.c moves their frames, websocket_event.c makes
- * events of what they do.
+/* websocket.h - serves the clients of API Gateway WebSocket APIs (TRG-103..105). This folder uses http/ and the folders below it.
  *
- * A client has a place from its request on. The daemon's thread begins it, the main loop reads from it and is the only one that ends it;
- * answers of functions come from any thread, and write to it. What they share is under sockets.lock, with which nobody else is called. */
-#ifndef HOST_WEBSOCKET_H
-#define HOST_WEBSOCKET_H
-
-#include <wslay/wslay.h>
+ * A client has a slot from its handshake on. The daemon's thread creates it, and only the main loop reads from it and frees it. Responses
+ * of functions write to it from any thread. websockets.lock guards what they share, and no other folder is called back under it. */
+#ifndef SERVER_WEBSOCKET_H
+#define SERVER_WEBSOCKET_H
 
 #include "server/http/http.h"
 
+typedef struct websockets {
+    http_server *http;
+    int epoll_fd;
+    time_t looked_at;
+    struct MHD_Daemon *_Atomic management;       /* serves /@connections/ID; NULL: not started */
+    char management_domain[24];                  /* HOST:PORT */
+    char ca_bundle[40];                          /* a file that has its certificate; "": none */
+
+    pthread_mutex_t lock;
+    struct websocket **slots;                    /* as many as HTTP connections; NULL: free */
+    unsigned n_slots, next;
+    atomic_uint n_taken;                         /* 0: the main loop has nothing to do here */
+    struct client_event *events, **last;
+} websockets;
+
+/* ==== for the folders above. In a build without WebSockets, none.c has these functions. */
+
+const char *websocket_missing(void);                     /* NULL, or why this build serves no WebSockets */
+int websockets_open(websockets *all);                    /* between http_listen and http_start; -1: out of memory */
+int websockets_fd(const websockets *all);                /* what the main loop polls, or -1 */
+void websockets_work(websockets *all, int is_readable);  /* in each iteration of the main loop */
+/* As li_api_options.connection. */
+li_status websocket_ask(websockets *all, int32_t what, const char *id, li_slice message, li_api_connection *found);
+/* Start the management API, unless it runs. Returns the file of certificates that functions must trust, or NULL. */
+const char *management_open(websockets *all);
+void management_close(websockets *all);
+
+/* ==== within this folder */
+
 /* Quotas of API Gateway, "Quotas for configuring and running a WebSocket API": none of them can be raised. */
 enum {
-    MESSAGE_MAX = 128 << 10,     /* bytes of a message, */
-    FRAME_MAX = 32 << 10,        /* and of a frame */
+    MESSAGE_MAX = 128 << 10,     /* bytes of a message */
+    FRAME_MAX = 32 << 10,        /* bytes of a frame */
     IDLE_MS = 10 * 60000,
     LIFE_MS = 2 * 3600000
 };
 enum { ACCEPT = 28 };            /* SHA-1 in base64 */
 
-enum { SOCKET_ASKS,              /* $connect has not answered, or its answer is on the way */
+enum { SOCKET_ASKS,              /* $connect has not responded, or its response is being sent */
        SOCKET_OPEN,
-       SOCKET_ENDS,              /* nothing more is sent: what the client sends is thrown away until it closes */
-       SOCKET_OVER };            /* the loop takes it away */
+       SOCKET_ENDS,              /* nothing more is sent, and input is discarded until the client closes */
+       SOCKET_OVER };            /* the main loop will free it */
 
 typedef struct websocket {
-    struct websockets *all;
-    unsigned slot;              /* in all->places */
+    websockets *all;
+    unsigned slot;
     int state;
-    int is_connected;            /* $connect let it in: $disconnect follows */
+    int is_connected;            /* $connect has accepted it, so $disconnect will follow */
     int fd;
-    uint32_t events;             /* that the loop waits for */
+    uint32_t events;             /* that epoll waits for */
     struct MHD_UpgradeResponseHandle *handle;    /* NULL: not open */
-    wslay_event_context_ptr link;
+    struct wslay_event_context *link;
     request *asked;              /* its handshake */
-    char accept[ACCEPT + 1];     /* the answer to its key: when $connect answers, the client may have gone, and its headers with it */
-    char *early;                 /* bytes that came with it; NULL: none */
+    char accept[ACCEPT + 1];     /* Sec-WebSocket-Accept. The request's headers may be gone by the time $connect responds */
+    char *early;                 /* bytes that arrived with the handshake; NULL: none */
     size_t n_early, n_taken;
-    unsigned n_running;          /* functions that have not answered */
+    unsigned n_running;          /* invocations that have not responded */
     time_t ends_since;
-    unsigned code;               /* why it ended, as RFC 6455 has it; 0: not yet */
+    unsigned code;               /* the close code of RFC 6455; 0: not closed yet */
     char reason[124];
     li_api_connection about;
     char id[20];
@@ -47,39 +73,25 @@ typedef struct websocket {
     char domain[100];            /* HOST:PORT where functions reach it */
 } websocket;
 
-/* What a client did, for the loop: it makes events of it without the lock. */
+/* A message or a disconnect. It is queued under the lock, and the main loop invokes its function without the lock. */
 typedef struct client_event {
     struct client_event *next;
     websocket *socket;
-    int is_end;                  /* it has gone; else it sent a text */
+    int is_end;                  /* a disconnect */
     size_t len;
     char text[];
 } client_event;
 
-typedef struct websockets {
-    server *server;
-    int epoll_fd;
-    time_t looked_at;
-    pthread_mutex_t lock;
-    websocket **slots;          /* as many as connections; NULL: free */
-    unsigned n_slots, next;
-    atomic_uint n_taken;         /* 0: the loop has nothing to look at */
-    client_event *events, **last;
-} websockets;
-
-/* ---- websocket.c */
-void socket_name(char id[20], uint32_t slot);   /* an id that nobody can guess, and that has the place in it */
-
-/* ---- websocket_event.c: each begins an event, without the lock */
+/* ---- events.c: without the lock */
+void socket_name(char id[20], uint32_t slot);            /* a connection ID that cannot be guessed, and encodes the slot */
 li_status event_connect(websocket *w, const li_api_request *given, li_trigger_answered done, li_error *err);
-void event_deliver(client_event *d);     /* and frees it */
+void event_deliver(client_event *event);                 /* and frees it */
 
-/* ---- websocket_link.c, with the lock */
-int link_open(websocket *w);                                     /* 0; -1: no memory */
-li_status link_send(websocket *w, const char *text, size_t len); /* LI_E_FULL: its client does not read */
+/* ---- frames.c: with the lock */
+int link_open(websocket *w);                                     /* -1: out of memory */
+li_status link_send(websocket *w, const char *text, size_t len); /* LI_E_FULL: the client does not read */
 void link_close(websocket *w, unsigned code, const char *reason);
-void link_watch(websocket *w);                                   /* after something has changed */
-
-uint64_t websockets_now(const websockets *all);        /* ms since 1970, by the clock of the engines */
+void link_watch(websocket *w);                                   /* call it after any change */
+uint64_t websockets_now(const websockets *all);                  /* Unix milliseconds on the engines' clock */
 
 #endif

@@ -1,0 +1,202 @@
+/* common.h - the bottom layer of lambdainvoked, which every other folder of the server uses: the parsed command line, the log,
+ * credentials, optional libraries, service endpoints, and the few pieces of state that all folders share. It calls none of them. */
+#ifndef SERVER_COMMON_H
+#define SERVER_COMMON_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <time.h>
+
+#include <cjson/cJSON.h>
+#include <lambdainvoke/api.h>
+#include <lambdainvoke/durable.h>
+#include <lambdainvoke/lambdainvoke.h>
+#include <lambdainvoke/runtime.h>
+#include <lambdainvoke/services.h>
+#include <lambdainvoke/sources.h>
+
+enum { MAX_MODULES = 64, MAX_SETTINGS = 64, MAX_RUNTIMES = 64, MAX_PARAMETERS = 200, MAX_ENDPOINTS = 64 };
+
+enum { CLOCK_REAL = 0, CLOCK_VIRTUAL = 1, CLOCK_VIRTUAL_AUTO = 2 };
+
+/* The phases of a shutdown (stop.c). Each lasts until no work is running. */
+enum { SHUTDOWN_DRAINING = 1,    /* only running handlers are served */
+       SHUTDOWN_WEBSOCKETS,      /* WebSockets are closed, which runs their $disconnect routes */
+       SHUTDOWN_CLOSED };        /* the listener is closed */
+
+/* The command line, by the names that it has there. Texts are those of argv. */
+typedef struct server_options {
+    char address[64];
+    uint16_t port;
+    const char *port_file;       /* NULL: none */
+    const char *modules[MAX_MODULES];
+    int n_modules;
+    int handlers_in_processes;                /* 1: their handlers run in processes of their own */
+    int clock;                   /* CLOCK_* */
+    const char *account;
+    const char *region;
+    const char *queue;           /* URI; NULL: in memory, or in data */
+    const char *data;            /* directory; NULL: settings end with the server */
+    const char *endpoints[MAX_ENDPOINTS]; /* NAME=URI */
+    int n_endpoints;
+    const char *endpoint_keys;   /* file; NULL: none */
+    int allow_code;              /* 1: code that came over the API is run */
+    const char *runtimes[MAX_RUNTIMES]; /* NAME=COMMAND */
+    int n_runtimes;
+    int admin;                   /* 1: all of /_lambdainvoke/ is served */
+    int no_auth;                 /* 1: an address beyond loopback is allowed */
+    int is_signed;               /* 1: signatures are checked, by the keys in the file */
+    const char *credentials;
+    unsigned auth_skew;          /* seconds */
+    const char *names;           /* of the server, with commas; NULL: none */
+    const char *tls_cert, *tls_key;     /* files; NULL: HTTP */
+    const char *settings[MAX_SETTINGS]; /* NAME=VALUE */
+    int n_settings;
+    int is_log_json;
+    int log_level;               /* LI_LOG_* */
+    const char **attached;       /* NAME=PORT */
+    int n_attached;
+    const char *template;        /* file; NULL: none */
+    const char *parameters[MAX_PARAMETERS]; /* NAME=VALUE, of the template */
+    int n_parameters;
+    const char *env_vars;        /* file; NULL: none */
+    const char *config_env;      /* of samconfig */
+    const char *codes[MAX_PARAMETERS];   /* ID=FOLDER */
+    int n_codes;
+    int has_aws_credentials;     /* 1: functions get those of whoever runs the server */
+    char api_address[64];        /* where its APIs are, */
+    uint16_t first_api_port;           /* from this port on; 0: any */
+    int dry_run;                 /* 1: what the template comes to is printed, and that is all */
+    unsigned max_processes;       /* of functions, at once */
+    unsigned workers;
+    unsigned idle;               /* seconds that a connection may be silent, */
+    unsigned head_time;          /* that a head may take from its first byte, */
+    unsigned head_bytes;         /* of a head, and of its first line */
+    unsigned line_bytes;
+    unsigned connections;        /* at once, in all and of one address; */
+    unsigned address_connections; /* 0: 64, and any number of this machine */
+    unsigned body_time;          /* that a body may be without a new one */
+    unsigned body_rate;          /* bytes a second of a body that takes longer than that */
+    unsigned body_memory;        /* megabytes for bodies of requests that are under way */
+    unsigned stop_time;          /* seconds for what runs when the server ends */
+} server_options;
+
+/* An engine with its API. A reset creates a new generation, and the old one is freed after its last response. */
+typedef struct generation {
+    struct generation *next;     /* an older generation */
+    li_engine *engine;
+    li_api *api;
+    li_runtimes *runtimes;
+    cJSON *made;                 /* the resources that the template has created (project/apply.c); NULL: none */
+    cJSON *changed;              /* the functions that the last apply created or changed */
+    cJSON *told;                 /* the template's warnings that were printed already */
+    int is_trial;                /* the engine only tries out a template, and never starts */
+    int is_followed;             /* its counters continue in the generation that replaced it */
+    li_store store;              /* the engine's store, for persistent settings; ops NULL: there is none */
+    _Atomic unsigned n_requests; /* unfinished requests that use it */
+} generation;
+
+typedef struct server_context {
+    server_options options;
+    char url[100];               /* http://ADDRESS:PORT of the Lambda API, as clients write it */
+    li_clock *clock;             /* NULL: each engine has its own real clock */
+    int is_persistent;           /* the queue or the settings outlive the process */
+    int is_shared;               /* other servers may use the same database */
+    int is_one_loop;             /* the main loop serves the HTTP connections */
+    int wake_fd;                 /* an eventfd that wakes the main loop */
+    _Atomic int shutdown_phase;  /* 0, or SHUTDOWN_* after a signal */
+    pthread_mutex_t lock;        /* guards current. Only the main loop changes it, and therefore reads it without the lock */
+    generation *current;
+} server_context;
+
+/* Return the current generation. It stays valid until the caller decrements its n_requests. */
+static inline generation *generation_take(server_context *context)
+{
+    generation *g;
+
+    pthread_mutex_lock(&context->lock);
+    g = context->current;
+    g->n_requests++;
+    pthread_mutex_unlock(&context->lock);
+    return g;
+}
+
+/* The string in a member of a JSON object, or "" if there is none. */
+static inline const char *member_text(const cJSON *object, const char *name)
+{
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
+
+    return text ? text : "";
+}
+
+static inline uint64_t clock_ms(clockid_t clock)
+{
+    struct timespec now;
+
+    clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* ---- options.c: returns -1 to continue, or an exit status */
+int options_read(server_options *o, int argc, char **argv);
+
+/* ---- log.c */
+
+/* The default level with --template: LI_LOG_INFO, and function logs as `NAME | text`. */
+enum { LOG_PROJECT = 100 };
+
+void log_open(int level, int is_json);           /* level: LI_LOG_* or LOG_PROJECT */
+/* Lines are rate-limited, and a later line says how many were dropped. A slow reader is waited for only briefly. */
+void log_line(int level, const char *format, ...) __attribute__((format(printf, 2, 3)));
+const li_logger *log_of_engine(void);
+
+/* ---- listen.c */
+int listen_at(const char *address, uint16_t *port);      /* a socket, or -1 with errno; port 0 is replaced by a free port */
+void listen_name(const server_options *o, const char *address, uint16_t port, char out[100]);    /* http://ADDRESS:PORT, for clients */
+int is_loopback(const char *address);
+
+/* ---- credentials.c */
+
+enum { CREDENTIAL = 130, SESSION_TOKEN = 4096 };
+
+typedef struct credentials {
+    char id[CREDENTIAL], secret[CREDENTIAL], token[SESSION_TOKEN];
+} credentials;
+
+const char *credentials_read(const char *path);                          /* NULL, or what is wrong with the file */
+const char *credentials_first(const char *path, credentials *found);     /* the same, for the first profile only */
+int32_t credentials_secret(void *user, li_slice id, char *out, size_t size);
+/* Functions have an access key of their own, whose secret is new at each start. It is "" if none could be generated. */
+#define KEY_OF_FUNCTIONS "lambdainvoke"
+const char *credentials_of_functions(void);
+
+/* ---- settings.c */
+li_status settings_check(const server_options *o, li_error *err);
+li_status settings_apply(const server_options *o, const generation *g, li_error *err);   /* the stored settings, then those of --set */
+void settings_store_given(const server_options *o, const generation *g);                 /* those of --set */
+li_status settings_store(const li_store *store, const li_api_setting *settings, size_t n, li_error *err);
+
+/* ---- parts.c */
+size_t parts_list(const server_options *o, const li_part *parts[8]);     /* the optional libraries that these options need */
+
+/* The functions of liblambdainvoke-postgres that a member of a cluster calls. */
+typedef struct postgres_part {
+    int32_t (*is_changed)(const li_store *store);
+    void (*leave)(const li_store *store);
+    li_status (*cluster)(const li_store *store, li_status (*write)(void *to, const char *text, size_t len), void *to, li_error *err);
+    li_status (*metrics)(const li_store *store, li_status (*write)(void *to, const char *text, size_t len), void *to);
+    void (*go_on)(const li_store *store, const li_store *before);
+} postgres_part;
+const postgres_part *parts_postgres(const server_context *context);      /* NULL: the server shares no database */
+
+/* ---- modules.c: returns 0, or -1 after logging the error */
+int module_load(const char *file, li_module *module);
+
+/* ---- endpoints.c */
+li_status endpoints_connect(const server_options *o, li_engine *engine, const li_part *const *parts, size_t n_parts, li_error *err);
+const char *endpoints_find(const server_options *o, const char *service);        /* the URI of a service; NULL: none is configured */
+/* Call the service and wait. The caller frees *answer. LI_E_NOTSUP: there is no endpoint or no client for it; otherwise as li_part.ask. */
+li_status endpoints_ask(const server_options *o, const char *service, const char *action, const char *body, char **answer, li_error *err);
+
+#endif
