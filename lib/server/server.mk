@@ -9,7 +9,7 @@ HOST := $(if $(and $(HOST_SRC),$(HAVE_MHD)),$(O)/lambdainvoked)
 # when an option needs them (common/parts.c).
 SERVER_PARTS := $(filter sqlite postgres aws kafka amqp activemq mongo,$(PARTS_MADE))
 
-# The host and the modules that it loads share one copy of the library, the shared one.
+# The server and the modules that it loads share one copy of the library, the shared one.
 HAVE_TLS := $(call have,gnutls)
 $(call objects,$(HOST_SRC)): MORE_CPPFLAGS := $(call pkg,cflags,libmicrohttpd gnutls) $(if $(HAVE_TLS),-DSERVER_TLS=1) '-DSERVER_PARTS=$(foreach p,$(SERVER_PARTS),"$(p)"$(comma))'
 # With musl, the stack size of the program is also the default of its threads, including those of libmicrohttpd.
@@ -17,24 +17,22 @@ $(O)/lambdainvoked: $(call objects,$(HOST_SRC)) $(CORE_SO) $(PARTS_SO)
 	$(call say,LD,$@)
 	$(Q)$(LINK) $(RPATH) -Wl,-z,stack-size=8388608 -o $@ $(filter %.o,$^) $(filter-out $(foreach p,$(SERVER_PARTS),%-$(p).so),$(ALL_SO)) $(call pkg,libs,libmicrohttpd gnutls) $(CJSON_LIBS) $(if $(HAVE_WSLAY),-lwslay $(call pkg,libs,nettle)) -ldl
 
-# The page that the host serves is one document of the sources in lib/server/console, whose comments and indentation stay here; its policy
-# names style and script by their hashes.
+# The web console is one HTML document, joined from the files in lib/server/console. Its Content-Security-Policy names the style and the
+# script by their hashes.
 CONSOLE := lib/server/console
 CONSOLE_JS := $(patsubst %,$(CONSOLE)/%.js,base test code mappings triggers durable events settings main)
-plainly = sed -e '/^ *\/\//d' -e 's/^ *//' -e '/^$$/d' $(1) > $(2)
 hash = $$(env printf "$$({ echo; cat $(1); } | sha256sum | sed 's/ .*//; s/../\\x&/g')" | base64)
 $(call objects,lib/server/http/console.c): MORE_CPPFLAGS += -I$(O)
 $(call objects,lib/server/http/console.c): $(O)/console.h
 $(O)/console.h: $(CONSOLE)/page.html $(CONSOLE)/page.css $(CONSOLE_JS) lib/server/server.mk
-	$(Q)mkdir -p $(@D) && $(call plainly,$(CONSOLE_JS),$(O)/console.js) && $(call plainly,$(CONSOLE)/page.css,$(O)/console.css) && \
-	    sed -i 's/ *\([{};]\) */\1/g; s/: /:/g' $(O)/console.css && \
-	    sed -e '/^<style>/r $(O)/console.css' -e '/^<script>/r $(O)/console.js' $< > $(O)/console.html
-	$(Q){ echo "#define CONSOLE_STYLE \"'sha256-$(call hash,$(O)/console.css)'\""; \
+	$(Q)mkdir -p $(@D) && cat $(CONSOLE_JS) > $(O)/console.js && \
+	    sed -e '/^<style>/r $(CONSOLE)/page.css' -e '/^<script>/r $(O)/console.js' $< > $(O)/console.html
+	$(Q){ echo "#define CONSOLE_STYLE \"'sha256-$(call hash,$(CONSOLE)/page.css)'\""; \
 	    echo "#define CONSOLE_SCRIPT \"'sha256-$(call hash,$(O)/console.js)'\""; \
 	    echo "#define CONSOLE_TAG \"$$(sha256sum < $(O)/console.html | cut -c 1-16)\""; \
 	    echo 'static const unsigned char console[] = {'; od -An -v -tu1 $(O)/console.html | sed 's/ *\([0-9][0-9]*\)/\1,/g'; echo '};'; } > $@
 
-# What the host gives python3 and node to run.
+# The scripts that replay a durable function in Python and Node are embedded in the server.
 REPLAY := $(sort $(wildcard lib/server/runtime/replay.*[!ch]))
 $(call objects,lib/server/runtime/command.c): MORE_CPPFLAGS += -I$(O)
 $(call objects,lib/server/runtime/command.c): $(O)/replay.h

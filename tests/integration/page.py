@@ -23,7 +23,8 @@ def look_at_heads():
         assert status == 200 and headers["content-type"] == "text/html; charset=utf-8", headers
         assert "default-src 'self'" in policy and "unsafe" not in policy and "frame-ancestors 'none'" in policy, policy
         assert headers["x-content-type-options"] == "nosniff" and headers["referrer-policy"] == "no-referrer", headers
-        assert len(page) < 72 * 1024, len(page)
+        with open("../../lib/server/console/triggers.js", "rb") as source:
+            assert source.read() in page, "the script is not served as it is written"
         assert not re.findall(rb"innerHTML|outerHTML|insertAdjacent|document\.write|\beval\b|https?://", page), "text stays text, and all is here"
         assert host.call("GET", "/", headers={"If-None-Match": headers["etag"]})[::2] == (304, b"")
         assert host.call("HEAD", "/?x")[::2] == (200, b"")
