@@ -1,4 +1,5 @@
-/* durable.c - lambdainvoke durable: the executions of a host. */
+/* durable.c - implements `lambdainvoke durable`, which lists, shows, controls and replays the durable executions of a running server.
+ * main.c calls it. */
 #include "cli/durable.h"
 
 #include <stdlib.h>
@@ -45,7 +46,7 @@ static int read_options(request *r, int argc, char **argv)
     return CLI_OK;
 }
 
-/* path is freed. CLI_OK: the host has done it, and reply has its words; free their text. */
+/* path is freed. CLI_OK: the request succeeded, and the caller frees reply->text. */
 static int ask(const request *r, const char *method, char *path, const char *body, size_t len, cli_reply *reply)
 {
     char message[400];

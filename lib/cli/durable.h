@@ -1,4 +1,4 @@
-/* durable.h - what the files of `lambdainvoke durable` share. */
+/* durable.h - declarations that the files of `lambdainvoke durable` share: reading histories, and printing them to a terminal. */
 #ifndef CLI_DURABLE_H
 #define CLI_DURABLE_H
 

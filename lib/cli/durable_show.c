@@ -1,4 +1,5 @@
-/* durable_show.c - the history of an execution as a time line: an operation a line, 80 columns at most. */
+/* durable_show.c - prints the history of a durable execution as a timeline for `lambdainvoke durable show`, with one operation on each line
+ * of at most 80 columns. */
 #include "cli/durable.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* queue.h - what the commands of `lambdainvoke queue` share. */
+/* queue.h - declarations that queue.c and queue_import.c share for `lambdainvoke queue`. */
 #ifndef CLI_QUEUE_H
 #define CLI_QUEUE_H
 

@@ -1,7 +1,6 @@
-/* queue_import.c - lambdainvoke queue import: what `queue export` printed goes into a file or a database.
- *
- * Events keep their ids, times, counters and outcomes. What was brought is noted in the store for two weeks, so that importing the same
- * again does nothing, even if the events have run meanwhile. Settings that are there already stay as they are. */
+/* queue_import.c - implements `lambdainvoke queue import`, which loads the output of `queue export` into a SQLite file or a PostgreSQL
+ * database. queue.c calls it. Events keep their IDs, times, counters and outcomes. The store remembers imported events for two weeks, so a
+ * repeated import does nothing, even if they have run since. Existing settings are not overwritten. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

@@ -1,4 +1,5 @@
-/* text.c - texts of users in a terminal: no sign of them steers it, and columns stay columns. */
+/* text.c - prints users' text to a terminal for `lambdainvoke durable`. It replaces control characters, and measures wide characters so
+ * that columns stay aligned. */
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* notify.c - what systemd wants to know of a service of Type=notify: one datagram to the socket that it names. */
+/* notify.c - tells systemd when a service of Type=notify is ready and when it is stopping, with one datagram to NOTIFY_SOCKET. main.c and
+ * stop.c call it. */
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>

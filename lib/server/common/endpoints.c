@@ -1,4 +1,5 @@
-/* endpoints.c - where services are that mappings read from and records are sent to: --endpoint NAME=URI. */
+/* endpoints.c - handles --endpoint NAME=URI, which says where a service such as SQS or Kafka is. generation.c connects each new engine to
+ * these services, and project/ calls them to create queues, streams and tables. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

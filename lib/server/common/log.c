@@ -1,4 +1,5 @@
-/* log.c - lines on standard error: when, how important, what. */
+/* log.c - writes the server's log and the function logs to standard error, as text or as JSON lines. Any thread may call it. It escapes
+ * control characters, limits the rate of warnings, and does not let a slow reader block the server. */
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>

@@ -1,5 +1,5 @@
-/* parts.c - the parts that open queues and stores, have clients of services, or read templates. They are loaded when an option wants what they
- * have: with all of them an idle server takes more than twice as much memory, and starts later. */
+/* parts.c - loads the optional libraries for storage and connectors with dlopen, when an option needs them. With all of them loaded, an
+ * idle server takes more than twice the memory and starts more slowly. generation.c and endpoints.c call it. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* settings.c - settings and limits of the engine: those of the command line, and those that were changed over the API, which stay
- * with --data. They are rows of the engine's own store, in a table of ours. */
+/* settings.c - applies the engine's settings and limits: those of --set, and those that were changed over the API. Both are stored in a
+ * table of the engine's store, so they survive a restart with --data. It is called for each new engine. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

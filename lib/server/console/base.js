@@ -1,5 +1,6 @@
 "use strict";
-// base.js - what all of the page stands on: elements, questions to the host, and how things are written.
+// base.js - the foundation of the web console, which the other files use: shared state, DOM helpers, requests to the server, and
+// formatting.
 
 const own = "/_lambdainvoke/",
   lambda = "/2015-03-31/functions/";

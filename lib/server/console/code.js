@@ -1,4 +1,5 @@
-// code.js - the view Code, and New function: a few lines of Python or JavaScript, which travel as a zip made here.
+// code.js - the Code view and the New function dialog. Both edit a short Python or JavaScript handler, and upload it as a zip built in the
+// browser.
 
 const LANGUAGES = {
   python: [

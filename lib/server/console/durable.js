@@ -1,4 +1,4 @@
-// durable.js - executions of durable functions: their steps as bars over time, and the callbacks that wait for somebody.
+// durable.js - shows durable executions: a timeline of their operations, and the callbacks that are waiting for a response.
 
 const KINDS = { Step: "step", Wait: "wait", Callback: "callback", ChainedInvoke: "invoke", Context: "child" };
 const execution_path = (arn) => "/2025-12-01/durable-executions/" + enc(arn);

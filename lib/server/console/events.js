@@ -1,4 +1,4 @@
-// events.js - the view Events: what waits for a function and when it is due, what has ended, and one of them in full.
+// events.js - the Events view. It lists a function's pending and finished asynchronous events, and shows one of them in detail.
 
 const ENDS = { succeeded: "good", delivered: "bad", dropped: "bad" };
 

@@ -1,4 +1,5 @@
-// main.js - the frame of the page: functions, the clock, the journal, the keys, and which view is shown.
+// main.js - starts the web console and draws its frame: the function list, the clock, the journal and the keyboard shortcuts. It selects
+// the view.
 
 const VIEWS = {
   test: ["Test", test_view],

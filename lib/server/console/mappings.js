@@ -1,4 +1,5 @@
-// mappings.js - sources that are polled: what their form says, as CreateEventSourceMapping has it, and what can be done with a mapping.
+// mappings.js - event source mappings in the Triggers view: it turns the form into a CreateEventSourceMapping request, and has the actions
+// on a mapping.
 
 const mappings = "/2015-03-31/event-source-mappings";
 const MEMBERS = {

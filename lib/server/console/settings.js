@@ -1,4 +1,4 @@
-// settings.js - the views Settings and Versions: what a function is, and what can be changed.
+// settings.js - the Settings and Versions views, which show and change a function's configuration, versions and aliases.
 
 const number = (name, value, placeholder) => el("input", { name, type: "number", value, placeholder });
 const text = (name, value, placeholder) => el("input", { name, value, placeholder, spellcheck: false, autocomplete: "off" });

@@ -1,4 +1,4 @@
-// test.js - the view Test: an event, what the function makes of it, and the runs before.
+// test.js - the Test view. It invokes a function with an event that the user edits, and shows the response and earlier invocations.
 
 const drafts = new Map(),
   runs = new Map(); // by function: the event being written, and what was run

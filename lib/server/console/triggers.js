@@ -1,4 +1,4 @@
-// triggers.js - the view Triggers: what invokes a function, and a form for one more, with help while it is filled in.
+// triggers.js - the Triggers view. It lists a function's triggers, and has the form that adds one, with a live preview.
 
 const summary = (t) =>
   Object.entries(t.Options)

@@ -1,5 +1,5 @@
-/* api_ports.c - each API of the template at the root of a port of its own. What comes in there is served by the same daemon, as if it had asked
- * for /_aws/execute-api/API/STAGE. */
+/* api_ports.c - serves each API of the template at the root of a port of its own. The same daemon handles these requests, as if they were
+ * for /_aws/execute-api/API/STAGE. project/ opens and closes the ports, and the main loop accepts their connections. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +20,7 @@ api_port *api_ports_find(const http_server *h, const char *api)
     return d;
 }
 
-/* The door's old port, or the next free one. */
+/* An API gets its previous port again, or the next free one. */
 int api_port_listen(http_server *h, api_port *d)
 {
     const server_options *o = &h->context->options;

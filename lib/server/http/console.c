@@ -1,4 +1,5 @@
-/* console.c - the page at /: one document for browsers, which is in the program itself. It asks the API for all that it shows. */
+/* console.c - serves the web console at /. It is one HTML document that the build embeds from ../console, and it gets all its data from the
+ * API. request.c calls this file before it hands a request to the API. */
 #include <string.h>
 #include <strings.h>
 
@@ -11,7 +12,7 @@ static const char policy[] = "default-src 'self'; script-src " CONSOLE_SCRIPT ";
 static const char tag[] = "\"" CONSOLE_TAG "\"";
 static const char closed[] = "lambdainvoked serves the Lambda API here. Start it with --admin, and this is a page to look at.\n";
 
-/* Other names are function URLs and front doors, whose path is / as well; and who comes by a foreign name gets nothing (REL-78). */
+/* Other names are function URLs and API endpoints, whose path is / as well; and who comes by a foreign name gets nothing (REL-78). */
 static int is_own_name(const char *name)
 {
     return !name || strncmp(name, "[::1]", 5) == 0 || (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.:") == strlen(name)) ||

@@ -1,4 +1,5 @@
-/* headers.c - the head of a request, as the API wants it, and whether it came as it should. */
+/* headers.c - converts the request line and headers into an li_api_request, for request.c. It refuses requests that are malformed or too
+ * long, and during a shutdown those that cannot come from a running handler. */
 #include <string.h>
 #include <strings.h>
 

@@ -1,4 +1,5 @@
-/* refusals.c - requests that are refused, for the log: the first of its kind at once, and then how many more there were. */
+/* refusals.c - logs refused requests without flooding the log. The first refusal with a status is logged at once, and further ones are
+ * counted and summarized every ten seconds. Any thread counts them, and the main loop writes the summaries. */
 #include <string.h>
 
 #include "server/http/http.h"

@@ -1,6 +1,6 @@
-/* tls.c - HTTPS: the certificate and its key, looked at before the server starts, and what a session says of itself.
- *
- * libmicrohttpd speaks TLS by GnuTLS, which tells only that a certificate does not do. What is wrong with it is found out here. */
+/* tls.c - implements --tls-cert and --tls-key. libmicrohttpd does not say why it rejects a certificate, so http.c has the files checked
+ * here first, with GnuTLS. This file also responds to clients that send plain HTTP, and finds the TLS version and cipher suite that
+ * functions are told. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

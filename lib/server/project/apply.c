@@ -1,5 +1,5 @@
-/* apply.c - what the template comes to is compared with what it has made, and only the difference is made, as requests to the API. The
- * first start, a saved template, a changed file of code and a restart with --data are one and the same here. */
+/* apply.c - compares the calls of a template with the resources that exist, and creates, updates or deletes only those that differ. The
+ * first start, a restart with --data and hot reload all take this path. generation.c and watch.c call it. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
-/* code.c - where the code of a template's functions lies. The API wants a package with each function; a folder gets one that names
- * it, and the hash of that package leads back to the folder. So what the template names is run, and what comes over the network is not. */
+/* code.c - finds the code of a template's functions and layers, for function.c. The API requires a package for each function, so a folder
+ * gets a small zip that only names it, and the hash of that zip leads back to the folder. This lets the server run the template's code
+ * without --allow-code. */
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>

@@ -1,4 +1,5 @@
-/* config.c - what a SAM project has beside its template: samconfig.toml or .yaml, of which the parameters are taken, and variables. */
+/* config.c - reads the files that accompany a template: the parameter overrides in samconfig.toml or samconfig.yaml, and the file of
+ * --env-vars. read.c and stacks.c call it. */
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* feed.c - what a topic, a rule or a bucket tells a queue or a topic, and no function: a handler of the server stands between them, so that
- * filters, retries and dead letters are those of any trigger. */
+/* feed.c - connects a topic, rule or bucket to a target that is a queue or a topic. A built-in function forwards the events, so filters,
+ * retries and dead-letter queues work as for any trigger. apply.c calls it for each AddFeed. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

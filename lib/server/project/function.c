@@ -1,4 +1,5 @@
-/* function.c - functions and layers of a template, which have code: sent where it, its place or their settings are other ones than before. */
+/* function.c - creates and updates the functions and layers of a template, for apply.c. It calls the API only if the code, its location or
+ * the configuration has changed. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

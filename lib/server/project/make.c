@@ -1,4 +1,5 @@
-/* make.c - requests to the API for what a template comes to; queues, streams and triggers are made in the engine. */
+/* make.c - has the steps that create resources, for apply.c and its helpers. Lambda's resources go through requests to the API, while
+ * queues, streams and triggers are created directly in the engine. It also maintains the entries of generation.made. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

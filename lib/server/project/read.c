@@ -1,4 +1,5 @@
-/* read.c - a template's file is read, with those that it includes, and said what is wrong with it. */
+/* read.c - reads one template file and the files that it includes with liblambdainvoke-template, and prints its errors and warnings.
+ * stacks.c calls it. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>

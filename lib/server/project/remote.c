@@ -1,4 +1,5 @@
-/* remote.c - with --endpoint the template's queues, streams and tables are on that server: made there, unless they are there. */
+/* remote.c - creates a template's queues, streams and tables in the service that --endpoint names, unless they exist there. apply.c calls
+ * it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* resolve.c - the input of a template's call, with what only the server knows: where its APIs and URLs are, which versions of layers and
- * functions there are, and the variables of --env-vars. */
+/* resolve.c - completes the input of a template's call with what only the server knows: the local addresses of APIs and function URLs, the
+ * current versions of layers and functions, and the variables of --env-vars. apply.c calls it for each call. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* stacks.c - all templates of a project: one; or those of a folder that CDK or the Serverless Framework has written, with what they
- * export to one another. */
+/* stacks.c - loads all templates of a project: one file, or the stacks in the output folder of CDK or the Serverless Framework, with their
+ * exports. It also opens the ports of their APIs and implements --dry-run. main.c calls it at the start, and watch.c after a save. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* summary.c - what there is of a template, for whoever has started or saved it: each function with its code, its callers and their addresses
- * or next firing, and how to call it by hand; then the outputs. */
+/* summary.c - prints the summary of a project, at the start and after a template is saved. It lists each function with its code, its
+ * triggers and a command that invokes it, and then the outputs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

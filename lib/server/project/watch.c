@@ -1,5 +1,5 @@
-/* watch.c - the project is watched: what was saved is gathered for a moment and then in force. A file of code counts with the next request,
- * of a template only the difference; one that is wrong changes nothing. */
+/* watch.c - implements hot reload with inotify, on the main loop. Changes to the code or the templates take effect about 100 ms after a
+ * save. A template with errors changes nothing. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>

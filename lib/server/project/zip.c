@@ -1,4 +1,4 @@
-/* zip.c - a zip with one file, not compressed. */
+/* zip.c - builds an uncompressed zip archive with one file, which code.c uses as the package of inline code or of a folder. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

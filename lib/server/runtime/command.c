@@ -1,4 +1,5 @@
-/* command.c - what a runtime of the service means here: AWS's own client for its language, or a command of whoever runs the server. */
+/* command.c - builds the command line that starts a function's runtime: AWS's runtime interface client for Python or Node, a bootstrap
+ * file, or the command of --runtime. process.c and replay.c call it. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>

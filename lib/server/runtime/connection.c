@@ -1,4 +1,5 @@
-/* connection.c - connections of runtimes, on the thread: requests are handed to the library as they come. */
+/* connection.c - serves the HTTP connections of the Runtime API. The thread of ports.c reads the requests and passes them to the library as
+ * they arrive. Responses are written by the thread that produces them. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* parse.c - what runtimes send: the head of a request, the chunks of its body, what stands behind them. */
+/* parse.c - parses the HTTP requests of runtimes in place, for connection.c: the request line and headers, chunk sizes, and trailers. */
 #include <string.h>
 #include <strings.h>
 

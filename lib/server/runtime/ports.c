@@ -1,4 +1,5 @@
-/* ports.c - ports for runtimes: opened, given away, closed; and the thread that serves them. */
+/* ports.c - opens one loopback port for each runtime, and runs the thread that serves them all. The library calls it through
+ * li_runtimes_options to start and stop runtimes. It also opens the ports of --attach. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>

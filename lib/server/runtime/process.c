@@ -1,4 +1,5 @@
-/* process.c - processes that run functions: started for a runtime, heard, ended. */
+/* process.c - finds the code of a function, starts its process, passes on its output and exit status, and stops it. ports.c calls it once
+ * for each execution environment. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
-/* replay.c - histories tried on functions that run in processes: one is started apart from the engine, with replay.py or replay.mjs inside,
- * and leaves in the file that is its standard input what the function has called. */
+/* replay.c - replays the history of a durable execution against a Python or Node function, for `lambdainvoke durable replay`. It runs
+ * replay.py or replay.mjs in a process outside the engine. That script reads the history from the file on its standard input, and
+ * overwrites the file with the operations that the function called. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* variables.c - the environment of a process that runs a function, as the service has it. */
+/* variables.c - builds the environment variables of a function's process, as AWS Lambda sets them. process.c and replay.c call it. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* workers.c - handlers of modules in processes of their own: this program again, with one environment of a function inside. */
+/* workers.c - implements --handlers-in-processes. generation.c has it replace each C handler of a module with a proxy. The proxy starts
+ * lambdainvoked again with --worker for each execution environment, so that a crash fails only the invocation. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

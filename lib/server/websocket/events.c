@@ -1,4 +1,5 @@
-/* events.c - what a client does becomes an event of its API's route, and what the function answers goes back to it. */
+/* events.c - turns connects, messages and disconnects into events for the routes of a WebSocket API, and sends the function's response back
+ * to the client. handshake.c and frames.c call it. */
 #include <nettle/base64.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* frames.c - frames of open connections, moved by the main loop; how long they live, and how they end. */
+/* frames.c - reads and writes the frames of open WebSocket connections with wslay, and closes connections that time out. The main loop
+ * calls it, and responses of functions use it to send messages. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* handshake.c - the handshake: a request for a WebSocket API is asked of $connect, and becomes a connection or is refused. */
+/* handshake.c - handles the WebSocket handshake, which http/ passes here through upgrade_ops. It invokes the $connect route, and then
+ * upgrades or refuses the request. It also looks up connections by ID for the API's /@connections routes. */
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <nettle/base64.h>

@@ -1,5 +1,6 @@
-/* management.c - the way back to clients. Functions have https:// in their code, and behind it domainName and stage of an event: there a
- * daemon of its own speaks TLS, with a certificate that is made now and that functions trust. It serves /@connections/ID, and nothing else. */
+/* management.c - serves the API Gateway Management API (/@connections/ID) over HTTPS on loopback. Functions build an https:// URL from the
+ * domainName and stage of their event, so this second daemon has a self-signed certificate that their processes trust. project/ starts it
+ * when a template has a WebSocket API. */
 #include <gnutls/x509.h>
 #include <stdio.h>
 #include <stdlib.h>
