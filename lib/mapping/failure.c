@@ -9,7 +9,7 @@ static void response_context(lii_json_writer *w, const lii_failure *f)
         lii_json_key(w, "responseContext");
         lii_json_null(w);
     }
-    if (f->is_uncalled || f->reason != LII_GIVEN_UP_RETRIES || f->status_code == 0)
+    if (f->is_uncalled || f->reason != LII_DISCARD_RETRIES || f->status_code == 0)
         return;
     lii_json_key(w, "responseContext");
     lii_json_open(w, '{');
@@ -34,7 +34,7 @@ void lii_failure_write(lii_buf *out, const lii_failure *f)
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "requestId", f->request_id, LI_Z);
     lii_json_member_string(&w, "functionArn", f->function_arn, LI_Z);
-    lii_json_member_string(&w, "condition", f->condition ? f->condition : f->reason == LII_GIVEN_UP_AGE ? "RecordAgeExceeded" : "RetryAttemptsExhausted", LI_Z);
+    lii_json_member_string(&w, "condition", f->condition ? f->condition : f->reason == LII_DISCARD_AGE ? "RecordAgeExceeded" : "RetryAttemptsExhausted", LI_Z);
     lii_json_member_u64(&w, "approximateInvokeCount", f->attempts ? f->attempts : 1);
     lii_json_close(&w, '}');
     response_context(&w, f);

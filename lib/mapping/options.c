@@ -74,7 +74,7 @@ li_status lii_poller_check(const li_mapping *m, const li_mapping_spec *s, li_err
         return wrong(err, "tumbling_ms", (t->features & LI_TRAIT_PARALLEL) ? "whole seconds up to 900000" : "for streams");
     if (s->tumbling_ms != 0 && (s->parallel > 1 || m->filter))
         return wrong(err, "tumbling_ms", "for mappings without filters, whose parallel is 1");
-    if (s->parallel > ((t->features & LI_TRAIT_PARALLEL) ? LII_WAYS_MOST : 1))
+    if (s->parallel > ((t->features & LI_TRAIT_PARALLEL) ? LII_SLOTS_MOST : 1))
         return wrong(err, "parallel", (t->features & LI_TRAIT_PARALLEL) ? "1 to 10" : "1 for this kind of source");
     if (check_position(m, s, t, err) != LI_OK)
         return LI_E_VALIDATION;
@@ -178,15 +178,15 @@ li_status lii_poller_read(lii_poller *p)
     o->is_window_of_record = t->window_from == LI_WINDOW_FROM_RECORD;
     o->max_attempts = (uint32_t)number_of(more, "max_attempts");
     p->max_age_ms = number_of(more, "max_age_ms");
-    o->n_ways = (uint32_t)number_of(more, "parallel");
+    o->n_slots = (uint32_t)number_of(more, "parallel");
     o->is_queue = !(t->features & LI_TRAIT_KEEPS);
     o->is_ordered = (t->features & LI_TRAIT_ORDERED) != 0;
-    o->n_ways = o->n_ways < 1 ? 1 : o->n_ways > LII_WAYS_MOST ? LII_WAYS_MOST : o->n_ways;
+    o->n_slots = o->n_slots < 1 ? 1 : o->n_slots > LII_SLOTS_MOST ? LII_SLOTS_MOST : o->n_slots;
     if (o->is_queue && !o->is_ordered)
-        o->n_ways = m->info.max_concurrency ? m->info.max_concurrency : LII_WAYS_MOST;
-    o->is_mixing = t->report == LI_REPORT_OFFSET && o->n_ways == 1;      /* which says the partition, too */
+        o->n_slots = m->info.max_concurrency ? m->info.max_concurrency : LII_SLOTS_MOST;
+    o->is_mixing = t->report == LI_REPORT_OFFSET && o->n_slots == 1;      /* which says the partition, too */
     o->is_halving = number_of(more, "is_halving") != 0;
-    o->ahead = (o->batch_size * BATCHES_AHEAD + 1000) * o->n_ways;
+    o->ahead = (o->batch_size * BATCHES_AHEAD + 1000) * o->n_slots;
     li_config_get(p->engine, "limits.mapping_ahead", &ahead);
     if (ahead > 0)
         o->ahead = (size_t)ahead;
@@ -194,8 +194,8 @@ li_status lii_poller_read(lii_poller *p)
     if (o->tumbling_ms)
         o->max_bytes -= o->max_bytes > 2 * STATE_MOST ? STATE_MOST : o->max_bytes / 2;
     read_properties(p, lii_json_get(more, "properties", LI_Z));
-    if (o->is_queue && !o->is_ordered && (o->most_running == 0 || o->most_running > o->n_ways))
-        o->most_running = o->n_ways;
+    if (o->is_queue && !o->is_ordered && (o->most_running == 0 || o->most_running > o->n_slots))
+        o->most_running = o->n_slots;
     o->ahead_bytes = BYTES_AHEAD;
     p->from.size = sizeof p->from;
     p->from.kind = (int32_t)number_of(more, "position");

@@ -12,18 +12,18 @@ static uint64_t host_now_ms(void *host)
     return li_engine_now_ms(((lii_poller *)host)->engine);
 }
 
-static void revoke_locked(lii_poller *p, const li_source_lane *lane, uint64_t deadline_ms)
+static void revoke_locked(lii_poller *p, const li_source_lane *partition, uint64_t deadline_ms)
 {
     size_t i;
 
-    for (i = 0; lane && i < p->posted.n_lanes; i++)
-        if (lii_slice_equal(p->posted.lanes[i]->lane.id, lane->id)) {
-            p->posted.lanes[i]->is_revoked = p->posted.has_revoked = 1;
-            p->posted.lanes[i]->revoked_ms = deadline_ms;
+    for (i = 0; partition && i < p->posted.n_partitions; i++)
+        if (lii_slice_equal(p->posted.partitions[i]->lane.id, partition->id)) {
+            p->posted.partitions[i]->is_revoked = p->posted.has_revoked = 1;
+            p->posted.partitions[i]->revoked_ms = deadline_ms;
         }
 }
 
-static void host_post_event(void *host, int32_t event, const li_source_lane *lane, uint64_t deadline_ms)
+static void host_post_event(void *host, int32_t event, const li_source_lane *partition, uint64_t deadline_ms)
 {
     lii_poller *p = host;
     li_mapping *m = p->mapping;
@@ -34,9 +34,9 @@ static void host_post_event(void *host, int32_t event, const li_source_lane *lan
     else if (event == LI_SOURCE_LANES && deadline_ms > 0)
         p->posted.look_ms = deadline_ms;
     else if (event == LI_SOURCE_LANES)
-        p->posted.has_lanes = 1;
+        p->posted.has_partitions = 1;
     else if (event == LI_SOURCE_REVOKE)
-        revoke_locked(p, lane, deadline_ms);
+        revoke_locked(p, partition, deadline_ms);
     else if (event == LI_SOURCE_FATAL && m->locked.is_enabled) {
         m->locked.is_enabled = 0;
         m->locked.is_ended = 1;
@@ -47,15 +47,15 @@ static void host_post_event(void *host, int32_t event, const li_source_lane *lan
 }
 
 /* Positions of these sources are the poller's. */
-static li_status host_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len)
+static li_status host_position_get(void *host, const char *partition, size_t partition_len, char *out, size_t out_size, size_t *len)
 {
-    (void)host, (void)lane, (void)lane_len, (void)out, (void)out_size, (void)len;
+    (void)host, (void)partition, (void)partition_len, (void)out, (void)out_size, (void)len;
     return LI_E_NOT_FOUND;
 }
 
-static li_status host_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len)
+static li_status host_position_put(void *host, const char *partition, size_t partition_len, const char *data, size_t len)
 {
-    (void)host, (void)lane, (void)lane_len, (void)data, (void)len;
+    (void)host, (void)partition, (void)partition_len, (void)data, (void)len;
     return LI_E_NOT_FOUND;
 }
 
@@ -149,7 +149,7 @@ static void poller_free(lii_poller *p)
         lii_mapping_wake_locked(next);
     pthread_mutex_unlock(&m->registry->lock);
     lii_done_free(p);
-    lii_free(p->allocator, p->posted.lanes);
+    lii_free(p->allocator, p->posted.partitions);
     lii_free(p->allocator, p->scratch);
     lii_free(p->allocator, p->on_failure);
     lii_free(p->allocator, p);
@@ -185,7 +185,7 @@ static li_status poller_new(li_mapping *m, li_error *err)
     p->allocator = m->registry->allocator;
     p->posted.last = &p->posted.answered;
     p->posted.look_ms = UINT64_MAX;
-    p->has_lanes = p->has_before = 1;
+    p->has_partitions = p->has_before = 1;
     m->poller = p;
     fill_host(p);
     status = lii_poller_read(p);
@@ -198,7 +198,7 @@ static li_status poller_new(li_mapping *m, li_error *err)
         return status;
     }
     p->options.envelope = measure_envelope(m);
-    p->options.is_placing = p->from.kind != LI_POSITION_TRIM_HORIZON && !(m->ops.caps & LI_SOURCE_OWN_POSITION);
+    p->options.needs_positions = p->from.kind != LI_POSITION_TRIM_HORIZON && !(m->ops.caps & LI_SOURCE_OWN_POSITION);
     lii_plan_begin(&p->plan, &p->options);
     return LI_OK;
 }
@@ -231,12 +231,12 @@ static li_status open_again(li_mapping *m)
     return LI_OK;
 }
 
-static void stop_lane(lii_polled_lane *lane)
+static void stop_partition(lii_partition *partition)
 {
-    const li_mapping *m = lane->poller->mapping;
+    const li_mapping *m = partition->poller->mapping;
 
     if (m->ops.stop)
-        m->ops.stop(m->source.self, &lane->lane);
+        m->ops.stop(m->source.self, &partition->lane);
 }
 
 /* ---- a turn */
@@ -245,37 +245,37 @@ static void take_revoked(lii_poller *p)
 {
     size_t i;
 
-    for (i = 0; i < p->posted.n_lanes; i++)
-        if (p->posted.lanes[i]->is_revoked) {
-            p->posted.lanes[i]->is_revoked = 0;
-            lii_plan_revoked(&p->plan, &p->posted.lanes[i]->plan, p->posted.lanes[i]->revoked_ms);
+    for (i = 0; i < p->posted.n_partitions; i++)
+        if (p->posted.partitions[i]->is_revoked) {
+            p->posted.partitions[i]->is_revoked = 0;
+            lii_plan_revoked(&p->plan, &p->posted.partitions[i]->plan, p->posted.partitions[i]->revoked_ms);
         }
 }
 
 static void take_posted(lii_poller *p, uint64_t now_ms)
 {
     pthread_mutex_t *lock = &p->mapping->registry->lock;
-    lii_run *run, *next;
+    lii_batch *batch, *next;
 
     pthread_mutex_lock(lock);
-    run = p->posted.answered;
+    batch = p->posted.answered;
     p->posted.answered = NULL;
     p->posted.last = &p->posted.answered;
     if (p->posted.is_ready)
         lii_plan_ready(&p->plan);
     if (p->posted.look_ms <= now_ms) {
         p->posted.look_ms = UINT64_MAX;
-        p->has_lanes = 1;
+        p->has_partitions = 1;
     }
     p->look_ms = p->posted.look_ms;
-    p->has_lanes |= p->posted.has_lanes;
+    p->has_partitions |= p->posted.has_partitions;
     if (p->posted.has_revoked)
         take_revoked(p);
-    p->posted.is_ready = p->posted.has_lanes = p->posted.has_revoked = 0;
+    p->posted.is_ready = p->posted.has_partitions = p->posted.has_revoked = 0;
     pthread_mutex_unlock(lock);
-    for (; run; run = next) {
-        next = run->next;
-        lii_run_answered(run, now_ms);
+    for (; batch; batch = next) {
+        next = batch->next;
+        lii_batch_end(batch, now_ms);
     }
 }
 
@@ -286,14 +286,14 @@ void lii_poller_close(li_mapping *m)
     lii_poller *p = m->poller;
 
     take_posted(p, li_engine_now_ms(p->engine));
-    if (p->plan.n_passing > 0 && (!p->plan.options.is_placing || p->plan.n_unplaced == 0))
-        lii_places_save(p);
-    while (p->posted.n_lanes > 0) {
-        lii_polled_lane *lane = p->posted.lanes[p->posted.n_lanes - 1];
+    if (p->plan.n_passing > 0 && (!p->plan.options.needs_positions || p->plan.n_starting == 0))
+        lii_checkpoints_save(p);
+    while (p->posted.n_partitions > 0) {
+        lii_partition *partition = p->posted.partitions[p->posted.n_partitions - 1];
 
-        if (lane->plan.state == LII_LANE_OPEN)
-            stop_lane(lane);
-        lii_lane_end(lane);
+        if (partition->plan.state == LII_PARTITION_OPEN)
+            stop_partition(partition);
+        lii_partition_end(partition);
     }
     m->ops.close(m->source.self);
     poller_free(p);
@@ -304,21 +304,21 @@ static void sweep(lii_poller *p)
 {
     size_t i, n_open = 0;
 
-    for (i = p->posted.n_lanes; i-- > 0;) {
-        if (!p->posted.lanes[i]->plan.is_finished && lii_plan_is_over(&p->posted.lanes[i]->plan)) {
-            p->has_lanes |= p->posted.lanes[i]->is_listed == LII_LISTED_AGAIN;
-            lii_lane_end(p->posted.lanes[i]);
+    for (i = p->posted.n_partitions; i-- > 0;) {
+        if (!p->posted.partitions[i]->plan.is_finished && lii_plan_is_over(&p->posted.partitions[i]->plan)) {
+            p->has_partitions |= p->posted.partitions[i]->is_listed == LII_LISTED_AGAIN;
+            lii_partition_end(p->posted.partitions[i]);
         } else
-            n_open += !p->posted.lanes[i]->plan.is_finished;
+            n_open += !p->posted.partitions[i]->plan.is_finished;
     }
     if (p->plan.is_wanted || n_open > 0)
         return;
-    while (p->posted.n_lanes > 0)
-        lii_lane_end(p->posted.lanes[p->posted.n_lanes - 1]);
+    while (p->posted.n_partitions > 0)
+        lii_partition_end(p->posted.partitions[p->posted.n_partitions - 1]);
     if (p->is_listed && (p->mapping->ops.caps & LI_SOURCE_REVOKES) && p->mapping->ops.stop)
         p->mapping->ops.stop(p->mapping->source.self, NULL);
     p->is_listed = 0;
-    p->has_lanes = 1;
+    p->has_partitions = 1;
 }
 
 /* What waits in a queue's lane, or is still on its way, does not wait for the batches that run (ESM-24). */
@@ -326,10 +326,10 @@ static void leave_queue(const lii_poller *p)
 {
     size_t i;
 
-    for (i = 0; i < p->posted.n_lanes; i++) {
-        lii_lane_give_back(p->posted.lanes[i]);
-        if ((p->mapping->ops.caps & LI_SOURCE_STOPS) && p->posted.lanes[i]->plan.state == LII_LANE_OPEN)
-            stop_lane(p->posted.lanes[i]);
+    for (i = 0; i < p->posted.n_partitions; i++) {
+        lii_partition_give_back(p->posted.partitions[i]);
+        if ((p->mapping->ops.caps & LI_SOURCE_STOPS) && p->posted.partitions[i]->plan.state == LII_PARTITION_OPEN)
+            stop_partition(p->posted.partitions[i]);
     }
 }
 
@@ -340,8 +340,8 @@ static void want(lii_poller *p, int is_wanted)
         if (p->plan.is_wanted && p->options.is_queue && !p->options.is_ordered)
             leave_queue(p);
         p->plan.is_wanted = 0;
-    } else if (!p->plan.is_wanted && p->posted.n_lanes == 0) {
-        p->options.is_placing &= !p->has_begun;
+    } else if (!p->plan.is_wanted && p->posted.n_partitions == 0) {
+        p->options.needs_positions &= !p->has_begun;
         lii_plan_begin(&p->plan, &p->options);
     }
 }
@@ -355,30 +355,30 @@ static void note_trouble(lii_poller *p, li_status status)
         lii_engine_journal(p->engine, LI_STEP_BATCH, NULL, p->mapping->name, 0, li_status_name(status));
 }
 
-static void obey(lii_poller *p, const lii_order *o, uint64_t now_ms)
+static void obey(lii_poller *p, const lii_action *o, uint64_t now_ms)
 {
-    lii_polled_lane *lane = (lii_polled_lane *)(void *)o->lane;
+    lii_partition *partition = (lii_partition *)(void *)o->partition;
     li_status status = LI_OK;
 
     switch (o->kind) {
-    case LII_ORDER_START:
-    case LII_ORDER_FETCH:
-        status = o->kind == LII_ORDER_START ? lii_lane_start(lane) : lii_lane_fetch(lane, o->n, o->wanted, now_ms);
+    case LII_ACTION_START:
+    case LII_ACTION_FETCH:
+        status = o->kind == LII_ACTION_START ? lii_partition_start(partition) : lii_partition_fetch(partition, o->n, o->wanted, now_ms);
         if (status != LI_OK)
-            lii_plan_troubled(o->lane, o->kind == LII_ORDER_FETCH, now_ms);
+            lii_plan_troubled(o->partition, o->kind == LII_ACTION_FETCH, now_ms);
         break;
-    case LII_ORDER_SAVE:
-        status = lii_places_save(p);
+    case LII_ACTION_SAVE:
+        status = lii_checkpoints_save(p);
         if (status != LI_OK)
             lii_plan_unsaved(&p->plan, now_ms);
         break;
-    case LII_ORDER_STOP:
+    case LII_ACTION_STOP:
         if (p->options.is_queue && !p->options.is_ordered)
-            lii_lane_give_back(lane);  /* a broker has all of it when its connection ends */
-        stop_lane(lane);
+            lii_partition_give_back(partition);  /* a broker has all of it when its connection ends */
+        stop_partition(partition);
         break;
     default:
-        lii_run_begin(lane, o, now_ms);
+        lii_batch_begin(partition, o, now_ms);
         break;
     }
     if (status != LI_OK)
@@ -391,20 +391,20 @@ static int has_begun(const lii_poller *p)
     size_t len;
     int found;
 
-    return lii_place_read(p, lii_slice(NULL, 0), none, &len, &found, NULL) != LI_OK || found != LII_PLACE_NONE;
+    return lii_checkpoint_read(p, lii_slice(NULL, 0), none, &len, &found, NULL) != LI_OK || found != LII_CHECKPOINT_NONE;
 }
 
 /* A mapping that begins at the latest record begins when it is made, not with its first turn. What cannot be done now is done then. One of the
  * store that its program makes again goes on where the batches that run leave it. */
-static void take_places(lii_poller *p)
+static void take_positions(lii_poller *p)
 {
-    lii_order order;
+    lii_action action;
 
-    if (!p->options.is_placing || has_begun(p) || lii_lanes_list(p) != LI_OK)
+    if (!p->options.needs_positions || has_begun(p) || lii_partitions_list(p) != LI_OK)
         return;
     p->plan.is_held = 1;
-    while (lii_plan_next(&p->plan, li_engine_now_ms(p->engine), &order) == LII_ORDER_START || order.kind == LII_ORDER_FETCH)
-        obey(p, &order, li_engine_now_ms(p->engine));
+    while (lii_plan_next(&p->plan, li_engine_now_ms(p->engine), &action) == LII_ACTION_START || action.kind == LII_ACTION_FETCH)
+        obey(p, &action, li_engine_now_ms(p->engine));
 }
 
 li_status lii_poller_open(li_mapping *m, const li_mapping_spec *spec, li_error *err)
@@ -416,19 +416,19 @@ li_status lii_poller_open(li_mapping *m, const li_mapping_spec *spec, li_error *
     if (status == LI_OK)
         status = poller_new(m, err);
     if (status == LI_OK && !m->is_replacing)
-        take_places(m->poller);
+        take_positions(m->poller);
     return status;
 }
 
 static uint64_t carry_out(lii_poller *p, uint64_t now_ms)
 {
-    lii_order order;
+    lii_action action;
     int n;
 
     for (n = 0; n < ORDERS_MOST; n++) {
-        if (lii_plan_next(&p->plan, now_ms, &order) == LII_ORDER_WAIT)
-            return order.at_ms;
-        obey(p, &order, now_ms);
+        if (lii_plan_next(&p->plan, now_ms, &action) == LII_ACTION_WAIT)
+            return action.at_ms;
+        obey(p, &action, now_ms);
     }
     return now_ms;                     /* others have their turn */
 }
@@ -438,7 +438,7 @@ static void serve(lii_poller *p)
 {
     size_t n;
 
-    p->has_lanes = 0;
+    p->has_partitions = 0;
     p->mapping->ops.lanes(p->mapping->source.self, NULL, 0, &n);
 }
 
@@ -457,17 +457,17 @@ uint64_t lii_poller_turn(li_mapping *m, int is_wanted)
     want(p, is_wanted);
     p->plan.is_held = m->is_stopped || lii_function_timeout(m->engine, m->name, &timeout_ms) != LI_OK || lii_schema_lacks(p) ||
                       (p->has_before && is_early(p));
-    if (p->plan.is_wanted && p->has_lanes && (status = lii_lanes_list(p)) != LI_OK) {
+    if (p->plan.is_wanted && p->has_partitions && (status = lii_partitions_list(p)) != LI_OK) {
         note_trouble(p, status);
         again_ms = now_ms + AGAIN_MS;
     }
-    if (!p->plan.is_wanted && p->has_lanes && p->posted.n_lanes > 0)
+    if (!p->plan.is_wanted && p->has_partitions && p->posted.n_partitions > 0)
         serve(p);
     due_ms = carry_out(p, now_ms);
     sweep(p);
     if (is_wanted && p->plan.is_held)
         again_ms = now_ms + AGAIN_MS;
-    if (is_wanted && ((!p->plan.is_wanted && p->posted.n_lanes == 0) || (p->plan.is_wanted && p->has_lanes && again_ms == UINT64_MAX)))
+    if (is_wanted && ((!p->plan.is_wanted && p->posted.n_partitions == 0) || (p->plan.is_wanted && p->has_partitions && again_ms == UINT64_MAX)))
         return now_ms;                 /* enabled again while it was being stopped, or there are lanes to be listed */
     due_ms = due_ms < p->look_ms ? due_ms : p->look_ms;
     return due_ms < again_ms ? due_ms : again_ms;

@@ -13,46 +13,46 @@
 #include "mapping/mapping.h"
 #include "mapping/plan.h"
 
-enum { LII_LANES_MOST = 10000, LII_ON_FAILURE_MOST = 1024 };
+enum { LII_PARTITIONS_MOST = 10000, LII_ON_FAILURE_MOST = 1024 };
 
 enum { LII_LISTED_AGAIN = 2 };         /* is_listed of a lane that is still being stopped */
 
 typedef struct lii_poller lii_poller;
-typedef struct lii_polled_lane lii_polled_lane;
+typedef struct lii_partition lii_partition;
 
 /* One fetch of the source, until its last record is done with. */
 typedef struct lii_taken lii_taken;
-typedef struct lii_notice lii_notice;
+typedef struct lii_delivery_state lii_delivery_state;
 typedef struct lii_decoded lii_decoded;
 typedef struct lii_done lii_done;
 
 /* A failure record in a run's text, and behind it its folder in a bucket, or its key in a topic. */
-typedef struct lii_letter {
+typedef struct lii_failure_record {
     size_t at, len, more;
     int32_t has_key;
     int32_t is_sent;
-} lii_letter;
+} lii_failure_record;
 
-typedef struct lii_lane_record {
+typedef struct lii_polled_record {
     lii_plan_record plan;              /* first: plan.c links it */
     const li_item *item;               /* NULL: a place in the lane, taken->fetch.position */
     lii_taken *taken;
     lii_decoded *decoded;              /* schema.c; NULL: it goes over as it came */
-} lii_lane_record;
+} lii_polled_record;
 
 struct lii_taken {
     li_fetch fetch;
     size_t refs;
     size_t n_scratch;                  /* its items are the poller's scratch, with that room; 0: they stand behind the records */
-    lii_lane_record records[];
+    lii_polled_record records[];
 };
 
 /* What a way of a lane does: an invocation, or a failure record on its way. There is one at a time. */
-typedef struct lii_run {
-    struct lii_run *next;              /* registry lock: answered */
-    lii_polled_lane *lane;
-    lii_polled_lane *first;            /* the lanes of the batch, this one among them: a list by lii_run_joined */
-    uint32_t way;
+typedef struct lii_batch {
+    struct lii_batch *next;              /* registry lock: answered */
+    lii_partition *partition;
+    lii_partition *first;            /* the lanes of the batch, this one among them: a list by lii_batch_joined */
+    uint32_t slot;
     uint32_t attempts;
     lii_timer timer;                   /* it begins on it */
     li_id id;                          /* of the invocation; the same when the same batch is tried again (ESM-175) */
@@ -60,11 +60,11 @@ typedef struct lii_run {
     const lii_decoded **decoded;       /* of each; NULL: the mapping has no registry */
     size_t n;
     lii_buf text;                      /* the event, or the failure records */
-    lii_letter *letters;               /* n_letters of them: the failure records */
-    size_t n_letters;
+    lii_failure_record *failure_records;               /* n_failure_records of them: the failure records */
+    size_t n_failure_records;
     lii_buf state;                     /* of a tumbling window, as it was answered */
     lii_target_entry *target;          /* failure records go there */
-    lii_notice *notice;                /* they are on their way; NULL: none is */
+    lii_delivery_state *delivery;                /* they are on their way; NULL: none is */
     int32_t is_refused;                /* the function was not called */
     int32_t is_too_large;              /* because the event is */
     int32_t is_report;
@@ -77,10 +77,10 @@ typedef struct lii_run {
     size_t n_all_done;                 /* of all in the batch */
     li_status status;                  /* of the delivery of a report */
     uint32_t tries;
-} lii_run;
+} lii_batch;
 
-struct lii_polled_lane {
-    lii_plan_lane plan;                /* first */
+struct lii_partition {
+    lii_plan_partition plan;                /* first */
     lii_poller *poller;
     li_source_lane lane;
     char id[LII_LANE_MOST + 1];
@@ -92,7 +92,7 @@ struct lii_polled_lane {
     uint32_t reserved;
     uint64_t revoked_ms;
     lii_buf state;                     /* of the tumbling window that is open, a JSON object; empty: {} */
-    lii_run runs[];                    /* one a way */
+    lii_batch batches[];                    /* one a way */
 };
 
 struct lii_poller {
@@ -116,20 +116,20 @@ struct lii_poller {
     int32_t is_counting_errors;        /* as is_counting, for the group ErrorCount */
     int32_t is_counting;               /* its events are measured */
     int32_t is_listed;                 /* lanes are known, those at least that were there when it began */
-    int32_t has_lanes;                 /* there may be more */
+    int32_t has_partitions;                 /* there may be more */
     uint64_t look_ms;                  /* posted.look_ms, as this turn found it */
     struct {                           /* the registry's lock */
-        lii_run *answered, **last;
-        int32_t is_ready, has_lanes, has_revoked, reserved;    /* posted by the source */
+        lii_batch *answered, **last;
+        int32_t is_ready, has_partitions, has_revoked, reserved;    /* posted by the source */
         uint64_t look_ms;              /* the source wants to be asked for its lanes then; UINT64_MAX: it does not */
-        lii_polled_lane **lanes;       /* by which a revoked one is found; changed by the poller alone */
-        size_t n_lanes;
+        lii_partition **partitions;       /* by which a revoked one is found; changed by the poller alone */
+        size_t n_partitions;
     } posted;
 };
 
 /* ---- done.c */
-void lii_done_keep(lii_polled_lane *lane, const lii_plan_record *records);      /* those that are left of a lane that ends */
-int lii_done_has(lii_poller *poller, li_slice lane, li_slice sequence);         /* asked once for each record, in order */
+void lii_done_keep(lii_partition *partition, const lii_plan_record *records);      /* those that are left of a lane that ends */
+int lii_done_has(lii_poller *poller, li_slice partition, li_slice sequence);         /* asked once for each record, in order */
 void lii_done_free(lii_poller *poller);
 
 /* ---- locals.c */
@@ -144,51 +144,51 @@ li_slice lii_poller_properties(const li_mapping *mapping);              /* of it
 /* ---- poller.c */
 void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);    /* of the group EventCount (ESM-243) */
 
-/* ---- lanes.c */
-li_status lii_lanes_list(lii_poller *poller);
-li_status lii_lane_start(lii_polled_lane *lane);
-li_status lii_lane_fetch(lii_polled_lane *lane, size_t max, size_t wanted, uint64_t now_ms);
-void lii_lane_end(lii_polled_lane *lane);              /* out of the plan, and freed */
-void lii_lane_let_go(lii_poller *poller, lii_plan_record *records);
+/* ---- partition.c */
+li_status lii_partitions_list(lii_poller *poller);
+li_status lii_partition_start(lii_partition *partition);
+li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms);
+void lii_partition_end(lii_partition *partition);              /* out of the plan, and freed */
+void lii_records_release(lii_poller *poller, lii_plan_record *records);
 
-/* ---- run.c */
-void lii_run_begin(lii_polled_lane *lane, const lii_order *order, uint64_t now_ms); /* INVOKE or REPORT */
-void lii_run_answered(lii_run *run, uint64_t now_ms);
-void lii_run_drop(lii_run *run);
-int lii_run_is_spoiled(const lii_run *run);            /* its one record is too large for an event, and is not tried again */
-void lii_run_post(lii_run *run);                       /* its answer is there: the next turn takes it; any thread */
-lii_polled_lane *lii_run_joined(const lii_run *run, const lii_polled_lane *lane);       /* the next one of its batch; NULL: there is none */
+/* ---- invoke.c */
+void lii_batch_begin(lii_partition *partition, const lii_action *action, uint64_t now_ms); /* INVOKE or REPORT */
+void lii_batch_end(lii_batch *batch, uint64_t now_ms);
+void lii_batch_drop(lii_batch *batch);
+int lii_batch_is_undeliverable(const lii_batch *batch);            /* its one record is too large for an event, and is not tried again */
+void lii_batch_post(lii_batch *batch);                       /* its answer is there: the next turn takes it; any thread */
+lii_partition *lii_batch_joined(const lii_batch *batch, const lii_partition *partition);       /* the next one of its batch; NULL: there is none */
 
-/* ---- answer.c */
-void lii_answer_read(lii_run *run, const li_invoke_result *result);    /* n_done of each lane's run */
+/* ---- response.c */
+void lii_response_read(lii_batch *batch, const li_invoke_result *result);    /* n_done of each lane's run */
 
-/* ---- report.c */
-li_status lii_report_write(lii_run *run);              /* the letters of a batch that was given up */
+/* ---- failure_record.c */
+li_status lii_failure_records_write(lii_batch *batch);              /* the letters of a batch that was given up */
 
-/* ---- notice.c */
-void lii_notice_send(lii_run *run);                    /* its letters that are not sent; it is posted when all are answered */
-void lii_notice_end(lii_run *run);                     /* whether they were or not */
+/* ---- failure_delivery.c */
+void lii_failure_records_send(lii_batch *batch);                    /* its letters that are not sent; it is posted when all are answered */
+void lii_failure_records_detach(lii_batch *batch);                     /* whether they were or not */
 
 /* ---- settle.c: queues alone */
-void lii_lane_extend(const lii_polled_lane *lane, lii_taken *taken, uint64_t now_ms);      /* for the mapping's window */
-void lii_lane_give_back(const lii_polled_lane *lane);          /* it is not wanted any more */
-void lii_run_extend(const lii_run *run, uint64_t now_ms);      /* it begins */
-void lii_run_settle(const lii_run *run);                       /* it was answered */
+void lii_partition_extend(const lii_partition *partition, lii_taken *taken, uint64_t now_ms);      /* for the mapping's window */
+void lii_partition_give_back(const lii_partition *partition);          /* it is not wanted any more */
+void lii_batch_extend(const lii_batch *batch, uint64_t now_ms);      /* it begins */
+void lii_batch_settle(const lii_batch *batch);                       /* it was answered */
 
 /* ---- window.c: what a tumbling window adds to the event, and its state */
-li_status lii_window_write(const lii_run *run, lii_buf *event);                 /* to the event */
-void lii_window_describe(const lii_run *run, lii_buf *out);                     /* timeWindowInfo of a failure record */
-int lii_window_take(lii_run *run, const li_invoke_result *result);              /* 0: the answer has no state, and has failed */
-void lii_window_answered(lii_run *run);                                         /* and it succeeded */
-void lii_window_save(const lii_polled_lane *lane, lii_buf *row);                /* members of the lane's row */
-void lii_window_restore(lii_polled_lane *lane, lii_json_value row);
+li_status lii_window_write(const lii_batch *batch, lii_buf *event);                 /* to the event */
+void lii_window_describe(const lii_batch *batch, lii_buf *out);                     /* timeWindowInfo of a failure record */
+int lii_window_take(lii_batch *batch, const li_invoke_result *result);              /* 0: the answer has no state, and has failed */
+void lii_window_answered(lii_batch *batch);                                         /* and it succeeded */
+void lii_window_save(const lii_partition *partition, lii_buf *row);                /* members of the lane's row */
+void lii_window_restore(lii_partition *partition, lii_json_value row);
 
-/* ---- places.c: how far lanes have come, in the store */
-li_slice lii_place_of(const lii_plan_record *record);  /* where the lane goes on behind it */
-enum { LII_PLACE_NONE = 0, LII_PLACE_FOUND = 1, LII_PLACE_ENDED = 2 };
+/* ---- checkpoint.c: how far lanes have come, in the store */
+li_slice lii_checkpoint_of(const lii_plan_record *record);  /* where the lane goes on behind it */
+enum { LII_CHECKPOINT_NONE = 0, LII_CHECKPOINT_FOUND = 1, LII_CHECKPOINT_ENDED = 2 };
 /* state: whose tumbling window the row may have; NULL: it is not wanted */
-li_status lii_place_read(const lii_poller *poller, li_slice lane, char *out, size_t *len, int *found, lii_polled_lane *state);
-li_status lii_places_save(lii_poller *poller);
+li_status lii_checkpoint_read(const lii_poller *poller, li_slice partition, char *out, size_t *len, int *found, lii_partition *state);
+li_status lii_checkpoints_save(lii_poller *poller);
 
 /* ---- state.c: li_source_host.state, whose host is the mapping */
 void lii_source_state(void *mapping, li_status status, const char *reason, const char *text);
@@ -196,8 +196,8 @@ void lii_source_state(void *mapping, li_status status, const char *reason, const
 /* ---- schema.c: of mappings that have a registry */
 void lii_schema_options(lii_poller *poller, lii_json_value properties);
 int lii_schema_lacks(lii_poller *poller);              /* there is nobody who decodes */
-li_status lii_schema_read(lii_poller *poller, lii_lane_record *record, int32_t *is_wanted);        /* LI_E_BUSY: not yet */
-void lii_schema_end(const lii_poller *poller, lii_lane_record *record);
+li_status lii_schema_read(lii_poller *poller, lii_polled_record *record, int32_t *is_wanted);        /* LI_E_BUSY: not yet */
+void lii_schema_end(const lii_poller *poller, lii_polled_record *record);
 const char *lii_schema_why(const lii_decoded *decoded);         /* the condition of one that could not be decoded */
 /* An event of n records gets what was decoded of them. */
 li_status lii_schema_write(const lii_poller *poller, const lii_decoded *const *decoded, size_t n, lii_buf *event);
@@ -205,7 +205,7 @@ li_status lii_schema_write(const lii_poller *poller, const lii_decoded *const *d
 /* ---- failure.c: pure */
 typedef struct lii_failure {
     const char *request_id, *function_arn, *version;
-    const char *condition;             /* of one that was LII_GIVEN_UP_SPOILED */
+    const char *condition;             /* of one that was LII_DISCARD_UNDELIVERABLE */
     const char *batch_info;            /* NULL: none */
     li_slice described;                /* its members */
     li_slice window;                   /* timeWindowInfo; empty: there is none */

@@ -91,7 +91,7 @@ static size_t digits_of(size_t len)
 }
 
 /* Places in the text, which has ended to grow; and how much longer the record is by them. */
-static size_t place(lii_decoded *d, li_slice data[2])
+static size_t point_at_parts(lii_decoded *d, li_slice data[2])
 {
     static const char ids[] = ",\"valueSchemaMetadata\":{\"dataFormat\":\"\",\"schemaId\":\"\"}";
     size_t more = 0, i;
@@ -107,7 +107,7 @@ static size_t place(lii_decoded *d, li_slice data[2])
     return more;
 }
 
-li_status lii_schema_read(lii_poller *p, lii_lane_record *r, int32_t *is_wanted)
+li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wanted)
 {
     li_mapping *m = p->mapping;
     li_slice data[2] = { { NULL, 0 }, { NULL, 0 } };
@@ -138,11 +138,11 @@ li_status lii_schema_read(lii_poller *p, lii_lane_record *r, int32_t *is_wanted)
         note(p, d->why);
         return LI_OK;
     }
-    r->plan.size += place(d, data);
+    r->plan.size += point_at_parts(d, data);
     return m->filter ? m->filtering.passes(m->filter, m->view.data, m->view.len, data, is_wanted) : LI_OK;
 }
 
-void lii_schema_end(const lii_poller *p, lii_lane_record *r)
+void lii_schema_end(const lii_poller *p, lii_polled_record *r)
 {
     if (r->decoded)
         lii_buf_fini(&r->decoded->text);

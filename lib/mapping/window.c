@@ -5,104 +5,104 @@
 
 enum { STATE_MOST = 1048576 };
 
-static void write_span(lii_json_writer *w, const lii_polled_lane *lane)
+static void write_span(lii_json_writer *w, const lii_partition *partition)
 {
-    const lii_plan_way *way = &lane->plan.ways[0];
+    const lii_plan_slot *slot = &partition->plan.slots[0];
     char time[LII_TIME_SIZE];
 
     lii_json_key(w, "window");
     lii_json_open(w, '{');
-    lii_time_s(way->tumbling_ms, time);
+    lii_time_s(slot->tumbling_ms, time);
     lii_json_member_string(w, "start", time, LI_Z);
-    lii_time_s(way->tumbling_ms + lane->poller->options.tumbling_ms, time);
+    lii_time_s(slot->tumbling_ms + partition->poller->options.tumbling_ms, time);
     lii_json_member_string(w, "end", time, LI_Z);
     lii_json_close(w, '}');
 }
 
-static void write_last(lii_json_writer *w, const lii_run *run)
+static void write_last(lii_json_writer *w, const lii_batch *batch)
 {
     lii_json_key(w, "isFinalInvokeForWindow");
-    lii_json_bool(w, run->last_call != LII_LAST_NONE);
+    lii_json_bool(w, batch->last_call != LII_LAST_NONE);
     lii_json_key(w, "isWindowTerminatedEarly");
-    lii_json_bool(w, run->last_call == LII_LAST_EARLY);
+    lii_json_bool(w, batch->last_call == LII_LAST_EARLY);
 }
 
-void lii_window_describe(const lii_run *run, lii_buf *out)
+void lii_window_describe(const lii_batch *batch, lii_buf *out)
 {
     lii_json_writer w;
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    write_span(&w, run->lane);
-    write_last(&w, run);
+    write_span(&w, batch->partition);
+    write_last(&w, batch);
     lii_json_close(&w, '}');
 }
 
-li_status lii_window_write(const lii_run *run, lii_buf *event)
+li_status lii_window_write(const lii_batch *batch, lii_buf *event)
 {
-    const lii_polled_lane *lane = run->lane;
+    const lii_partition *partition = batch->partition;
     lii_json_writer w;
 
     lii_json_begin(&w, event);
     event->len--;                      /* the brace that closes it */
     w.needs_comma = 1;
-    write_span(&w, lane);
+    write_span(&w, partition);
     lii_json_key(&w, "state");
-    lii_json_raw(&w, lane->state.len ? lane->state.data : "{}", lane->state.len ? lane->state.len : 2);
-    lii_json_member_string(&w, "shardId", lane->lane.id.ptr, lane->lane.id.len);
-    lii_json_member_string(&w, "eventSourceARN", lane->poller->mapping->info.source_arn, LI_Z);
-    write_last(&w, run);
+    lii_json_raw(&w, partition->state.len ? partition->state.data : "{}", partition->state.len ? partition->state.len : 2);
+    lii_json_member_string(&w, "shardId", partition->lane.id.ptr, partition->lane.id.len);
+    lii_json_member_string(&w, "eventSourceARN", partition->poller->mapping->info.source_arn, LI_Z);
+    write_last(&w, batch);
     lii_json_close(&w, '}');
     return event->status;
 }
 
-int lii_window_take(lii_run *run, const li_invoke_result *result)
+int lii_window_take(lii_batch *batch, const li_invoke_result *result)
 {
     lii_json_value state;
 
-    lii_buf_clear(&run->state);
-    if (run->last_call != LII_LAST_NONE)
+    lii_buf_clear(&batch->state);
+    if (batch->last_call != LII_LAST_NONE)
         return 1;
     if (result->payload_len == 0 || lii_json_check(result->payload, result->payload_len, LII_JSON_DEPTH, NULL) != 0)
         return 0;
     state = lii_json_get(lii_json_root(result->payload, result->payload_len), "state", LI_Z);
-    return state.type == LII_JSON_OBJECT && lii_buf_add(&run->state, state.ptr, state.len) == LI_OK;
+    return state.type == LII_JSON_OBJECT && lii_buf_add(&batch->state, state.ptr, state.len) == LI_OK;
 }
 
-void lii_window_answered(lii_run *run)
+void lii_window_answered(lii_batch *batch)
 {
-    lii_polled_lane *lane = run->lane;
-    lii_buf old = lane->state;
+    lii_partition *partition = batch->partition;
+    lii_buf old = partition->state;
 
-    lane->state = run->state;
-    run->state = old;
-    lii_buf_clear(&run->state);
-    if (lane->state.len > STATE_MOST)
-        lii_plan_early(&lane->poller->plan, &lane->plan);
+    partition->state = batch->state;
+    batch->state = old;
+    lii_buf_clear(&batch->state);
+    if (partition->state.len > STATE_MOST)
+        lii_plan_early(&partition->poller->plan, &partition->plan);
 }
 
-void lii_window_save(const lii_polled_lane *lane, lii_buf *row)
+void lii_window_save(const lii_partition *partition, lii_buf *row)
 {
-    if (!lane->plan.ways[0].has_tumbling)
+    if (!partition->plan.slots[0].has_tumbling)
         return;
-    lii_buf_addf(row, ",\"window\":%llu,\"state\":", (unsigned long long)lane->plan.ways[0].tumbling_ms);
-    if (lane->state.len > 0 && lane->state.len <= STATE_MOST)
-        lii_buf_add(row, lane->state.data, lane->state.len);
+    lii_buf_addf(row, ",\"window\":%llu,\"state\":", (unsigned long long)partition->plan.slots[0].tumbling_ms);
+    if (partition->state.len > 0 && partition->state.len <= STATE_MOST)
+        lii_buf_add(row, partition->state.data, partition->state.len);
     else
         lii_buf_add_z(row, "{}");
 }
 
-void lii_window_restore(lii_polled_lane *lane, lii_json_value row)
+void lii_window_restore(lii_partition *partition, lii_json_value row)
 {
     lii_json_value state = lii_json_get(row, "state", LI_Z);
     int64_t start = 0;
 
-    if (lane->plan.ways[0].has_tumbling || lane->poller->options.tumbling_ms == 0 || state.type != LII_JSON_OBJECT ||
+    if (partition->plan.slots[0].has_tumbling || partition->poller->options.tumbling_ms == 0 || state.type != LII_JSON_OBJECT ||
         lii_json_i64(lii_json_get(row, "window", LI_Z), &start) != 0)
         return;
-    lii_buf_clear(&lane->state);
-    if (lii_buf_add(&lane->state, state.ptr, state.len) != LI_OK)
+    lii_buf_clear(&partition->state);
+    if (lii_buf_add(&partition->state, state.ptr, state.len) != LI_OK)
         return;
-    lane->plan.ways[0].has_tumbling = 1;
-    lane->plan.ways[0].tumbling_ms = (uint64_t)start;
+    partition->plan.slots[0].has_tumbling = 1;
+    partition->plan.slots[0].tumbling_ms = (uint64_t)start;
 }

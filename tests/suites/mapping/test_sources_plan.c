@@ -9,11 +9,11 @@
 /* ---- by hand: one lane, told what happens, and asked for its next order */
 
 static lii_plan plan;
-static lii_plan_way ways[LII_WAYS_MOST];
-static lii_plan_lane lane;
+static lii_plan_slot slots[LII_SLOTS_MOST];
+static lii_plan_partition partition;
 static lii_plan_record records[64];
 static size_t n_records;
-static lii_order order;
+static lii_action action;
 static uint64_t lives_ms;            /* so long after it came a record is given up; 0: never */
 
 static lii_plan_options usual(void)
@@ -27,36 +27,36 @@ static lii_plan_options usual(void)
     o.fetch_max = 1000;
     o.ahead = 1000;
     o.ahead_bytes = 64u << 20;
-    o.n_ways = 1;
+    o.n_slots = 1;
     return o;
 }
 
 static void wants(int32_t kind, size_t n, uint64_t now_ms)
 {
-    int32_t was = lii_plan_next(&plan, now_ms, &order);
+    int32_t was = lii_plan_next(&plan, now_ms, &action);
 
-    ck_assert_msg(was == kind && order.n == n, "at %llu: order %d with %zu, not %d with %zu", (unsigned long long)now_ms, was, order.n,
+    ck_assert_msg(was == kind && action.n == n, "at %llu: order %d with %zu, not %d with %zu", (unsigned long long)now_ms, was, action.n,
                   kind, n);
 }
 
 static void waits_until(uint64_t at_ms, uint64_t now_ms)
 {
-    ck_assert_int_eq(lii_plan_next(&plan, now_ms, &order), LII_ORDER_WAIT);
-    ck_assert_uint_eq(order.at_ms, at_ms);
+    ck_assert_int_eq(lii_plan_next(&plan, now_ms, &action), LII_ACTION_WAIT);
+    ck_assert_uint_eq(action.at_ms, at_ms);
 }
 
 static void begin(const lii_plan_options *options)
 {
-    memset(&lane, 0, sizeof lane);
-    memset(ways, 0, sizeof ways);
-    lane.ways = ways;
+    memset(&partition, 0, sizeof partition);
+    memset(slots, 0, sizeof slots);
+    partition.slots = slots;
     memset(records, 0, sizeof records);
     n_records = 0;
     lii_plan_begin(&plan, options);
-    lii_plan_add(&plan, &lane, 0);
-    wants(LII_ORDER_START, 0, 0);
-    wants(LII_ORDER_FETCH, 0, 0);
-    lii_plan_fetched(&plan, &lane, NULL, 0, 0);
+    lii_plan_add(&plan, &partition, 0);
+    wants(LII_ACTION_START, 0, 0);
+    wants(LII_ACTION_FETCH, 0, 0);
+    lii_plan_fetched(&plan, &partition, NULL, 0, 0);
 }
 
 /* The lane is fetched, and gives so many records, each of a key of its own if there are more ways. */
@@ -65,14 +65,14 @@ static void come(size_t n, uint64_t now_ms)
     lii_plan_record *first = n ? &records[n_records] : NULL;
     size_t i;
 
-    ck_assert_int_eq(lii_plan_next(&plan, now_ms, &order), LII_ORDER_FETCH);
+    ck_assert_int_eq(lii_plan_next(&plan, now_ms, &action), LII_ACTION_FETCH);
     for (i = 0; i < n; i++, n_records++) {
         records[n_records].until_ms = lives_ms ? now_ms + lives_ms : UINT64_MAX;
         records[n_records].size = 100;
         records[n_records].key = (uint32_t)n_records;
         records[n_records].next = i + 1 < n ? &records[n_records + 1] : NULL;
     }
-    lii_plan_fetched(&plan, &lane, first, 1, now_ms);
+    lii_plan_fetched(&plan, &partition, first, 1, now_ms);
 }
 
 /* What was passed is saved; how many records that are. */
@@ -81,8 +81,8 @@ static size_t saved(uint64_t now_ms)
     lii_plan_record *r;
     size_t n = 0;
 
-    ck_assert_int_eq(lii_plan_next(&plan, now_ms, &order), LII_ORDER_SAVE);
-    for (r = lii_plan_saved(&plan, &lane, lii_plan_passed(&lane)); r; r = r->next)
+    ck_assert_int_eq(lii_plan_next(&plan, now_ms, &action), LII_ACTION_SAVE);
+    for (r = lii_plan_saved(&plan, &partition, lii_plan_passed(&partition)); r; r = r->next)
         n++;
     return n;
 }
@@ -93,10 +93,10 @@ START_TEST(test_esm_54_without_a_window_a_batch_begins_with_the_first_record)
 
     begin(&o);
     come(3, 5);
-    wants(LII_ORDER_INVOKE, 3, 5);
-    ck_assert_uint_eq(order.attempts, 1);
+    wants(LII_ACTION_INVOKE, 3, 5);
+    ck_assert_uint_eq(action.attempts, 1);
     waits_until(UINT64_MAX, 5);
-    lii_plan_answered(&plan, &lane, 0, 3, 0, 6);
+    lii_plan_answered(&plan, &partition, 0, 3, 0, 6);
     ck_assert_uint_eq(saved(6), 3);
     waits_until(UINT64_MAX, 6);
 }
@@ -112,18 +112,18 @@ START_TEST(test_esm_53_the_next_window_begins_with_the_last_answer)
     waits_until(5000, 1000);
     lii_plan_ready(&plan);
     come(1, 4000);
-    wants(LII_ORDER_INVOKE, 4, 5000);
-    lii_plan_answered(&plan, &lane, 0, 4, 0, 7000);
+    wants(LII_ACTION_INVOKE, 4, 5000);
+    lii_plan_answered(&plan, &partition, 0, 4, 0, 7000);
     saved(7000);
     lii_plan_ready(&plan);
     come(1, 8000);
     waits_until(12000, 8000);
-    wants(LII_ORDER_INVOKE, 1, 12000);
-    lii_plan_answered(&plan, &lane, 0, 1, 0, 12000);
+    wants(LII_ACTION_INVOKE, 1, 12000);
+    lii_plan_answered(&plan, &partition, 0, 1, 0, 12000);
     saved(12000);
     lii_plan_ready(&plan);
     come(1, 30000);
-    wants(LII_ORDER_INVOKE, 1, 30000);             /* the window is long over */
+    wants(LII_ACTION_INVOKE, 1, 30000);             /* the window is long over */
 }
 END_TEST
 
@@ -134,10 +134,10 @@ START_TEST(test_esm_50_a_batch_closes_by_count_and_by_size)
     o.max_bytes = 13 + 400;
     begin(&o);
     come(6, 0);
-    wants(LII_ORDER_INVOKE, 4, 0);
-    lii_plan_answered(&plan, &lane, 0, 4, 0, 0);
+    wants(LII_ACTION_INVOKE, 4, 0);
+    lii_plan_answered(&plan, &partition, 0, 4, 0, 0);
     saved(0);
-    wants(LII_ORDER_INVOKE, 2, 0);
+    wants(LII_ACTION_INVOKE, 2, 0);
 }
 END_TEST
 
@@ -151,23 +151,23 @@ START_TEST(test_esm_174_gs_11_three_attempts_then_the_batch_is_given_up)
     begin(&o);
     come(3, 0);
     for (i = 1; i <= 3; i++) {
-        wants(LII_ORDER_INVOKE, 3, now_ms);
-        ck_assert_uint_eq(order.attempts, i);
-        lii_plan_answered(&plan, &lane, 0, 0, 1, now_ms);
+        wants(LII_ACTION_INVOKE, 3, now_ms);
+        ck_assert_uint_eq(action.attempts, i);
+        lii_plan_answered(&plan, &partition, 0, 0, 1, now_ms);
         if (i < 3) {
             waits_until(now_ms + (1000u << (i - 1)), now_ms);       /* ESM-174 */
-            now_ms = order.at_ms;
+            now_ms = action.at_ms;
         }
     }
-    wants(LII_ORDER_REPORT, 3, now_ms);
-    ck_assert_uint_eq(order.attempts, 3);
-    ck_assert_int_eq(order.reason, LII_GIVEN_UP_RETRIES);
+    wants(LII_ACTION_DISCARD, 3, now_ms);
+    ck_assert_uint_eq(action.attempts, 3);
+    ck_assert_int_eq(action.reason, LII_DISCARD_RETRIES);
     waits_until(UINT64_MAX, now_ms);                                /* nothing is passed before the report has its place */
-    lii_plan_reported(&plan, &lane, 0, now_ms);
+    lii_plan_discarded(&plan, &partition, 0, now_ms);
     ck_assert_uint_eq(saved(now_ms), 3);
     lii_plan_ready(&plan);
     come(1, now_ms);
-    wants(LII_ORDER_INVOKE, 1, now_ms);
+    wants(LII_ACTION_INVOKE, 1, now_ms);
 }
 END_TEST
 
@@ -183,29 +183,29 @@ START_TEST(test_gs_12_halves_find_the_one_bad_record)
     begin(&o);
     come(4, 0);
     for (i = 0; i < sizeof wanted / sizeof *wanted; i++) {
-        if (lii_plan_next(&plan, now_ms, &order) == LII_ORDER_WAIT)
-            lii_plan_next(&plan, now_ms = order.at_ms, &order);
-        if (order.kind == LII_ORDER_REPORT) {
-            ck_assert_uint_eq(order.n, 1);
-            ck_assert_uint_eq(order.attempts, 3);
+        if (lii_plan_next(&plan, now_ms, &action) == LII_ACTION_WAIT)
+            lii_plan_next(&plan, now_ms = action.at_ms, &action);
+        if (action.kind == LII_ACTION_DISCARD) {
+            ck_assert_uint_eq(action.n, 1);
+            ck_assert_uint_eq(action.attempts, 3);
             ck_assert_uint_eq(first, 1);
             reported++;
             first++;
-            lii_plan_reported(&plan, &lane, 0, now_ms);
+            lii_plan_discarded(&plan, &partition, 0, now_ms);
             saved(now_ms);
-            lii_plan_next(&plan, now_ms, &order);
+            lii_plan_next(&plan, now_ms, &action);
         }
-        if (order.kind == LII_ORDER_SAVE) {
-            lii_plan_saved(&plan, &lane, lii_plan_passed(&lane));
-            lii_plan_next(&plan, now_ms, &order);
+        if (action.kind == LII_ACTION_SAVE) {
+            lii_plan_saved(&plan, &partition, lii_plan_passed(&partition));
+            lii_plan_next(&plan, now_ms, &action);
         }
-        ck_assert_int_eq(order.kind, LII_ORDER_INVOKE);
-        ck_assert_msg(order.n == wanted[i], "batch %zu has %zu records", i, order.n);
-        if (first <= 1 && 1 < first + order.n) {
-            lii_plan_answered(&plan, &lane, 0, 0, 1, now_ms);
+        ck_assert_int_eq(action.kind, LII_ACTION_INVOKE);
+        ck_assert_msg(action.n == wanted[i], "batch %zu has %zu records", i, action.n);
+        if (first <= 1 && 1 < first + action.n) {
+            lii_plan_answered(&plan, &partition, 0, 0, 1, now_ms);
         } else {
-            first += order.n;
-            lii_plan_answered(&plan, &lane, 0, order.n, 0, now_ms);
+            first += action.n;
+            lii_plan_answered(&plan, &partition, 0, action.n, 0, now_ms);
         }
     }
     ck_assert_uint_eq(reported, 1);
@@ -220,17 +220,17 @@ START_TEST(test_esm_182_esm_186_what_is_left_after_a_partial_answer_has_a_budget
     o.max_attempts = 2;
     begin(&o);
     come(5, 0);
-    wants(LII_ORDER_INVOKE, 5, 0);
-    lii_plan_answered(&plan, &lane, 0, 2, 0, 0);
+    wants(LII_ACTION_INVOKE, 5, 0);
+    lii_plan_answered(&plan, &partition, 0, 2, 0, 0);
     ck_assert_uint_eq(saved(0), 2);
-    wants(LII_ORDER_INVOKE, 3, 0);
-    ck_assert_uint_eq(order.attempts, 1);
-    lii_plan_answered(&plan, &lane, 0, 0, 0, 0);
+    wants(LII_ACTION_INVOKE, 3, 0);
+    ck_assert_uint_eq(action.attempts, 1);
+    lii_plan_answered(&plan, &partition, 0, 0, 0, 0);
     waits_until(1000, 0);
-    wants(LII_ORDER_INVOKE, 3, 1000);
-    ck_assert_uint_eq(order.attempts, 2);
-    lii_plan_answered(&plan, &lane, 0, 0, 0, 1000);
-    wants(LII_ORDER_REPORT, 3, 1000);                               /* ESM-186 */
+    wants(LII_ACTION_INVOKE, 3, 1000);
+    ck_assert_uint_eq(action.attempts, 2);
+    lii_plan_answered(&plan, &partition, 0, 0, 0, 1000);
+    wants(LII_ACTION_DISCARD, 3, 1000);                               /* ESM-186 */
 }
 END_TEST
 
@@ -241,15 +241,15 @@ START_TEST(test_esm_362_a_tumbling_window_ends_when_all_that_arrived_in_it_was_s
     o.tumbling_ms = 60000;
     begin(&o);
     come(2, 1000);
-    wants(LII_ORDER_INVOKE, 2, 1000);
-    lii_plan_answered(&plan, &lane, 0, 2, 0, 1000);
+    wants(LII_ACTION_INVOKE, 2, 1000);
+    lii_plan_answered(&plan, &partition, 0, 2, 0, 1000);
     ck_assert_uint_eq(saved(1000), 2);
-    lane.seen_ms = 59999;
+    partition.seen_ms = 59999;
     come(0, 61000);
     waits_until(62000, 61000);
-    lane.seen_ms = 60000;
-    wants(LII_ORDER_INVOKE, 0, 61000);
-    ck_assert_int_eq(order.last_call, LII_LAST_DUE);
+    partition.seen_ms = 60000;
+    wants(LII_ACTION_INVOKE, 0, 61000);
+    ck_assert_int_eq(action.last_call, LII_LAST_DUE);
 }
 END_TEST
 
@@ -260,13 +260,13 @@ START_TEST(test_esm_171_throttles_spend_no_attempts)
     o.max_attempts = 1;
     begin(&o);
     come(1, 0);
-    wants(LII_ORDER_INVOKE, 1, 0);
-    lii_plan_refused(&plan, &lane, 0, 0);
-    wants(LII_ORDER_INVOKE, 1, 1000);
-    ck_assert_uint_eq(order.attempts, 1);
-    lii_plan_refused(&plan, &lane, 0, 1000);
+    wants(LII_ACTION_INVOKE, 1, 0);
+    lii_plan_refused(&plan, &partition, 0, 0);
+    wants(LII_ACTION_INVOKE, 1, 1000);
+    ck_assert_uint_eq(action.attempts, 1);
+    lii_plan_refused(&plan, &partition, 0, 1000);
     waits_until(3000, 1000);
-    wants(LII_ORDER_INVOKE, 1, 3000);
+    wants(LII_ACTION_INVOKE, 1, 3000);
 }
 END_TEST
 
@@ -277,13 +277,13 @@ START_TEST(test_esm_205_a_report_that_cannot_be_written_is_tried_again_after_a_w
     o.max_attempts = 1;
     begin(&o);
     come(1, 0);
-    wants(LII_ORDER_INVOKE, 1, 0);
-    lii_plan_answered(&plan, &lane, 0, 0, 1, 0);
-    wants(LII_ORDER_REPORT, 1, 0);
-    lii_plan_refused(&plan, &lane, 0, 0);
+    wants(LII_ACTION_INVOKE, 1, 0);
+    lii_plan_answered(&plan, &partition, 0, 0, 1, 0);
+    wants(LII_ACTION_DISCARD, 1, 0);
+    lii_plan_refused(&plan, &partition, 0, 0);
     waits_until(1000, 0);
-    wants(LII_ORDER_REPORT, 1, 1000);
-    lii_plan_reported(&plan, &lane, 0, 1000);
+    wants(LII_ACTION_DISCARD, 1, 1000);
+    lii_plan_discarded(&plan, &partition, 0, 1000);
     ck_assert_uint_eq(saved(1000), 1);
 }
 END_TEST
@@ -297,11 +297,11 @@ START_TEST(test_gs_13_only_records_that_are_too_old_are_given_up)
     come(2, 70000);
     records[0].until_ms = 60001;
     records[1].until_ms = 110001;
-    wants(LII_ORDER_REPORT, 1, 70000);
-    ck_assert_int_eq(order.reason, LII_GIVEN_UP_AGE);
-    lii_plan_reported(&plan, &lane, 0, 70000);
+    wants(LII_ACTION_DISCARD, 1, 70000);
+    ck_assert_int_eq(action.reason, LII_DISCARD_AGE);
+    lii_plan_discarded(&plan, &partition, 0, 70000);
     saved(70000);
-    wants(LII_ORDER_INVOKE, 1, 70000);
+    wants(LII_ACTION_INVOKE, 1, 70000);
 }
 END_TEST
 
@@ -315,7 +315,7 @@ START_TEST(test_esm_172_age_counts_while_a_window_is_open)
     come(1, 10000);
     lives_ms = 0;
     waits_until(70001, 10000);
-    wants(LII_ORDER_REPORT, 1, 70001);
+    wants(LII_ACTION_DISCARD, 1, 70001);
 }
 END_TEST
 
@@ -323,22 +323,22 @@ START_TEST(test_esm_104_gs_14_one_key_that_fails_holds_up_its_way_and_the_checkp
 {
     lii_plan_options o = usual();
 
-    o.n_ways = 2;
+    o.n_slots = 2;
     begin(&o);
     come(6, 0);                                                     /* 0, 2, 4 in one way, 1, 3, 5 in the other */
-    wants(LII_ORDER_INVOKE, 3, 0);
-    ck_assert_uint_eq(order.way, 0);
-    wants(LII_ORDER_INVOKE, 3, 0);
-    ck_assert_uint_eq(order.way, 1);
-    lii_plan_answered(&plan, &lane, 0, 0, 1, 0);
-    lii_plan_answered(&plan, &lane, 1, 3, 0, 0);
+    wants(LII_ACTION_INVOKE, 3, 0);
+    ck_assert_uint_eq(action.slot, 0);
+    wants(LII_ACTION_INVOKE, 3, 0);
+    ck_assert_uint_eq(action.slot, 1);
+    lii_plan_answered(&plan, &partition, 0, 0, 1, 0);
+    lii_plan_answered(&plan, &partition, 1, 3, 0, 0);
     waits_until(1000, 0);                                           /* record 0 is not passed, so none is */
     lii_plan_ready(&plan);
     come(2, 500);
-    wants(LII_ORDER_INVOKE, 1, 500);                                /* the other way goes on */
-    ck_assert_uint_eq(order.way, 1);
-    wants(LII_ORDER_INVOKE, 3, 1000);
-    lii_plan_answered(&plan, &lane, 0, 3, 0, 1000);
+    wants(LII_ACTION_INVOKE, 1, 500);                                /* the other way goes on */
+    ck_assert_uint_eq(action.slot, 1);
+    wants(LII_ACTION_INVOKE, 3, 1000);
+    lii_plan_answered(&plan, &partition, 0, 3, 0, 1000);
     ck_assert_uint_eq(saved(1000), 6);
 }
 END_TEST
@@ -346,35 +346,35 @@ END_TEST
 START_TEST(test_gs_15_children_wait_for_all_their_parents)
 {
     lii_plan_options o = usual();
-    lii_plan_lane child;
-    lii_plan_way its;
+    lii_plan_partition child;
+    lii_plan_slot its;
     lii_plan_record end;
 
     begin(&o);
     memset(&child, 0, sizeof child);
     memset(&its, 0, sizeof its);
-    child.ways = &its;
+    child.slots = &its;
     memset(&end, 0, sizeof end);
-    child.parents[0] = &lane;
+    child.parents[0] = &partition;
     lii_plan_add(&plan, &child, 0);
-    wants(LII_ORDER_START, 0, 0);                                   /* it takes its place … */
-    wants(LII_ORDER_FETCH, 0, 0);
+    wants(LII_ACTION_START, 0, 0);                                   /* it takes its place … */
+    wants(LII_ACTION_FETCH, 0, 0);
     lii_plan_fetched(&plan, &child, NULL, 0, 0);
     come(2, 0);                                                     /* … and only the parent is read */
-    ck_assert_ptr_eq(order.lane, &lane);
-    wants(LII_ORDER_INVOKE, 2, 0);
+    ck_assert_ptr_eq(action.partition, &partition);
+    wants(LII_ACTION_INVOKE, 2, 0);
     lii_plan_ready(&plan);
-    ck_assert_int_eq(lii_plan_next(&plan, 0, &order), LII_ORDER_FETCH);
+    ck_assert_int_eq(lii_plan_next(&plan, 0, &action), LII_ACTION_FETCH);
     end.is_end = end.is_finished = 1;
-    lii_plan_fetched(&plan, &lane, &end, 1, 0);
+    lii_plan_fetched(&plan, &partition, &end, 1, 0);
     waits_until(UINT64_MAX, 0);                                     /* a batch of the parent still runs */
-    lii_plan_answered(&plan, &lane, 0, 2, 0, 0);
+    lii_plan_answered(&plan, &partition, 0, 2, 0, 0);
     ck_assert_uint_eq(saved(0), 3);
-    ck_assert_int_eq(lii_plan_next(&plan, 0, &order), LII_ORDER_FETCH);
-    ck_assert_ptr_eq(order.lane, &child);
+    ck_assert_int_eq(lii_plan_next(&plan, 0, &action), LII_ACTION_FETCH);
+    ck_assert_ptr_eq(action.partition, &child);
     lii_plan_fetched(&plan, &child, NULL, 1, 0);
-    wants(LII_ORDER_STOP, 0, 0);
-    ck_assert_ptr_eq(order.lane, &lane);
+    wants(LII_ACTION_STOP, 0, 0);
+    ck_assert_ptr_eq(action.partition, &partition);
 }
 END_TEST
 
@@ -385,24 +385,24 @@ START_TEST(test_gs_20_a_lane_that_is_taken_away_saves_what_is_finished_and_is_st
     o.batch_size = 1;
     begin(&o);
     come(1, 0);
-    wants(LII_ORDER_INVOKE, 1, 0);
-    lii_plan_revoked(&plan, &lane, 5000);
+    wants(LII_ACTION_INVOKE, 1, 0);
+    lii_plan_revoked(&plan, &partition, 5000);
     waits_until(5000, 0);
-    lii_plan_answered(&plan, &lane, 0, 1, 0, 4000);
+    lii_plan_answered(&plan, &partition, 0, 1, 0, 4000);
     ck_assert_uint_eq(saved(4000), 1);
-    wants(LII_ORDER_STOP, 0, 4000);
-    ck_assert(lii_plan_is_over(&lane));
+    wants(LII_ACTION_STOP, 0, 4000);
+    ck_assert(lii_plan_is_over(&partition));
 
     begin(&o);
     come(1, 0);
-    wants(LII_ORDER_INVOKE, 1, 0);
-    lii_plan_revoked(&plan, &lane, 5000);
-    wants(LII_ORDER_STOP, 0, 5000);
-    ck_assert(!lii_plan_is_over(&lane));
-    lii_plan_answered(&plan, &lane, 0, 1, 0, 6000);
+    wants(LII_ACTION_INVOKE, 1, 0);
+    lii_plan_revoked(&plan, &partition, 5000);
+    wants(LII_ACTION_STOP, 0, 5000);
+    ck_assert(!lii_plan_is_over(&partition));
+    lii_plan_answered(&plan, &partition, 0, 1, 0, 6000);
     waits_until(UINT64_MAX, 6000);                                  /* too late: nothing is saved */
-    ck_assert(lii_plan_is_over(&lane));
-    ck_assert_ptr_eq(lii_plan_remove(&plan, &lane), &records[0]);
+    ck_assert(lii_plan_is_over(&partition));
+    ck_assert_ptr_eq(lii_plan_remove(&plan, &partition), &records[0]);
 }
 END_TEST
 
@@ -413,19 +413,19 @@ START_TEST(test_esm_364_while_the_store_fails_no_batch_begins)
     o.batch_size = 1;
     begin(&o);
     come(1, 0);
-    wants(LII_ORDER_INVOKE, 1, 0);
+    wants(LII_ACTION_INVOKE, 1, 0);
     lii_plan_ready(&plan);
     come(1, 0);
-    lii_plan_answered(&plan, &lane, 0, 1, 0, 0);
-    wants(LII_ORDER_SAVE, 1, 0);
+    lii_plan_answered(&plan, &partition, 0, 1, 0, 0);
+    wants(LII_ACTION_SAVE, 1, 0);
     lii_plan_unsaved(&plan, 0);
     do                                                              /* records may come meanwhile */
-        lii_plan_next(&plan, 0, &order);
-    while (order.kind == LII_ORDER_FETCH && (lii_plan_fetched(&plan, &lane, NULL, 1, 0), 1));
-    ck_assert_int_eq(order.kind, LII_ORDER_WAIT);
-    ck_assert_uint_eq(order.at_ms, 1000);
+        lii_plan_next(&plan, 0, &action);
+    while (action.kind == LII_ACTION_FETCH && (lii_plan_fetched(&plan, &partition, NULL, 1, 0), 1));
+    ck_assert_int_eq(action.kind, LII_ACTION_WAIT);
+    ck_assert_uint_eq(action.at_ms, 1000);
     ck_assert_uint_eq(saved(1000), 1);
-    wants(LII_ORDER_INVOKE, 1, 1000);
+    wants(LII_ACTION_INVOKE, 1, 1000);
 }
 END_TEST
 
@@ -443,16 +443,16 @@ typedef struct known {
 } known;
 
 typedef struct shard {
-    lii_plan_lane lane;
-    lii_plan_way ways[LII_WAYS_MOST];
+    lii_plan_partition partition;
+    lii_plan_slot slots[LII_SLOTS_MOST];
     int32_t parents[2];              /* -1: none */
     int32_t is_there, is_in;         /* it exists, it is in the plan */
     int32_t n_there, is_closed;      /* records that were put; no more will be */
     int32_t next;                    /* to be fetched */
-    int32_t place;                   /* saved: all before it need not come again */
+    int32_t checkpoint;                   /* saved: all before it need not come again */
     int32_t is_end_saved;
-    int32_t batch[LII_WAYS_MOST];    /* records of the way's batch; 0: none runs */
-    int32_t is_report[LII_WAYS_MOST];
+    int32_t batch[LII_SLOTS_MOST];    /* records of the way's batch; 0: none runs */
+    int32_t is_report[LII_SLOTS_MOST];
 } shard;
 
 typedef struct walk {
@@ -484,7 +484,7 @@ static uint32_t chance(uint32_t of)
     return (k.random >> 8) % of;
 }
 
-static shard *shard_of(lii_plan_lane *l)
+static shard *shard_of(lii_plan_partition *l)
 {
     return (shard *)(void *)l;
 }
@@ -533,7 +533,7 @@ static void source_lives(void)
 }
 
 /* The shell lists lanes; one whose end was saved comes as finished. */
-static void list_lanes(void)
+static void list_partitions(void)
 {
     int32_t i, p;
 
@@ -542,14 +542,14 @@ static void list_lanes(void)
 
         if (s->is_in || !k.plan.is_wanted)
             continue;
-        memset(&s->lane, 0, sizeof s->lane);
-        memset(s->ways, 0, sizeof s->ways);
-        s->lane.ways = s->ways;
+        memset(&s->partition, 0, sizeof s->partition);
+        memset(s->slots, 0, sizeof s->slots);
+        s->partition.slots = s->slots;
         for (p = 0; p < 2; p++)
-            s->lane.parents[p] = s->parents[p] >= 0 ? &k.shards[s->parents[p]].lane : NULL;
-        s->lane.is_finished = s->is_end_saved;
+            s->partition.parents[p] = s->parents[p] >= 0 ? &k.shards[s->parents[p]].partition : NULL;
+        s->partition.is_finished = s->is_end_saved;
         s->is_in = 1;
-        lii_plan_add(&k.plan, &s->lane, k.now_ms);
+        lii_plan_add(&k.plan, &s->partition, k.now_ms);
     }
 }
 
@@ -560,7 +560,7 @@ static void fetch(shard *s, size_t max)
     size_t n = 0;
 
     if (k.has_faults && chance(10) == 0) {
-        lii_plan_troubled(&s->lane, 1, k.now_ms);
+        lii_plan_troubled(&s->partition, 1, k.now_ms);
         return;
     }
     for (p = 0; max > 0 && p < 2; p++)
@@ -586,8 +586,8 @@ static void fetch(shard *s, size_t max)
         last = &one->record.next;
         n++;
     }
-    lii_plan_fetched(&k.plan, &s->lane, first, n < max, k.now_ms);
-    check(s->lane.n <= k.options.ahead, "shard %d holds %zu records", i, s->lane.n);
+    lii_plan_fetched(&k.plan, &s->partition, first, n < max, k.now_ms);
+    check(s->partition.n <= k.options.ahead, "shard %d holds %zu records", i, s->partition.n);
 }
 
 /* All of the same key before it are dealt with, or in the same batch. */
@@ -598,20 +598,20 @@ static void check_order(const shard *s, known *one)
     for (i = 0; i < one->index; i++) {
         const known *before = &k.all[s - k.shards][i];
 
-        check(i < s->place || (uint32_t)i * 7 % KEYS != one->record.key || before->is_dealt_with || before->runs == one->runs,
+        check(i < s->checkpoint || (uint32_t)i * 7 % KEYS != one->record.key || before->is_dealt_with || before->runs == one->runs,
               "record %d of shard %d runs before %d", one->index, one->shard, i);
     }
 }
 
-static void invoke(shard *s, const lii_order *o)
+static void invoke(shard *s, const lii_action *o)
 {
-    lii_plan_record *r = s->lane.ways[o->way].first;
+    lii_plan_record *r = s->partition.slots[o->slot].first;
     size_t i, bytes = k.options.envelope;
     static int32_t batches;
 
-    check(s->batch[o->way] == 0, "way %u of shard %d runs two batches", o->way, (int)(s - k.shards));
+    check(s->batch[o->slot] == 0, "way %u of shard %d runs two batches", o->slot, (int)(s - k.shards));
     check(o->n > 0 && o->n <= k.options.batch_size, "a batch of %zu", o->n);
-    check(!s->lane.is_passing, "a batch begins before the last one is saved");
+    check(!s->partition.is_passing, "a batch begins before the last one is saved");
     batches++;
     for (i = 0; i < o->n; i++, r = r->behind) {
         check(!known_of(r)->runs && !r->is_finished, "record %d of shard %d runs twice", known_of(r)->index, known_of(r)->shard);
@@ -620,16 +620,16 @@ static void invoke(shard *s, const lii_order *o)
         check_order(s, known_of(r));
     }
     check(bytes <= k.options.max_bytes || o->n == 1, "an event of %zu bytes", bytes);
-    s->batch[o->way] = (int32_t)o->n;
+    s->batch[o->slot] = (int32_t)o->n;
     k.n_running++;
     check(k.options.most_running == 0 || k.n_running <= (int32_t)k.options.most_running, "%d batches run", k.n_running);
 }
 
-static void end_batch(shard *s, uint32_t way)
+static void end_batch(shard *s, uint32_t slot)
 {
-    lii_plan_record *r = s->lane.ways[way].first;
-    int32_t n = s->batch[way], done = n, i;
-    int is_report = s->is_report[way], is_error = 0;
+    lii_plan_record *r = s->partition.slots[slot].first;
+    int32_t n = s->batch[slot], done = n, i;
+    int is_report = s->is_report[slot], is_error = 0;
 
     if (k.has_faults && !is_report && chance(3) == 0) {
         is_error = (int)chance(2);
@@ -640,23 +640,23 @@ static void end_batch(shard *s, uint32_t way)
         if (i < done)
             known_of(r)->is_dealt_with = 1;
     }
-    s->batch[way] = s->is_report[way] = 0;
+    s->batch[slot] = s->is_report[slot] = 0;
     k.n_running -= !is_report;
     if (is_report)
-        lii_plan_reported(&k.plan, &s->lane, way, k.now_ms);
+        lii_plan_discarded(&k.plan, &s->partition, slot, k.now_ms);
     else if (k.has_faults && done == 0 && chance(3) == 0)
-        lii_plan_refused(&k.plan, &s->lane, way, k.now_ms);
+        lii_plan_refused(&k.plan, &s->partition, slot, k.now_ms);
     else
-        lii_plan_answered(&k.plan, &s->lane, way, (size_t)done, is_error, k.now_ms);
+        lii_plan_answered(&k.plan, &s->partition, slot, (size_t)done, is_error, k.now_ms);
 }
 
 static void some_batch_ends(void)
 {
-    uint32_t i = chance((uint32_t)k.n_shards), way;
+    uint32_t i = chance((uint32_t)k.n_shards), slot;
 
-    for (way = 0; way < k.options.n_ways; way++)
-        if (k.shards[i].batch[way] > 0 && (chance(2) || !k.has_faults))
-            end_batch(&k.shards[i], way);
+    for (slot = 0; slot < k.options.n_slots; slot++)
+        if (k.shards[i].batch[slot] > 0 && (chance(2) || !k.has_faults))
+            end_batch(&k.shards[i], slot);
 }
 
 static void save(void)
@@ -671,48 +671,48 @@ static void save(void)
     for (i = 0; i < k.n_shards; i++) {
         shard *s = &k.shards[i];
 
-        if (!s->is_in || !s->lane.is_passing)
+        if (!s->is_in || !s->partition.is_passing)
             continue;
-        passed = lii_plan_passed(&s->lane);
-        s->place = known_of(passed)->index + 1;
+        passed = lii_plan_passed(&s->partition);
+        s->checkpoint = known_of(passed)->index + 1;
         s->is_end_saved = passed->is_end;
-        for (j = 0; j < s->place - passed->is_end; j++)
-            check(k.all[i][j].is_dealt_with, "shard %d is saved up to %d, and %d is not finished", i, s->place, j);
-        lii_plan_saved(&k.plan, &s->lane, passed);
+        for (j = 0; j < s->checkpoint - passed->is_end; j++)
+            check(k.all[i][j].is_dealt_with, "shard %d is saved up to %d, and %d is not finished", i, s->checkpoint, j);
+        lii_plan_saved(&k.plan, &s->partition, passed);
     }
 }
 
 static void leave(shard *s)
 {
-    lii_plan_remove(&k.plan, &s->lane);
+    lii_plan_remove(&k.plan, &s->partition);
     s->is_in = 0;
 }
 
-static void obey(const lii_order *o)
+static void obey(const lii_action *o)
 {
     shard *s;
 
-    if (o->kind == LII_ORDER_SAVE)
+    if (o->kind == LII_ACTION_SAVE)
         save();
-    if (!o->lane)
+    if (!o->partition)
         return;
-    s = shard_of(o->lane);
+    s = shard_of(o->partition);
     switch (o->kind) {
-    case LII_ORDER_START:
-        s->next = s->place;
+    case LII_ACTION_START:
+        s->next = s->checkpoint;
         if (k.has_faults && chance(10) == 0)
-            lii_plan_troubled(&s->lane, 0, k.now_ms);
+            lii_plan_troubled(&s->partition, 0, k.now_ms);
         break;
-    case LII_ORDER_FETCH:
+    case LII_ACTION_FETCH:
         fetch(s, o->n);
         break;
-    case LII_ORDER_INVOKE:
+    case LII_ACTION_INVOKE:
         invoke(s, o);
         break;
-    case LII_ORDER_REPORT:
-        check(k.has_faults || o->reason == LII_GIVEN_UP_AGE || o->attempts > 0, "given up without a reason");
-        s->batch[o->way] = (int32_t)o->n;
-        s->is_report[o->way] = 1;
+    case LII_ACTION_DISCARD:
+        check(k.has_faults || o->reason == LII_DISCARD_AGE || o->attempts > 0, "given up without a reason");
+        s->batch[o->slot] = (int32_t)o->n;
+        s->is_report[o->slot] = 1;
         break;
     default:
         break;
@@ -725,7 +725,7 @@ static void sweep(void)
     int32_t i;
 
     for (i = 0; i < k.n_shards; i++)
-        if (k.shards[i].is_in && !k.shards[i].lane.is_finished && lii_plan_is_over(&k.shards[i].lane))
+        if (k.shards[i].is_in && !k.shards[i].partition.is_finished && lii_plan_is_over(&k.shards[i].partition))
             leave(&k.shards[i]);
 }
 
@@ -751,7 +751,7 @@ static void want_again(void)
     int32_t i;
 
     for (i = 0; i < k.n_shards; i++)
-        if (k.shards[i].is_in && !k.shards[i].lane.is_finished)
+        if (k.shards[i].is_in && !k.shards[i].partition.is_finished)
             return;
     k.plan.is_wanted = 1;
 }
@@ -763,8 +763,8 @@ static void something_happens(void)
     source_lives();
     if (chance(3) == 0)
         lii_plan_ready(&k.plan);
-    if (k.is_revoking && chance(60) == 0 && s->is_in && s->lane.state == LII_LANE_OPEN)
-        lii_plan_revoked(&k.plan, &s->lane, chance(2) ? 0 : k.now_ms + chance(5000));
+    if (k.is_revoking && chance(60) == 0 && s->is_in && s->partition.state == LII_PARTITION_OPEN)
+        lii_plan_revoked(&k.plan, &s->partition, chance(2) ? 0 : k.now_ms + chance(5000));
     if (chance(100) == 0)
         k.plan.is_wanted = 0;
     else if (!k.plan.is_wanted)
@@ -777,15 +777,15 @@ static void something_happens(void)
 
 static void walk_once(uint32_t seed)
 {
-    lii_order o;
+    lii_action o;
     int32_t i, j;
 
     memset(&k, 0, sizeof k);
     k.seed = k.random = seed;
     k.options = usual();
-    k.options.n_ways = 1 + chance(4);
+    k.options.n_slots = 1 + chance(4);
     k.options.batch_size = 1 + chance(12);
-    k.options.ahead = k.options.batch_size * k.options.n_ways + chance(40);
+    k.options.ahead = k.options.batch_size * k.options.n_slots + chance(40);
     k.options.max_bytes = 300 + chance(2000);
     k.options.window_ms = chance(2) ? 0 : chance(5000);
     k.options.max_attempts = chance(4);
@@ -800,8 +800,8 @@ static void walk_once(uint32_t seed)
     add_shard(-1, -1);
     for (k.step = 0; k.step < 3000; k.step++) {
         something_happens();
-        list_lanes();
-        if (lii_plan_next(&k.plan, k.now_ms, &o) == LII_ORDER_WAIT)
+        list_partitions();
+        if (lii_plan_next(&k.plan, k.now_ms, &o) == LII_ACTION_WAIT)
             k.now_ms += chance(2000);
         obey(&o);
         some_batch_ends();
@@ -815,8 +815,8 @@ static void walk_once(uint32_t seed)
         lii_plan_ready(&k.plan);
         if (!k.plan.is_wanted)
             want_again();
-        list_lanes();
-        if (lii_plan_next(&k.plan, k.now_ms, &o) == LII_ORDER_WAIT && k.n_running == 0) {
+        list_partitions();
+        if (lii_plan_next(&k.plan, k.now_ms, &o) == LII_ACTION_WAIT && k.n_running == 0) {
             for (i = 0; i < k.n_shards && k.shards[i].is_end_saved; i++)
                 ;
             if (i == k.n_shards)

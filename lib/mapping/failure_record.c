@@ -1,4 +1,4 @@
-/* report.c - the failure records of a batch that was given up: one for all, or one a record where they go to a topic (ESM-200..208). */
+/* failure_record.c - the failure records of a batch that was given up: one for all, or one a record where they go to a topic (ESM-200..208). */
 #include "mapping/poller.h"
 
 #include <stdio.h>
@@ -23,7 +23,7 @@ static int is_topic(const char *target)
 }
 
 /* A record's place instead of ranges (ESM-208). */
-static void write_place(const lii_buf *described, const li_item *item, lii_buf *out)
+static void write_offset(const lii_buf *described, const li_item *item, lii_buf *out)
 {
     lii_json_value all = lii_json_root(described->data, described->len), name, value;
     char time[LII_TIME_SIZE];
@@ -45,28 +45,28 @@ static void write_place(const lii_buf *described, const li_item *item, lii_buf *
     lii_json_close(&w, '}');
 }
 
-static li_status describe(const lii_run *run, const li_item *const *items, size_t n, lii_buf *out)
+static li_status describe(const lii_batch *batch, const li_item *const *items, size_t n, lii_buf *out)
 {
-    const li_mapping *m = run->lane->poller->mapping;
-    int is_one = is_topic(run->lane->poller->on_failure);
+    const li_mapping *m = batch->partition->poller->mapping;
+    int is_one = is_topic(batch->partition->poller->on_failure);
     lii_buf all;
     li_writer writer = { write_text, is_one ? &all : out };
     li_status status;
 
-    lii_buf_init(&all, run->lane->poller->allocator);
+    lii_buf_init(&all, batch->partition->poller->allocator);
     lii_buf_add_byte(&all, '{');
-    status = m->ops.describe(m->source.self, &run->lane->lane, items, n, &writer);
+    status = m->ops.describe(m->source.self, &batch->partition->lane, items, n, &writer);
     lii_buf_add_byte(&all, '}');
     if (status == LI_OK && is_one && all.status == LI_OK)
-        write_place(&all, items[0], out);
+        write_offset(&all, items[0], out);
     status = status == LI_OK ? all.status : status;
     lii_buf_fini(&all);
     return status;
 }
 
-static li_status write_record(lii_run *run, const li_item *const *items, size_t n)
+static li_status write_record(lii_batch *batch, const li_item *const *items, size_t n)
 {
-    const lii_poller *p = run->lane->poller;
+    const lii_poller *p = batch->partition->poller;
     const li_mapping *m = p->mapping;
     char id[LI_ID_TEXT_SIZE], arn[400];
     lii_buf described, event, window;
@@ -79,40 +79,40 @@ static li_status write_record(lii_run *run, const li_item *const *items, size_t 
     lii_buf_init(&event, p->allocator);
     lii_buf_init(&window, p->allocator);
     if (m->ops.describe && m->ops.traits->batch_info) {
-        status = describe(run, items, n, &described);
+        status = describe(batch, items, n, &described);
         f.batch_info = m->ops.traits->batch_info;
         f.described = lii_slice(described.data, described.len);
     }
-    li_id_format(&run->id, id);
+    li_id_format(&batch->id, id);
     snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(m->engine), li_engine_get_region(m->engine),
              li_engine_get_account(m->engine), m->name);
     f.request_id = id;
     f.function_arn = arn;
-    f.version = run->version;
+    f.version = batch->version;
     f.time_ms = li_engine_now_ms(m->engine);
-    f.attempts = run->attempts;
-    f.reason = run->reason;
-    f.is_uncalled = lii_run_is_spoiled(run);
+    f.attempts = batch->attempts;
+    f.reason = batch->reason;
+    f.is_uncalled = lii_batch_is_undeliverable(batch);
     if (f.is_uncalled)
         f.condition = "MaximumPayloadSizeExceeded";
-    else if (run->reason == LII_GIVEN_UP_SPOILED)
-        f.condition = lii_schema_why(run->decoded ? run->decoded[items - run->items] : NULL);
-    f.status_code = run->status_code;
-    f.function_error = run->function_error;
+    else if (batch->reason == LII_DISCARD_UNDELIVERABLE)
+        f.condition = lii_schema_why(batch->decoded ? batch->decoded[items - batch->items] : NULL);
+    f.status_code = batch->status_code;
+    f.function_error = batch->function_error;
     f.is_object = is_topic(p->on_failure);
     if (status == LI_OK && (f.is_object || is_bucket(p->on_failure)))
         status = m->ops.encode(m->source.self, items, n, &out);
-    if (status == LI_OK && event.len > 0 && run->decoded)
-        status = lii_schema_write(p, run->decoded + (items - run->items), n, &event);
+    if (status == LI_OK && event.len > 0 && batch->decoded)
+        status = lii_schema_write(p, batch->decoded + (items - batch->items), n, &event);
     if (p->options.tumbling_ms) {
         if (status == LI_OK && event.len > 0)
-            status = lii_window_write(run, &event);
-        lii_window_describe(run, &window);
+            status = lii_window_write(batch, &event);
+        lii_window_describe(batch, &window);
     }
     f.window = lii_slice(window.data, window.len);
     f.payload = lii_slice(event.data, event.len);
     if (status == LI_OK)
-        lii_failure_write(&run->text, &f);
+        lii_failure_write(&batch->text, &f);
     status = status != LI_OK ? status : described.status != LI_OK ? described.status : event.status != LI_OK ? event.status : window.status;
     lii_buf_fini(&described);
     lii_buf_fini(&event);
@@ -120,30 +120,30 @@ static li_status write_record(lii_run *run, const li_item *const *items, size_t 
     return status;
 }
 
-li_status lii_report_write(lii_run *run)
+li_status lii_failure_records_write(lii_batch *batch)
 {
-    const lii_poller *p = run->lane->poller;
+    const lii_poller *p = batch->partition->poller;
     int is_each = is_topic(p->on_failure);
     li_status status = LI_OK;
     size_t i;
 
-    run->n_letters = is_each ? run->n : 1;
-    run->letters = lii_calloc(p->allocator, run->n_letters, sizeof run->letters[0]);
-    if (!run->letters)
+    batch->n_failure_records = is_each ? batch->n : 1;
+    batch->failure_records = lii_calloc(p->allocator, batch->n_failure_records, sizeof batch->failure_records[0]);
+    if (!batch->failure_records)
         return LI_E_NOMEM;
-    for (i = 0; status == LI_OK && i < run->n_letters; i++) {
-        lii_letter *letter = &run->letters[i];
+    for (i = 0; status == LI_OK && i < batch->n_failure_records; i++) {
+        lii_failure_record *failure_record = &batch->failure_records[i];
 
-        letter->at = run->text.len;
-        status = write_record(run, run->items + i, is_each ? 1 : run->n);
-        letter->len = run->text.len - letter->at;
-        if (is_each && run->items[i]->group.ptr) {
-            letter->has_key = 1;
-            lii_buf_add(&run->text, run->items[i]->group.ptr, run->items[i]->group.len);
+        failure_record->at = batch->text.len;
+        status = write_record(batch, batch->items + i, is_each ? 1 : batch->n);
+        failure_record->len = batch->text.len - failure_record->at;
+        if (is_each && batch->items[i]->group.ptr) {
+            failure_record->has_key = 1;
+            lii_buf_add(&batch->text, batch->items[i]->group.ptr, batch->items[i]->group.len);
         } else if (!is_each) {
-            lii_buf_addf(&run->text, "aws/lambda/%s/%s", p->mapping->info.uuid, run->lane->id);
+            lii_buf_addf(&batch->text, "aws/lambda/%s/%s", p->mapping->info.uuid, batch->partition->id);
         }
-        letter->more = run->text.len - letter->at - letter->len;
+        failure_record->more = batch->text.len - failure_record->at - failure_record->len;
     }
-    return status == LI_OK ? run->text.status : status;
+    return status == LI_OK ? batch->text.status : status;
 }

@@ -1,4 +1,4 @@
-/* places.c - how far the lanes of a mapping have come, in the store: a row each, written together (ESM-104, 364).
+/* checkpoint.c - how far the lanes of a mapping have come, in the store: a row each, written together (ESM-104, 364).
  *
  * The key is the mapping's UUID and the lane, as in source/store.c, which removes them with the mapping. The row without a lane says that
  * the mapping has begun: lanes that appear later are read from their first record on. */
@@ -13,20 +13,20 @@ static const char table[] = "checkpoint";
 
 enum { KEY_SIZE = LI_ID_TEXT_SIZE + LII_LANE_MOST };
 
-static li_slice key_of(const lii_poller *p, li_slice lane, char out[KEY_SIZE])
+static li_slice key_of(const lii_poller *p, li_slice partition, char out[KEY_SIZE])
 {
     size_t n = (size_t)snprintf(out, KEY_SIZE, "%s/", p->mapping->info.uuid);
 
-    if (lane.len > 0)
-        memcpy(out + n, lane.ptr, lane.len);
-    return lii_slice(out, n + lane.len);
+    if (partition.len > 0)
+        memcpy(out + n, partition.ptr, partition.len);
+    return lii_slice(out, n + partition.len);
 }
 
 typedef struct reading {
     char *out;
     size_t *len;
     int *found;
-    lii_polled_lane *state;            /* whose tumbling window it may have */
+    lii_partition *state;            /* whose tumbling window it may have */
     li_status status;
     uint32_t reserved;
 } reading;
@@ -50,21 +50,21 @@ static void read_row(void *user, const char *data, size_t len)
     memcpy(r->out, bytes, *r->len);
     if (r->state)
         lii_window_restore(r->state, row);
-    *r->found = lii_json_get(row, "ended", LI_Z).type == LII_JSON_TRUE ? LII_PLACE_ENDED : LII_PLACE_FOUND;
+    *r->found = lii_json_get(row, "ended", LI_Z).type == LII_JSON_TRUE ? LII_CHECKPOINT_ENDED : LII_CHECKPOINT_FOUND;
     r->status = LI_OK;
 }
 
-li_status lii_place_read(const lii_poller *p, li_slice lane, char *out, size_t *len, int *found, lii_polled_lane *state)
+li_status lii_checkpoint_read(const lii_poller *p, li_slice partition, char *out, size_t *len, int *found, lii_partition *state)
 {
     reading r = { out, len, found, state, LI_OK, 0u };
     char key[KEY_SIZE];
     li_status status;
 
-    *found = LII_PLACE_NONE;
+    *found = LII_CHECKPOINT_NONE;
     *len = 0;
     if (p->mapping->ops.caps & LI_SOURCE_OWN_POSITION)
         return LI_OK;
-    status = lii_store_get(p->engine, LII_S(table), key_of(p, lane, key), read_row, &r);
+    status = lii_store_get(p->engine, LII_S(table), key_of(p, partition, key), read_row, &r);
     return status == LI_OK ? r.status : status == LI_E_NOT_FOUND ? LI_OK : status;
 }
 
@@ -73,13 +73,13 @@ li_status lii_place_read(const lii_poller *p, li_slice lane, char *out, size_t *
 typedef struct row {
     char key[KEY_SIZE];
     size_t at, len;                    /* its value in the text of all */
-    lii_polled_lane *lane;             /* NULL: the mapping has begun */
+    lii_partition *partition;             /* NULL: the mapping has begun */
     lii_plan_record *passed;
 } row;
 
-li_slice lii_place_of(const lii_plan_record *record)
+li_slice lii_checkpoint_of(const lii_plan_record *record)
 {
-    const lii_lane_record *r = (const void *)record;
+    const lii_polled_record *r = (const void *)record;
 
     return r->item ? r->item->sequence : r->taken->fetch.position;
 }
@@ -90,8 +90,8 @@ static void write_value(lii_buf *text, row *r, li_slice position, int is_end)
     lii_buf_add_z(text, "{\"position\":\"");
     lii_base64(text, position.ptr, position.len);
     lii_buf_add_z(text, is_end ? "\",\"ended\":true" : "\"");
-    if (r->lane)
-        lii_window_save(r->lane, text);
+    if (r->partition)
+        lii_window_save(r->partition, text);
     lii_buf_add_byte(text, '}');
     r->len = text->len - r->at;
 }
@@ -120,7 +120,7 @@ static li_status write_rows(const lii_poller *p, const li_store_change *changes,
 
 static size_t fill_rows(lii_poller *p, row *rows, li_store_change *changes, lii_buf *text)
 {
-    lii_plan_lane *l;
+    lii_plan_partition *l;
     size_t n = 0, i;
 
     for (l = p->plan.first; l; l = l->next) {
@@ -128,10 +128,10 @@ static size_t fill_rows(lii_poller *p, row *rows, li_store_change *changes, lii_
 
         if (!l->is_passing)
             continue;
-        r->lane = (lii_polled_lane *)(void *)l;
+        r->partition = (lii_partition *)(void *)l;
         r->passed = lii_plan_passed(l);
-        changes[n].key = key_of(p, r->lane->lane.id, r->key);
-        write_value(text, r, lii_place_of(r->passed), r->passed->is_end);
+        changes[n].key = key_of(p, r->partition->lane.id, r->key);
+        write_value(text, r, lii_checkpoint_of(r->passed), r->passed->is_end);
         n++;
     }
     if (!p->has_begun) {
@@ -159,10 +159,10 @@ static li_status save(lii_poller *p)
         n = fill_rows(p, rows, changes, &text);
         status = text.status == LI_OK ? write_rows(p, changes, n) : text.status;
     }
-    for (i = 0; status == LI_OK && i < n && rows[i].lane; i++) {
+    for (i = 0; status == LI_OK && i < n && rows[i].partition; i++) {
         if (p->mapping->source.ops == lii_kind_stream.ops)      /* a full local stream deletes only finished records */
-            lii_reader_finished(p->mapping->source.self, &rows[i].lane->lane, lii_place_of(rows[i].passed));
-        lii_lane_let_go(p, lii_plan_saved(&p->plan, &rows[i].lane->plan, rows[i].passed));
+            lii_reader_finished(p->mapping->source.self, &rows[i].partition->lane, lii_checkpoint_of(rows[i].passed));
+        lii_records_release(p, lii_plan_saved(&p->plan, &rows[i].partition->plan, rows[i].passed));
     }
     p->has_begun |= status == LI_OK;
     lii_buf_fini(&text);
@@ -177,18 +177,18 @@ static void committed(void *user, li_status status, size_t n_done)
     (void)user, (void)status, (void)n_done;
 }
 
-static li_status commit_place(const li_mapping *m, const lii_polled_lane *lane, li_slice place)
+static li_status commit_checkpoint(const li_mapping *m, const lii_partition *partition, li_slice checkpoint)
 {
     li_source_change change;
 
-    if (place.len == 0 || (!m->ops.change && !m->ops.commit))
+    if (checkpoint.len == 0 || (!m->ops.change && !m->ops.commit))
         return LI_OK;
     if (!m->ops.change)
-        return m->ops.commit(m->source.self, &lane->lane, place.ptr, place.len);
+        return m->ops.commit(m->source.self, &partition->lane, checkpoint.ptr, checkpoint.len);
     memset(&change, 0, sizeof change);
     change.size = sizeof change;
-    change.lane = &lane->lane;
-    change.position = place;
+    change.lane = &partition->lane;
+    change.position = checkpoint;
     change.kind = LI_SETTLE_COMMIT;
     change.done = committed;
     return m->ops.change(m->source.self, &change);
@@ -200,30 +200,30 @@ static li_status commit(lii_poller *p)
     const li_mapping *m = p->mapping;
     li_status status, first = LI_OK;
     lii_plan_record *passed;
-    lii_plan_lane *l;
+    lii_plan_partition *l;
 
     for (l = p->plan.first; l; l = l->next) {
-        lii_polled_lane *lane = (lii_polled_lane *)(void *)l;
+        lii_partition *partition = (lii_partition *)(void *)l;
 
         if (!l->is_passing)
             continue;
         passed = lii_plan_passed(l);
-        status = commit_place(m, lane, lii_place_of(passed));
+        status = commit_checkpoint(m, partition, lii_checkpoint_of(passed));
         if (status == LI_OK)
-            lii_lane_let_go(p, lii_plan_saved(&p->plan, l, passed));
+            lii_records_release(p, lii_plan_saved(&p->plan, l, passed));
         first = first == LI_OK ? status : first;
     }
     return first;
 }
 
-li_status lii_places_save(lii_poller *p)
+li_status lii_checkpoints_save(lii_poller *p)
 {
-    lii_plan_lane *l;
+    lii_plan_partition *l;
 
     if (p->options.is_queue) {             /* its records were settled one by one */
         for (l = p->plan.first; l; l = l->next)
             if (l->is_passing)
-                lii_lane_let_go(p, lii_plan_saved(&p->plan, l, lii_plan_passed(l)));
+                lii_records_release(p, lii_plan_saved(&p->plan, l, lii_plan_passed(l)));
         return LI_OK;
     }
     return (p->mapping->ops.caps & LI_SOURCE_OWN_POSITION) ? commit(p) : save(p);
