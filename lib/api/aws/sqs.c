@@ -11,7 +11,7 @@ enum { BATCH_MAX = 10 };
  * message expects that attribute. */
 enum { CONTENT_BASED = 1 };
 
-/* ---- which queue */
+/* ---- reading requests */
 
 const char *lii_aws_text(const cJSON *map, const char *name)
 {
@@ -43,7 +43,7 @@ static cJSON *read_body(const lii_aws_call *call)
     cJSON *body = call->protocol == LII_AWS_QUERY ? lii_aws_form_read(given) : cJSON_ParseWithLength(given.ptr, given.len);
 
     if (!cJSON_IsObject(body)) {
-        lii_aws_refuse(call, 400, "com.amazon.coral.service#SerializationException", "The body is no JSON object");
+        lii_aws_refuse(call, 400, "com.amazon.coral.service#SerializationException", "The request body must be a JSON object");
         cJSON_Delete(body);
         return NULL;
     }
@@ -97,7 +97,7 @@ static void send_each(const lii_aws_call *call, li_local_queue *q, const cJSON *
         results[i] = lii_aws_message_send(q, CONTENT_BASED, each, &w, &codes[i], &whys[i]);
         lii_json_close(&w, '}');
         n_unstored += results[i] != LI_OK && !codes[i];
-        if (results[i++] != LI_OK) {             /* it stands among the others */
+        if (results[i++] != LI_OK) {             /* it is listed under Failed instead */
             call->request->out.len = len;
             w = before;
         }
@@ -135,16 +135,16 @@ static void send_batch(const lii_aws_call *call)
     if (q) {
         if (n < 1 || n > BATCH_MAX)
             lii_aws_refuse(call, 400, n < 1 ? "com.amazonaws.sqs#EmptyBatchRequest" : "com.amazonaws.sqs#TooManyEntriesInBatchRequest",
-                           "A batch has 1 to %d entries, and not %d", BATCH_MAX, n);
+                           "A batch must have 1 to %d entries, but has %d", BATCH_MAX, n);
         else
             send_each(call, q, entries);
     }
     cJSON_Delete(body);
 }
 
-/* ---- questions */
+/* ---- GetQueueUrl and GetQueueAttributes */
 
-/* At this server, which is where it can be reached. */
+/* The URL has the host of the request, so that the client can reach it. */
 static void get_url(const lii_aws_call *call)
 {
     lii_request *request = call->request;

@@ -16,7 +16,7 @@
 
 enum { ATTRIBUTES_MAX = 10, DELAY_MAX_S = 900 };
 
-/* ---- sums: clients compare them with their own */
+/* ---- MD5 digests, which clients compare with their own */
 
 #ifdef LII_HAVE_CODE
 static void add_part(struct md5_ctx *sum, const char *text, size_t len)
@@ -81,7 +81,7 @@ static void write_sums(lii_json_writer *w, li_slice body, li_record_attribute *a
 
 /* ---- messages */
 
-/* Binary values are read where they stand. */
+/* Binary values are decoded in place. */
 static size_t read_attributes(const cJSON *message, li_record_attribute *out)
 {
     const cJSON *each;

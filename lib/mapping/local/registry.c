@@ -1,4 +1,5 @@
-/* registry.c - what an engine has for its mappings: local streams and logs, by name and by ARN, and who finds other sources. */
+/* registry.c - an engine's local streams and Kafka topics, its source finders and its schema decoder. Programs and connectors register
+ * them here, and mappings look them up when they open their sources. */
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -18,7 +19,7 @@ typedef struct registry {
     int64_t n_streams;
     li_source_finder finders[FINDERS_MAX];
     size_t n_finders;
-    li_schema_decoder decoder;         /* once has_decoder, it stays */
+    li_schema_decoder decoder;         /* does not change once has_decoder is set */
     atomic_int has_decoder;
 } registry;
 
@@ -34,7 +35,7 @@ static void *registry_create(li_engine *engine)
     return all;
 }
 
-/* Mappings may hold them for a little longer. */
+/* A stream is freed only when the mappings have released it too. */
 static void registry_free(void *self)
 {
     li_local_stream *s, *next;
@@ -59,7 +60,6 @@ static registry *registry_of(li_engine *engine)
     return engine ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, registry_create, registry_free) : NULL;
 }
 
-/* Mappings of the store may have waited for what is there now. */
 void lii_wake_waiting_mappings(li_engine *engine)
 {
     lii_mappings *mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
@@ -85,7 +85,7 @@ static li_status check_count(li_engine *engine, int64_t count, li_error *err)
     return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, limit, LI_Z, "the limit of %lld is reached; raise %s to create more", (long long)most, limit);
 }
 
-/* ---- who finds sources */
+/* ---- source finders */
 
 li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder, li_error *err)
 {
@@ -98,14 +98,14 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
         return engine ? lii_no_memory(err, "a source finder") : lii_is_null(err, "engine");
     status = lii_ops_read(&f, sizeof f, finder, "li_source_finder", err);
     if (status == LI_OK && !f.find)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "find", LI_Z, "a finder needs find");
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "find", LI_Z, "li_source_finder.find must not be NULL");
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&all->lock);
     if (all->n_finders < FINDERS_MAX)
         all->finders[all->n_finders++] = f;
     else
-        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "an engine has up to %d finders of sources", FINDERS_MAX);
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "cannot add a source finder: the engine already has the maximum of %d", FINDERS_MAX);
     pthread_mutex_unlock(&all->lock);
     if (status == LI_OK)
         lii_wake_waiting_mappings(engine);
@@ -120,7 +120,7 @@ li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_
 
     if (all) {
         pthread_mutex_lock(&all->lock);
-        n = all->n_finders;            /* none is ever taken away */
+        n = all->n_finders;            /* finders are never removed */
         pthread_mutex_unlock(&all->lock);
     }
     for (i = 0; status == LI_E_NOT_FOUND && i < n; i++)
@@ -128,7 +128,7 @@ li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_
     return status;
 }
 
-/* ---- who decodes records (schema.c) */
+/* ---- the schema decoder, which mapping/schema.c calls */
 
 li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *decoder, li_error *err)
 {
@@ -141,12 +141,12 @@ li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *deco
         return engine ? lii_no_memory(err, "a schema decoder") : lii_is_null(err, "engine");
     status = lii_ops_read(&d, sizeof d, decoder, "li_schema_decoder", err);
     if (status == LI_OK && !d.decode)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "decode", LI_Z, "a decoder needs decode");
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "decode", LI_Z, "li_schema_decoder.decode must not be NULL");
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&all->lock);
     if (atomic_load(&all->has_decoder)) {
-        status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, NULL, 0, "the engine has a decoder already");
+        status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, NULL, 0, "the engine already has a schema decoder");
     } else {
         all->decoder = d;
         atomic_store(&all->has_decoder, 1);
@@ -162,7 +162,7 @@ const li_schema_decoder *li_schema_decoder_get(li_engine *engine)
     return all && atomic_load(&all->has_decoder) ? &all->decoder : NULL;
 }
 
-/* ---- streams and logs */
+/* ---- streams and topics */
 
 static li_local_stream *find_stream_locked(const registry *all, li_slice name)
 {
@@ -202,8 +202,8 @@ li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
     return s;
 }
 
-/* ---- lives of streams: records end with the engine, and places in checkpoints do not. The store counts how often a stream was made, and sequence
- * numbers begin with that: those of a new life are above all of the lives before. */
+/* ---- generations: checkpoints can outlive the records of a stream. The store therefore counts how often each stream was created, and
+ * that count forms the high bits of its sequence numbers. New records then always come after the old checkpoints. */
 
 enum { GENERATION_SHIFT = 40 };
 
@@ -237,7 +237,7 @@ static li_status begin_generation(li_local_stream *s, li_error *err)
     li_status status = lii_store_get(s->engine, LII_S("stream"), lii_slice(s->name, LI_Z), read_generation, &l);
 
     if (status != LI_OK && status != LI_E_NOT_FOUND)
-        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "the store does not give its streams: %s", li_strerror(status));
+        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot read stream %s from the store: %s", s->name, li_strerror(status));
     memset(&change, 0, sizeof change);
     change.table = LII_S("stream");
     change.key = lii_slice(s->name, LI_Z);
@@ -271,7 +271,7 @@ li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_e
     if (stream && (there || status == LI_OK))
         *stream = there ? there : s;
     if (there)
-        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, s->name, LI_Z, "there is a local stream %s already", s->name);
+        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, s->name, LI_Z, "a local stream or topic named %s already exists", s->name);
     if (status != LI_OK) {
         lii_stream_release(s);
         return status;
@@ -294,7 +294,7 @@ size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li
     if (!all || !each)
         return 0;
     pthread_mutex_lock(&all->lock);
-    s = all->streams;                  /* new ones come before it, and none goes before the engine does */
+    s = all->streams;                  /* new streams are prepended, and none is removed before the engine is freed */
     pthread_mutex_unlock(&all->lock);
     for (; s; s = s->next, n++) {
         memset(&info, 0, sizeof info);

@@ -1,4 +1,5 @@
-/* stream.c - local streams: records are put, shards are split and merged, what is old is trimmed. */
+/* stream.c - creates local streams, appends and trims their records, and splits and merges their shards. Programs and the admin API call
+ * the li_local_stream functions. topic.c uses the same code for Kafka topics. */
 #include "mapping/local/stream.h"
 
 #include <stdio.h>
@@ -10,7 +11,7 @@ enum { KEY_MAX = 256, NAME_MAX = 128 };
 
 static const li_local_stream_options defaults = LI_LOCAL_STREAM_OPTIONS_INIT;
 
-/* ---- one stream */
+/* ---- creating and freeing */
 
 const char *li_local_stream_get_arn(const li_local_stream *s)
 {
@@ -54,7 +55,7 @@ void lii_stream_release(li_local_stream *s)
     lii_free(s->allocator, s);
 }
 
-/* LI_E_NOMEM: it is not there. */
+/* Append an open shard. After LI_E_NOMEM, the stream is unchanged. */
 li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other)
 {
     lii_shard *shard = &s->shards[s->n_shards];
@@ -85,10 +86,10 @@ static li_status check(const li_local_stream_options *o, li_error *err)
             break;
     if (o->name.len == 0 || o->name.len > NAME_MAX || i < o->name.len)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
-                        "the name of a stream is 1 to 128 of [a-zA-Z0-9_.-], not \"%.*s\"", LII_TEXT(o->name));
+                        "a stream's name must be 1 to 128 of [a-zA-Z0-9_.-], but is \"%.*s\"", LII_TEXT(o->name));
     if (o->n_shards > LII_SHARDS_MAX || o->retention_ms == 0 || o->max_bytes == 0)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "n_shards", LI_Z,
-                        "a stream has up to 1000 shards, and retention_ms and max_bytes above 0");
+                        "n_shards must be at most 1000, and retention_ms and max_bytes must be at least 1");
     return LI_OK;
 }
 
@@ -289,7 +290,7 @@ size_t lii_stream_unread_locked(const li_local_stream *s, const lii_shard *shard
     return shard->n - lii_shard_find(shard, finished_locked(s, shard));
 }
 
-/* Delete the oldest finished records until so many more bytes fit. */
+/* Delete the oldest finished records until a record of this size fits. */
 static li_status free_capacity_locked(li_local_stream *s, size_t bytes)
 {
     uint64_t max_bytes = s->setting ? (uint64_t)atomic_load_explicit(s->setting, memory_order_relaxed) : s->max_bytes;
@@ -387,7 +388,7 @@ static lii_shard *find_open_shard(const li_local_stream *s, uint32_t shard)
     return shard < s->n_shards && !s->shards[shard].is_closed ? &s->shards[shard] : NULL;
 }
 
-/* Store the shards from number n_old on, or take them back. */
+/* Store the shards from number n_old on, or remove them again after an error. */
 static li_status commit_shards_locked(li_local_stream *s, size_t n_old, li_status status)
 {
     if (status == LI_OK)

@@ -1,8 +1,8 @@
-/* stream.h - local streams: what stream.c keeps, and stream_source.c reads of it for mappings.
+/* stream.h - local Kinesis streams and Kafka topics, which share one structure. A topic is a stream whose shards are its partitions.
+ * stream.c holds the records, stream_source.c and topic.c let mappings read them, stream_store.c stores them, and registry.c finds them.
  *
- * A stream has shards, and a shard its records in order. A record is one block of memory with its bytes and the JSON that a function
- * gets of it; it lives until it is trimmed and nobody holds it. The stream's lock is held for moves of pointers and writes to the store, and taken before the
- * registry's, when sources are told that there is more. */
+ * A record is one block of memory with its key, its data and its JSON for events. It lives until it is trimmed and no fetch holds it.
+ * A stream's lock is held during writes to the store. It is taken before the lock of the mappings, to notify them of new records. */
 #ifndef LII_MAPPING_LOCAL_STREAM_H
 #define LII_MAPPING_LOCAL_STREAM_H
 
@@ -13,13 +13,13 @@ enum { LII_SHARDS_MAX = 1000, LII_STREAM_DATA_MAX = 10485760 };
 typedef struct lii_stream_record {
     atomic_uint refs;
     uint32_t key_len;
-    uint32_t shard;                    /* its number */
+    uint32_t shard;                    /* the number of its shard */
     uint32_t reserved;
-    uint64_t sequence;                 /* of a log: its offset + 1 */
+    uint64_t sequence;                 /* in a topic: its offset + 1 */
     uint64_t arrival_ms;
     size_t data_len, json_len;
-    size_t data_at, data_end;          /* in the JSON: the members that have the data, with the comma before them */
-    size_t kinesis_end;                /* and the brace that closes "kinesis" */
+    size_t data_at, data_end;          /* the range of the JSON with the data members and the comma before them */
+    size_t kinesis_end;                /* the offset of the brace that closes "kinesis" */
     char sequence_text[24];
     char bytes[];                      /* key, data, JSON */
 } lii_stream_record;
@@ -27,44 +27,44 @@ typedef struct lii_stream_record {
 typedef struct lii_shard {
     char *id;
     const char *parents[2];            /* NULL: none */
-    uint32_t low, high;                /* hashes of keys, both included */
+    uint32_t low, high;                /* its range of hash keys, inclusive */
     int32_t is_closed;
-    int32_t is_revoked;                   /* of a log: another consumer has it */
-    uint64_t sequence;                 /* of a log: its last one */
+    int32_t is_revoked;                   /* in a topic: the partition is assigned to another consumer */
+    uint64_t sequence;                 /* in a topic: the sequence of its last record */
     uint64_t finished;                 /* the last record that any mapping has finished or skipped */
-    lii_stream_record **records;       /* n of them, from first on */
+    lii_stream_record **records;       /* n records, beginning at index first */
     size_t first, n, cap;
 } lii_shard;
 
 typedef struct lii_reader_position {
-    uint64_t after;                    /* the last record that was given */
+    uint64_t after;                    /* the last record that was fetched */
     uint64_t finished;                 /* the mapping does not need this record and earlier ones again */
-    int32_t is_start_reported;                   /* where the lane begins */
+    int32_t is_start_reported;                   /* a fetch has reported the starting position */
     int32_t is_started;
 } lii_reader_position;
 
-/* Of a log: how far a mapping has finished each partition, though it may be read by another source now. The stream's lock guards it. */
+/* The offsets that a mapping has committed in a topic. They outlive its reader, which an update replaces. The stream's lock guards them. */
 typedef struct lii_consumer_group {
     struct lii_consumer_group *next;
     uint32_t n_readers, reserved;
     char name[40];
-    uint64_t committed[];              /* by partition; UINT64_MAX: never */
+    uint64_t committed[];              /* by partition; UINT64_MAX: none yet */
 } lii_consumer_group;
 
-/* One a mapping. The stream's lock guards it. */
+/* The event source through which one mapping reads a stream or topic. The stream's lock guards it. */
 typedef struct lii_stream_reader {
     struct lii_stream_reader *next;
     li_local_stream *stream;
     const li_source_host *host;
-    lii_consumer_group *group;              /* NULL: of a stream */
+    lii_consumer_group *group;              /* NULL unless it reads a topic */
     char consumer[200];                /* "/consumer/NAME:TIME" of the mapping's ARN; or "" */
-    lii_reader_position *positions;            /* n_positions of them, by the numbers of shards */
+    lii_reader_position *positions;    /* by shard number */
     size_t n_positions;
 } lii_stream_reader;
 
-/* What differs between streams and logs. */
+/* What differs between streams and topics. */
 typedef struct lii_stream_kind {
-    const char *arn;                   /* between account and name */
+    const char *arn;                   /* the part of the ARN between the account and the name */
     const char *service;
     void (*write)(const li_local_stream *stream, const lii_shard *shard, lii_stream_record *record, li_slice key, li_slice data, lii_buf *out);
     const li_source_ops *ops;
@@ -78,43 +78,43 @@ struct li_local_stream {
     const lii_stream_kind *kind;
     const li_allocator *allocator;
     li_engine *engine;
-    atomic_uint refs;                  /* the registry's, and one a source */
+    atomic_uint refs;                  /* one for the registry, and one for each reader */
     uint32_t reserved;
     uint64_t retention_ms, max_bytes;
     const atomic_llong *setting;       /* limits.local_stream_bytes, which replaces the default of max_bytes; NULL: it does not */
     char arn[400];
-    const char *name;                  /* in arn */
+    const char *name;                  /* points into arn */
     char table[144];                   /* of its rows in the store; "": it is in memory only */
-    char end[900];                     /* of a stream: with what all of its records close */
-    pthread_mutex_t lock;              /* for all below */
-    uint64_t sequence;                 /* the last one */
+    char end[900];                     /* in a stream: the JSON with which each record ends */
+    pthread_mutex_t lock;              /* guards the members below */
+    uint64_t sequence;                 /* in a stream: the sequence of its last record */
     size_t bytes;
     lii_buf trimmed;                   /* keys of the rows that are still to be removed */
-    lii_shard *shards;                 /* room for LII_SHARDS_MAX: they stay where they are */
+    lii_shard *shards;                 /* has capacity for LII_SHARDS_MAX, so shards never move */
     size_t n_shards;
     lii_stream_reader *readers;
     lii_consumer_group *groups;             /* the newest first */
 };
 
-size_t lii_write_digits(uint64_t number, char out[24]);     /* ends in NUL; how many */
+size_t lii_write_digits(uint64_t number, char out[24]);     /* NUL-terminated; returns the length */
 void lii_stream_release(li_local_stream *stream);
 void lii_stream_record_release(const li_local_stream *stream, lii_stream_record *record);
-void lii_stream_trim_locked(li_local_stream *stream);       /* what is too old */
+void lii_stream_trim_locked(li_local_stream *stream);       /* delete the expired records */
 size_t lii_stream_unread_locked(const li_local_stream *stream, const lii_shard *shard);    /* records that a mapping may still need */
 li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn);     /* NULL: there is none */
-size_t lii_shard_find(const lii_shard *shard, uint64_t sequence);   /* index of the first record behind it; n: there is none */
+size_t lii_shard_find(const lii_shard *shard, uint64_t sequence);   /* the index of the first later record, or n */
 
 li_status lii_stream_create(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream,
                           li_error *err);
-li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put); /* locked */
+li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put); /* lock held */
 lii_shard *lii_stream_shard_of(const li_local_stream *stream, li_slice key);
 
 li_status lii_stream_open_shard(li_local_stream *stream, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other);
 void lii_stream_drop_shards(li_local_stream *stream);
 li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms);
 
-/* ---- stream_store.c: with the stream's lock. These do nothing for a stream that is in memory only */
-li_status lii_stream_store_open(li_local_stream *stream, li_error *err);    /* of a new stream: read its shards and records */
+/* ---- stream_store.c: call these with the stream's lock held. They do nothing for a stream that is in memory only */
+li_status lii_stream_store_open(li_local_stream *stream, li_error *err);    /* read the shards and records of a new stream */
 li_status lii_stream_store_shards(const li_local_stream *stream);
 li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record, li_slice key, li_slice data);
 void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
@@ -124,14 +124,14 @@ li_status lii_topic_store_start(const lii_stream_reader *reader, const lii_shard
 
 /* ---- registry.c */
 void lii_wake_waiting_mappings(li_engine *engine);       /* stored mappings may be waiting for a source that exists now */
-uint32_t lii_stream_last_shards(li_engine *engine, li_slice name);  /* how many it was made with last; 1: never */
-/* The stream is the registry's from here on, or freed. */
+uint32_t lii_stream_last_shards(li_engine *engine, li_slice name);  /* the shard count at its last creation, or 1 */
+/* The registry takes ownership of the stream, and frees it after an error. */
 li_status lii_stream_register(li_local_stream *stream, li_local_stream **there, li_error *err);
 
-/* ---- stream_source.c: methods of both kinds */
+/* ---- stream_source.c: the li_source_ops methods that streams and topics share */
 li_status lii_stream_source_new(li_local_stream *stream, const char *consumer, li_source *source);
 void lii_stream_notify_locked(li_local_stream *stream, int32_t event);        /* LI_SOURCE_READY or LI_SOURCE_LANES */
-lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *name);    /* topic.c: locked; NULL: no memory */
+lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *name);    /* lock held; NULL: out of memory */
 li_status lii_reader_open(void *self, const li_source_host *host, li_error *err);
 void lii_reader_finished(lii_stream_reader *reader, const li_source_lane *lane, li_slice position);   /* its checkpoint has advanced */
 void lii_reader_close(void *self);

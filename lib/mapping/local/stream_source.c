@@ -1,4 +1,5 @@
-/* stream_source.c - a local stream as event source, with the event shape of Kinesis (ESM-100..109, 223). */
+/* stream_source.c - the event source through which a mapping reads a local stream, and the Kinesis event that it produces
+ * (ESM-100..109, 223). The poller calls it through li_source_ops. topic.c shares the methods that list, start and fetch shards. */
 #include "mapping/local/stream.h"
 
 #include <stdio.h>
@@ -26,7 +27,7 @@ li_status lii_reader_open(void *self, const li_source_host *host, li_error *err)
     r->group = r->stream->kind->is_topic ? lii_topic_join_group(r->stream, host->uuid) : NULL;
     if (r->stream->kind->is_topic && !r->group) {
         pthread_mutex_unlock(&r->stream->lock);
-        return lii_no_memory(err, "a group of readers");
+        return lii_no_memory(err, "a consumer group");
     }
     r->host = host;
     r->next = r->stream->readers;
@@ -59,7 +60,7 @@ void lii_reader_free(void *self)
     lii_free(allocator, r);
 }
 
-/* ---- lanes */
+/* ---- shards and starting positions */
 
 li_status lii_reader_list_shards(void *self, li_source_lane *lanes, size_t max, size_t *n)
 {
@@ -84,7 +85,7 @@ li_status lii_reader_list_shards(void *self, li_source_lane *lanes, size_t max, 
     return LI_OK;
 }
 
-/* Shards stand in the order of their numbers. */
+/* The ID of a shard or partition ends in its index. */
 lii_shard *lii_reader_shard(const li_local_stream *s, const li_source_lane *lane)
 {
     const char *number = lane->id.ptr + lane->id.len;
@@ -155,7 +156,7 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     last = s->kind->is_topic ? shard->sequence : s->sequence;
     if (from->kind == LI_POSITION_STORED) {
         after = sequence_of(s, from->stored);
-        after = after > last ? 0 : after;              /* of another life, whose records are gone: what is there is new */
+        after = after > last ? 0 : after;              /* the checkpoint is of an earlier stream of this name */
     } else if (from->kind == LI_POSITION_LATEST) {
         after = last;
     } else if (from->kind == LI_POSITION_TIME) {
@@ -166,7 +167,7 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
         status = lii_topic_store_start(r, shard, after);
     if (status == LI_OK) {
         if (from->kind != LI_POSITION_STORED && r->group && r->group->committed[shard - s->shards] != UINT64_MAX)
-            after = r->group->committed[shard - s->shards];                 /* its own place wins (ESM-143) */
+            after = r->group->committed[shard - s->shards];                 /* a committed offset takes precedence (ESM-143) */
         r->positions[shard - s->shards].after = after;
         r->positions[shard - s->shards].is_start_reported = 0;
         r->positions[shard - s->shards].is_started = 1;
@@ -232,7 +233,7 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     fetch->is_end = fetch->max > 0 && shard->is_closed && i == shard->n;
     fetch->seen_ms = i < shard->n ? shard->records[shard->first + i]->arrival_ms : li_engine_now_ms(s->engine);
     fetch->behind_ms = i < shard->n ? li_engine_now_ms(s->engine) - shard->records[shard->first + i]->arrival_ms : 0;
-    if (fetch->n == 0 && !at->is_start_reported && !s->kind->is_topic)  /* before there is a record to say so (ESM-352) */
+    if (fetch->n == 0 && !at->is_start_reported && !s->kind->is_topic)  /* a checkpoint before the first record (ESM-352) */
         fetch->position = lii_slice(fetch->internal, LI_Z);
     if (fetch->is_end) {
         lii_free(s->allocator, fetch->internal);
@@ -276,7 +277,7 @@ static size_t reader_encoded_size(void *self, const li_item *item)
     return record_of(item)->json_len + 1 + strlen(((const lii_stream_reader *)self)->consumer);
 }
 
-/* A record from a place in its JSON on. It ends with the stream's ARN, which is that of the consumer for who reads by one (ESM-100). */
+/* Write a record's JSON from an offset on. It ends with the stream's ARN, or with the consumer's for enhanced fan-out (ESM-100). */
 static li_status write_rest(const lii_stream_reader *r, const lii_stream_record *record, size_t from, const li_writer *out)
 {
     static const char close[] = "\"}";
@@ -302,7 +303,7 @@ static li_status reader_encode(void *self, const li_item *const *items, size_t n
     return status == LI_OK ? out->write(out->self, "]}", 2) : status;
 }
 
-/* The members of "kinesis" without the data, and those of the record beside it, in one object (ESM-223). */
+/* Filters see one object with the members of "kinesis", except for the data, and the other members of the record (ESM-223). */
 static li_status reader_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
 {
     static const char open[] = "{\"kinesis\":";
@@ -322,7 +323,7 @@ static li_status reader_describe(void *self, const li_source_lane *lane, const l
     char first[LII_TIME_SIZE], last[LII_TIME_SIZE], text[1600];
     int len;
 
-    if (n == 0) {                          /* of the last call of a tumbling window */
+    if (n == 0) {                          /* the final invocation of a tumbling window */
         len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s%s\"", (int)lane->id.len, lane->id.ptr, r->stream->arn,
                        r->consumer);
         return out->write(out->self, text, (size_t)len);
@@ -338,7 +339,7 @@ static li_status reader_describe(void *self, const li_source_lane *lane, const l
     return out->write(out->self, text, (size_t)len);
 }
 
-/* Nothing of a stream is settled: its readers keep their places. */
+/* The records of a stream are not settled one by one. Mappings keep checkpoints instead. */
 li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
@@ -373,7 +374,7 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .traits = &traits,
                                    .describe = reader_describe };
 
-/* ---- the record of Kinesis */
+/* ---- the JSON of a Kinesis record */
 
 static void add(lii_buf *out, const char *text)
 {

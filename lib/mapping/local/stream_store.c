@@ -1,8 +1,9 @@
 /* stream_store.c - local streams and Kafka topics in the engine's store, if the setting local_sources.store is 1.
+ * stream.c, topic.c and registry.c call it.
  *
  * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence number. Rows are
- * written under the stream's lock, before anybody sees the change. The rows of trimmed records are removed with the next write.
- * The offsets that mappings commit are rows of the table "checkpoint", which source/store.c removes with their mapping. */
+ * written under the stream's lock, before the change becomes visible. The rows of trimmed records are removed with the next write.
+ * The offsets that mappings commit are rows of the table "checkpoint", which mapping/store.c removes with their mapping. */
 #include <stdio.h>
 
 #include "base/log.h"
@@ -21,7 +22,7 @@ static void key_of(const lii_stream_record *r, char key[KEY_SIZE])
 
 /* ---- writing */
 
-/* 0 for none, else its number plus one. */
+/* The parent shard's number plus one, or 0 if there is none. */
 static uint64_t parent_number(const li_local_stream *s, const char *id)
 {
     size_t i = 0;

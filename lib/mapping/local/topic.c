@@ -1,5 +1,6 @@
-/* topic.c - local logs: streams of a fixed number of partitions, with offsets, as Kafka has them. Whoever reads one commits how far he has
- * come, and partitions can be taken away from him (ESM-140..145, 185, 358). */
+/* topic.c - local Kafka topics, which the public API calls logs (li_local_log_*). A topic is a stream with a fixed number of partitions.
+ * Its mappings get Amazon MSK events and commit offsets, and partitions can be revoked from them (ESM-140..145, 185, 358). Programs and
+ * the admin API put records, and the poller reads them through li_source_ops. */
 #include "mapping/local/stream.h"
 
 #include <stdio.h>
@@ -12,7 +13,7 @@
 
 enum { ENVELOPE = 400, GROUPS_KEPT = 100, ARN_MAX = 520 };
 
-/* ---- records: a NULL key or value is a null, an empty one "" (ESM-140) */
+/* ---- records: a NULL key or value becomes null, and an empty one becomes "" (ESM-140) */
 
 static void member_bytes(lii_json_writer *w, const char *name, li_slice bytes)
 {
@@ -60,7 +61,7 @@ static size_t topic_encoded_size(void *self, const li_item *item)
     return record_of(item)->json_len + 1;
 }
 
-/* The one that the mapping names; a topic's own ARN is of the local cluster. */
+/* The ARN of the cluster that the mapping names, or of the local cluster if the mapping has the topic's own ARN. */
 static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MAX])
 {
     const li_engine *engine = r->stream->engine;
@@ -74,7 +75,7 @@ static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MAX])
     return arn;
 }
 
-/* Records of a partition stand together. The event without records has the longest name there can be: sizes are never too small. */
+/* Records are grouped by partition. The empty event has the longest partition number, so that sizes computed from it are upper bounds. */
 static li_status topic_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
 {
     const li_local_stream *s = ((const lii_stream_reader *)self)->stream;
@@ -146,7 +147,7 @@ static li_status topic_describe(void *self, const li_source_lane *lane, const li
     return status;
 }
 
-/* Groups of mappings that are gone are forgotten when there are many. */
+/* Free the consumer groups without a reader, except for those among the newest GROUPS_KEPT. */
 static void forget_groups(li_local_stream *topic)
 {
     lii_consumer_group **link = &topic->groups, *g;
@@ -225,7 +226,7 @@ static const li_source_ops ops = { .size = sizeof ops,
 
 const lii_stream_kind lii_kind_topic = { "topic/" CLUSTER "/", "kafka", write_record, &ops, 1, 0 };
 
-/* ---- for programs */
+/* ---- the public functions */
 
 li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **topic, li_error *err)
 {
