@@ -19,23 +19,23 @@ typedef struct text {
     char state[4 * NUMBER];      /* the receive count, the time of the first receive, the time of writing, and visible_ms */
 } text;
 
-static void put_number(char **at, uint64_t number)
+/* Written out, so that compilers make one store or load of these two. */
+static void put_number(char **at, uint64_t n)
 {
-    int i;
+    const unsigned char bytes[NUMBER] = { (unsigned char)n,         (unsigned char)(n >> 8),  (unsigned char)(n >> 16), (unsigned char)(n >> 24),
+                                          (unsigned char)(n >> 32), (unsigned char)(n >> 40), (unsigned char)(n >> 48), (unsigned char)(n >> 56) };
 
-    for (i = 0; i < NUMBER; i++, number >>= 8)
-        *(*at)++ = (char)number;
+    memcpy(*at, bytes, NUMBER);
+    *at += NUMBER;
 }
 
 static uint64_t get_number(const char **at)
 {
-    uint64_t number = 0;
-    int i;
+    const unsigned char *p = (const unsigned char *)*at;
 
-    for (i = NUMBER; i-- > 0;)
-        number = number << 8 | (unsigned char)(*at)[i];
     *at += NUMBER;
-    return number;
+    return p[0] | (uint64_t)p[1] << 8 | (uint64_t)p[2] << 16 | (uint64_t)p[3] << 24 | (uint64_t)p[4] << 32 | (uint64_t)p[5] << 40 |
+           (uint64_t)p[6] << 48 | (uint64_t)p[7] << 56;
 }
 
 /* ---- a message */
@@ -110,9 +110,12 @@ lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice bo
     put_number(&at, host->now_ms(host->owner));
     put_text(&at, body);
     for (is_system = 0; is_system < 2; is_system++)      /* system attributes come last */
-        for (i = 0; i < 3 * n; i++)
-            if (lii_slice_is(lii_measured(attributes[i / 3].type), LI_ATTRIBUTE_SYSTEM) == is_system)
-                put_text(&at, lii_measured(texts[i]));
+        for (i = 0; i < n; i++)
+            if (lii_slice_is(lii_measured(attributes[i].type), LI_ATTRIBUTE_SYSTEM) == is_system) {
+                put_text(&at, lii_measured(attributes[i].name));
+                put_text(&at, lii_measured(attributes[i].type));
+                put_text(&at, lii_measured(attributes[i].value));
+            }
     show(m, n);
     return m;
 }
