@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/options.h"
+#include "base/table.h"
 #include "json/scan.h"
 #include "mapping/local/stream.h"
 
@@ -15,8 +16,8 @@ enum { FINDERS_MAX = 16 };
 typedef struct registry {
     const li_allocator *allocator;
     pthread_mutex_t lock;
-    li_local_stream *streams;
-    int64_t n_streams;
+    li_local_stream *streams;          /* the newest first */
+    lii_table by_name;
     li_source_finder finders[FINDERS_MAX];
     size_t n_finders;
     li_schema_decoder decoder;         /* does not change once has_decoder is set */
@@ -31,6 +32,7 @@ static void *registry_create(li_engine *engine)
     if (all) {
         all->allocator = allocator;
         pthread_mutex_init(&all->lock, NULL);
+        lii_table_init(&all->by_name, allocator);
     }
     return all;
 }
@@ -50,6 +52,7 @@ static void registry_free(void *self)
             all->finders[all->n_finders].free(all->finders[all->n_finders].user);
     if (all->decoder.free)
         all->decoder.free(all->decoder.user);
+    lii_table_fini(&all->by_name);
     pthread_mutex_destroy(&all->lock);
     lii_free(all->allocator, all);
 }
@@ -164,15 +167,6 @@ const li_schema_decoder *li_schema_decoder_get(li_engine *engine)
 
 /* ---- streams and topics */
 
-static li_local_stream *find_stream_locked(const registry *all, li_slice name)
-{
-    li_local_stream *s = all->streams;
-
-    while (s && !lii_slice_is(name, s->name))
-        s = s->next;
-    return s;
-}
-
 li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_len, li_local_stream **stream)
 {
     registry *all = registry_of(engine);
@@ -180,7 +174,7 @@ li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_l
 
     if (all) {
         pthread_mutex_lock(&all->lock);
-        found = find_stream_locked(all, lii_slice(name, name_len));
+        found = lii_table_get(&all->by_name, name, lii_len(name, name_len));
         pthread_mutex_unlock(&all->lock);
     }
     if (found && stream)
@@ -190,16 +184,10 @@ li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_l
 
 li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
 {
-    registry *all = registry_of(engine);
-    li_local_stream *s = NULL;
+    const char *slash = strrchr(arn, '/');
+    li_local_stream *s;
 
-    if (!all)
-        return NULL;
-    pthread_mutex_lock(&all->lock);
-    for (s = all->streams; s && strcmp(s->arn, arn) != 0;)
-        s = s->next;
-    pthread_mutex_unlock(&all->lock);
-    return s;
+    return slash && li_local_stream_get(engine, slash + 1, LI_Z, &s) == LI_OK && strcmp(s->arn, arn) == 0 ? s : NULL;
 }
 
 /* ---- generations: checkpoints can outlive the records of a stream. The store therefore counts how often each stream was created, and
@@ -255,14 +243,16 @@ li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_e
 
     if (all) {
         pthread_mutex_lock(&all->lock);
-        there = find_stream_locked(all, lii_slice(s->name, LI_Z));
-        status = there ? LI_E_CONFLICT : check_count(s->engine, all->n_streams, err);
+        there = lii_table_get(&all->by_name, s->name, strlen(s->name));
+        status = there ? LI_E_CONFLICT : check_count(s->engine, (int64_t)all->by_name.count, err);
+        if (status == LI_OK && lii_table_reserve(&all->by_name, 1) != LI_OK)
+            status = lii_no_memory(err, "a local stream");
         if (status == LI_OK)
             status = begin_generation(s, err);
         if (status == LI_OK)
             status = lii_stream_store_open(s, err);
         if (status == LI_OK) {
-            all->n_streams++;
+            lii_table_put(&all->by_name, s->name, strlen(s->name), s, NULL);
             s->next = all->streams;
             all->streams = s;
         }
