@@ -18,4 +18,12 @@ with database("-c", "fsync=off") as db, tempfile.TemporaryDirectory() as folder:
                 ok(host.call("PUT", "/_lambdainvoke/" + path, {}))
             warned = re.findall(r"(\S+) is in the memory of this process only", host.read_log())
             assert warned == ([] if data else ["b", "c"]), host.read_log()
+    sent = []
+    for _ in range(2):                                                 # the next server inherits a FIFO queue's messages and deduplication IDs
+        with server("--queue", db.uri()) as host:
+            for body in "ab":
+                sent.append(ok(host.call("POST", "/_lambdainvoke/queues/a.fifo/messages",
+                                         {"MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": body})))
+            assert [message["Body"] for message in host.messages("a.fifo")] == ["a", "b"]
+    assert sent[:2] == sent[2:], sent
 print("an event that was cut off four times still runs")

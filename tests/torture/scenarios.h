@@ -599,7 +599,7 @@ static void ordered(run *r)
     for (i = 0; i < 5; i++) {
         TRY(r, li_local_stream_put(orders, "k", 1, "x", 1, NULL));
         TRY(r, li_local_log_put(clicks, (uint32_t)i % 2, "k", 1, "x", 1, NULL));
-        TRY(r, li_local_fifo_send(steps, "g", 1, NULL, 0, "x", 1));
+        TRY(r, li_local_fifo_send(steps, &"gh"[i % 2], 1, &"01234"[i], 1, "x", 1));
     }
     TRY(r, li_local_stream_split(orders, 0));
     pass(r, 300);

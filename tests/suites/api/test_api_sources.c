@@ -120,6 +120,7 @@ START_TEST(test_esm_361_a_log_and_a_fifo_queue_appear_when_they_are_first_used)
     check_contains(events, "\"messageAttributes\":{\"a\":{\"stringValue\":\"1\",");
     ASK("GET", QUEUES "/in.fifo/messages", NULL, 200, "{\"Messages\":[]}");
     ASK("PUT", QUEUES "/in.fifo", "{\"VisibilityTimeout\":77}", 409, "exists, with a VisibilityTimeout of");
+    ASK("PUT", QUEUES "/in.fifo", "{\"ContentBasedDeduplication\":true}", 409, "exists, with ContentBasedDeduplication false");
     ASK("GET", QUEUES "/other.fifo/messages", NULL, 404, "no local queue other.fifo");
 }
 END_TEST
