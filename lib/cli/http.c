@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/buf.h"
+#include "base/percent.h"
 #include "cli.h"
 #include "json/scan.h"
 
@@ -264,18 +265,6 @@ void cli_http_message(const cli_reply *reply, char *text, size_t size)
     add_signature_advice(reply, text, size);
 }
 
-static void escape(lii_buf *out, const char *word)
-{
-    for (; *word; word++) {
-        unsigned char c = (unsigned char)*word;
-
-        if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strchr("-_.~", c))
-            lii_buf_add_byte(out, *word);
-        else
-            lii_buf_addf(out, "%%%02X", c);
-    }
-}
-
 char *cli_path(const char *command, const char *piece, ...)
 {
     int is_word = 0;
@@ -286,7 +275,7 @@ char *cli_path(const char *command, const char *piece, ...)
     va_start(args, piece);
     for (; piece; piece = va_arg(args, const char *), is_word = !is_word)
         if (is_word)
-            escape(&path, piece);
+            lii_percent_encode(&path, (li_slice){ piece, strlen(piece) }, "-_.~");
         else
             lii_buf_add_z(&path, piece);
     va_end(args);

@@ -4,6 +4,7 @@
 
 #include <lambdainvoke/durable.h>
 
+#include "base/base64.h"
 #include "cli/cli.h"
 #include "cli/http.h"
 #include "json/scan.h"
@@ -61,34 +62,12 @@ static char *read_payload(const request *r, size_t *len)
     return plain;
 }
 
-static size_t decode_base64(char *text)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    unsigned bits = 0, have = 0;
-    size_t n = 0;
-    char *p;
-
-    for (p = text; *p && *p != '='; p++) {
-        const char *digit = strchr(digits, *p);
-
-        if (!digit)
-            continue;
-        bits = bits << 6 | (unsigned)(digit - digits);
-        have += 6;
-        if (have >= 8) {
-            have -= 8;
-            text[n++] = (char)(bits >> have & 0xFF);
-        }
-    }
-    return n;
-}
-
 static int show(const request *r, cli_reply *reply)
 {
     char error[64], log[8192], message[400], execution[LI_DURABLE_ARN_SIZE];
 
     if (r->log && cli_http_header(reply, "X-Amz-Log-Result", log, sizeof log))
-        fwrite(log, 1, decode_base64(log), stderr);
+        fwrite(log, 1, lii_base64_read_lenient(log, strlen(log)), stderr);
     fwrite(reply->body, 1, reply->body_len, stdout);
     if (reply->body_len > 0 && reply->body[reply->body_len - 1] != '\n')
         putchar('\n');

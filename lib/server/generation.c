@@ -204,7 +204,7 @@ static li_status make_engine(server *s, generation *g, li_error *err)
     options.account = li_z(s->context.options.account);
     options.region = li_z(s->context.options.region);
     options.logger = log_of_engine();
-    options.codec = codec_of_events();
+    options.codec = li_codec_builtin();
     status = open_data(s, &options, err);
     g->store = options.store;
     if (status == LI_OK)

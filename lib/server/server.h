@@ -60,7 +60,4 @@ void stop_begin(server *s, int signal_number);
 int stop_advance(server *s, uint64_t elapsed_ms);        /* in each iteration of the loop; 1: leave the loop */
 int stop_engines(server *s, uint64_t left_ms);           /* logs what is cut off or lost; 0: work is still running */
 
-/* ---- codec.c */
-const li_codec *codec_of_events(void);
-
 #endif

@@ -13,9 +13,10 @@ SERVER_PARTS := $(filter sqlite postgres aws kafka amqp activemq mongo,$(PARTS_M
 HAVE_TLS := $(call have,gnutls)
 $(call objects,$(HOST_SRC)): MORE_CPPFLAGS := $(call pkg,cflags,libmicrohttpd gnutls) $(if $(HAVE_TLS),-DSERVER_TLS=1) '-DSERVER_PARTS=$(foreach p,$(SERVER_PARTS),"$(p)"$(comma))'
 # With musl, the stack size of the program is also the default of its threads, including those of libmicrohttpd.
-$(O)/lambdainvoked: $(call objects,$(HOST_SRC)) $(CORE_SO) $(PARTS_SO)
+$(O)/lambdainvoked: $(call objects,$(HOST_SRC)) $(O)/low.a $(CORE_SO) $(PARTS_SO)
 	$(call say,LD,$@)
-	$(Q)$(LINK) $(RPATH) -Wl,-z,stack-size=8388608 -o $@ $(filter %.o,$^) $(filter-out $(foreach p,$(SERVER_PARTS),%-$(p).so),$(ALL_SO)) $(call pkg,libs,libmicrohttpd gnutls) $(CJSON_LIBS) $(if $(HAVE_WSLAY),-lwslay $(call pkg,libs,nettle)) -ldl
+	$(Q)$(LINK) $(RPATH) -Wl,-z,stack-size=8388608 -o $@ $(filter %.o,$^) $(filter-out $(foreach p,$(SERVER_PARTS),%-$(p).so),$(ALL_SO)) \
+	    $(O)/low.a $(call pkg,libs,libmicrohttpd gnutls) $(CJSON_LIBS) $(if $(HAVE_WSLAY),-lwslay $(call pkg,libs,nettle)) -ldl
 
 # The web console is one HTML document, joined from the files in lib/server/console. Its Content-Security-Policy names the style and the
 # script by their hashes.

@@ -35,6 +35,7 @@ def check_invoke(cli):
     """Paths and queries with percent-encoded characters are what older versions of libcurl sign wrongly."""
     for function in ("echo", "echo:$LATEST", "arn:aws:lambda:eu-west-1:000000000000:function:echo"):
         assert cli("invoke", function, "--qualifier", "$LATEST", "--log", "--payload", '"é"') == '"é"'
+    assert b"REPORT RequestId: " in run(CLI, "invoke", "echo", "--log", env=cli.variables).stderr
     assert cli("invoke", "echo", "--type", "Event") == ""
     assert cli("invoke", "stream", "--payload", '{"pieces":["one",1,"two"]}') == "onetwo"
     large = json.dumps("x" * 5000000)

@@ -207,6 +207,22 @@ static int take_attached(server_options *o, const char *value)
     return 0;
 }
 
+/* An option that may be repeated. If it has a form, such as NAME=VALUE, its value must contain an equals sign. */
+static int take_repeated(const char **values, int *n, int most, const char *option, const char *form, const char *value)
+{
+    char text[100];
+
+    if (*n == most)
+        snprintf(text, sizeof text, "too many %s", option);
+    else if (form && !strchr(value, '='))
+        snprintf(text, sizeof text, "%s takes %s, not", option, form);
+    else {
+        values[(*n)++] = value;
+        return 0;
+    }
+    return refuse(text, *n == most ? NULL : value);
+}
+
 /* An option that has a value: 0, or the exit status. */
 static int take(server_options *o, int option, const char *value)
 {
@@ -225,23 +241,14 @@ static int take(server_options *o, int option, const char *value)
         o->port_file = value;
         return 0;
     case HANDLERS:
-        if (o->n_modules == MAX_MODULES)
-            return refuse("too many --handlers", NULL);
-        o->modules[o->n_modules++] = value;
-        return 0;
+        return take_repeated(o->modules, &o->n_modules, MAX_MODULES, "--handlers", NULL, value);
     case RUNTIME:
-        if (o->n_runtimes == MAX_RUNTIMES)
-            return refuse("too many --runtime", NULL);
-        o->runtimes[o->n_runtimes++] = value;
-        return strchr(value, '=') ? 0 : refuse("--runtime takes NAME=COMMAND, not", value);
+        return take_repeated(o->runtimes, &o->n_runtimes, MAX_RUNTIMES, "--runtime", "NAME=COMMAND", value);
     case TEMPLATE:
         o->template = value;
         return 0;
     case PARAMETER:
-        if (o->n_parameters == MAX_PARAMETERS)
-            return refuse("too many --parameter", NULL);
-        o->parameters[o->n_parameters++] = value;
-        return strchr(value, '=') ? 0 : refuse("--parameter takes NAME=VALUE, not", value);
+        return take_repeated(o->parameters, &o->n_parameters, MAX_PARAMETERS, "--parameter", "NAME=VALUE", value);
     case API_LISTEN:
         return read_listen(o->api_address, &o->first_api_port, value) == 0 ? 0 : refuse("--api-listen takes ADDRESS:PORT, not", value);
     case ENV_VARS:
@@ -251,15 +258,9 @@ static int take(server_options *o, int option, const char *value)
         o->config_env = value;
         return 0;
     case CODE:
-        if (o->n_codes == MAX_PARAMETERS)
-            return refuse("too many --code", NULL);
-        o->codes[o->n_codes++] = value;
-        return strchr(value, '=') ? 0 : refuse("--code takes ID=FOLDER, not", value);
+        return take_repeated(o->codes, &o->n_codes, MAX_PARAMETERS, "--code", "ID=FOLDER", value);
     case ENDPOINT:
-        if (o->n_endpoints == MAX_ENDPOINTS)
-            return refuse("too many --endpoint", NULL);
-        o->endpoints[o->n_endpoints++] = value;
-        return strchr(value, '=') ? 0 : refuse("--endpoint takes NAME=URI, not", value);
+        return take_repeated(o->endpoints, &o->n_endpoints, MAX_ENDPOINTS, "--endpoint", "NAME=URI", value);
     case ENDPOINT_KEYS:
         o->endpoint_keys = value;
         return 0;
@@ -281,10 +282,7 @@ static int take(server_options *o, int option, const char *value)
         o->region = value;
         return 0;
     case SET:
-        if (o->n_settings == MAX_SETTINGS)
-            return refuse("too many --set", NULL);
-        o->settings[o->n_settings++] = value;
-        return 0;
+        return take_repeated(o->settings, &o->n_settings, MAX_SETTINGS, "--set", NULL, value);
     case LOG:
         o->is_log_json = find_word(logs, value);
         return o->is_log_json >= 0 ? 0 : refuse("--log is text or json, not", value);

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
+#include "json/scan.h"
 #include "server/project/project.h"
 
 void entry_set(cJSON *entry, const char *name, const char *text)
@@ -21,32 +23,18 @@ const cJSON *entry_input(const cJSON *entry, cJSON **own)
     return *own ? *own : input;
 }
 
-/* A text at the top of a JSON object that is known to be good, if it needs no unescaping. */
+/* Copy a string member of a JSON object that is known to be valid, without parsing all of it. It is "" if there is none. */
 static void find_text(li_slice json, const char *name, char *out, size_t size)
 {
-    const char *p = json.ptr, *end = p + json.len, *begin;
-    size_t len = strlen(name);
-    int depth = 0, is_found = 0;
+    size_t len = lii_json_text(lii_json_get(lii_json_root(json.ptr, json.len), name, LI_Z), out, size - 1);
 
-    for (; p < end; p++) {
-        depth += (*p == '{' || *p == '[') - (*p == '}' || *p == ']');
-        if (*p != '"')
-            continue;
-        for (begin = ++p; *p != '"'; p++)
-            p += *p == '\\';
-        if (is_found) {
-            snprintf(out, size, "%.*s", (int)(p - begin), begin);
-            return;
-        }
-        is_found = depth == 1 && p[1] == ':' && (size_t)(p - begin) == len && memcmp(begin, name, len) == 0;
-    }
+    out[len < size ? len : size - 1] = '\0';
 }
 
 void entry_read(const cJSON *entry, const char *name, char *out, size_t size)
 {
     const cJSON *input = cJSON_GetObjectItemCaseSensitive(entry, "Input");
 
-    out[0] = '\0';
     if (cJSON_IsRaw(input))
         find_text((li_slice){ input->valuestring, strlen(input->valuestring) }, name, out, size);
     else
@@ -247,16 +235,7 @@ int make_source(work *w, cJSON *entry, const cJSON *input)
 
 /* ---- triggers */
 
-/* Its id is a sum of its key: the same trigger after a restart. */
-static void name_trigger(const char *key, char id[40])
-{
-    unsigned long long sum = 14695981039346656037u;
-
-    for (; *key; key++)
-        sum = (sum ^ (unsigned char)*key) * 1099511628211u;
-    snprintf(id, 40, "template-%016llx", sum);
-}
-
+/* The ID is a hash of the key, so the trigger is the same one after a restart. */
 int make_trigger(work *w, const char *key, cJSON *entry, const cJSON *input)
 {
     char *options = cJSON_PrintUnformatted(cJSON_GetObjectItemCaseSensitive(input, "Options")), id[40];
@@ -264,7 +243,7 @@ int make_trigger(work *w, const char *key, cJSON *entry, const cJSON *input)
     li_error err = LI_ERROR_INIT;
     li_status status;
 
-    name_trigger(key, id);
+    snprintf(id, sizeof id, "template-%016llx", (unsigned long long)lii_fnv(LII_FNV_START, (li_slice){ key, strlen(key) }));
     spec.id = li_z(id);
     spec.kind = li_z(member_text(input, "Kind"));
     spec.function = li_z(member_text(input, "FunctionName"));

@@ -3,20 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
+#include "base/crc.h"
 #include "server/project/project.h"
-
-static uint32_t crc_of(const unsigned char *text, size_t len)
-{
-    uint32_t crc = 0xffffffffu;
-    int bit;
-
-    while (len-- > 0) {
-        crc ^= *text++;
-        for (bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (crc & 1 ? 0xedb88320u : 0);
-    }
-    return ~crc;
-}
 
 static unsigned char *put(unsigned char *to, uint32_t number, int n_bytes)
 {
@@ -41,7 +30,7 @@ static unsigned char *make_zip(const char *name, const char *text, size_t *size)
 {
     size_t name_len = strlen(name), len = strlen(text), list;
     unsigned char *zip = malloc(len + 2 * name_len + 200), *to = zip;
-    uint32_t crc = crc_of((const unsigned char *)text, len);
+    uint32_t crc = lii_crc32(text, len);
 
     if (!zip)
         return NULL;
@@ -65,21 +54,13 @@ static unsigned char *make_zip(const char *name, const char *text, size_t *size)
 
 char *template_base64(const unsigned char *data, size_t len)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    char *text = malloc((len + 2) / 3 * 4 + 1), *to = text;
-    size_t i;
+    lii_buf text;
 
-    for (i = 0; text && i < len; i += 3) {
-        uint32_t bits = (uint32_t)data[i] << 16 | (i + 1 < len ? (uint32_t)data[i + 1] << 8 : 0) | (i + 2 < len ? data[i + 2] : 0);
-
-        *to++ = digits[bits >> 18];
-        *to++ = digits[bits >> 12 & 63];
-        *to++ = i + 1 < len ? digits[bits >> 6 & 63] : '=';
-        *to++ = i + 2 < len ? digits[bits & 63] : '=';
-    }
-    if (text)
-        *to = '\0';
-    return text;
+    lii_buf_init(&text, &lii_malloc_allocator);
+    lii_base64(&text, (const char *)data, len);
+    if (lii_buf_add_byte(&text, '\0') != LI_OK)
+        lii_buf_fini(&text);
+    return lii_buf_take(&text, NULL);
 }
 
 char *template_zip(const char *name, const char *text)

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/percent.h"
 #include "server/runtime/runtime.h"
 
 /* Where these bytes begin with CR, or NULL. memmem makes a table first, which costs more than a head is long. */
@@ -63,11 +64,11 @@ static int read_number(li_slice text, int base, uint64_t *number)
 
     *number = 0;
     for (i = 0; i < text.len; i++) {
-        const char *digits = "0123456789abcdef", *digit = memchr(digits, text.ptr[i] | (text.ptr[i] > '9' ? 32 : 0), (size_t)base);
+        int digit = lii_hex_digit(text.ptr[i]);
 
-        if (!digit || *number >> 48 != 0)
+        if (digit < 0 || digit >= base || *number >> 48 != 0)
             return -1;
-        *number = *number * (uint64_t)base + (uint64_t)(digit - digits);
+        *number = *number * (uint64_t)base + (uint64_t)digit;
     }
     return text.len > 0 ? 0 : -1;
 }
