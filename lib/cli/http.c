@@ -1,6 +1,6 @@
 /* http.c - sends the requests of invoke, trigger and durable to a server, with libcurl. It verifies TLS certificates and signs requests
  * according to the environment variables that the AWS CLI uses. In a build without libcurl every request fails with an explanation. */
-#include "http.h"
+#include "cli/http.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "base/percent.h"
-#include "cli.h"
+#include "cli/cli.h"
 #include "json/scan.h"
 
 /* An empty environment variable is treated as one that is not set. */

@@ -1,4 +1,5 @@
-/* generation.c - engines of the host, each with its API and the functions of the modules. */
+/* generation.c - creates and frees the engines of the server, each with its API, the functions of the modules and the resources of the
+ * template. It also has the API's callbacks, and replaces the engine after a reset or when another server changes shared settings. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -25,14 +25,14 @@ enum { SHUTDOWN_DRAINING = 1,    /* only running handlers are served */
        SHUTDOWN_WEBSOCKETS,      /* WebSockets are closed, which runs their $disconnect routes */
        SHUTDOWN_CLOSED };        /* the listener is closed */
 
-/* The command line, by the names that it has there. Texts are those of argv. */
+/* The parsed command line. Its strings point into argv. */
 typedef struct server_options {
     char address[64];
     uint16_t port;
     const char *port_file;       /* NULL: none */
     const char *modules[MAX_MODULES];
     int n_modules;
-    int handlers_in_processes;                /* 1: their handlers run in processes of their own */
+    int handlers_in_processes;   /* 1: their handlers run in processes of their own */
     int clock;                   /* CLOCK_* */
     const char *account;
     const char *region;
@@ -66,9 +66,9 @@ typedef struct server_options {
     int n_codes;
     int has_aws_credentials;     /* 1: functions get those of whoever runs the server */
     char api_address[64];        /* where its APIs are, */
-    uint16_t first_api_port;           /* from this port on; 0: any */
+    uint16_t first_api_port;     /* from this port on; 0: any */
     int dry_run;                 /* 1: what the template comes to is printed, and that is all */
-    unsigned max_processes;       /* of functions, at once */
+    unsigned max_processes;      /* of functions, at once */
     unsigned workers;
     unsigned idle;               /* seconds that a connection may be silent, */
     unsigned head_time;          /* that a head may take from its first byte, */

@@ -191,6 +191,13 @@ static char **set_log(const process_spec *of, char **variables)
     return level[0] ? set(variables, "AWS_LAMBDA_LOG_LEVEL", level) : variables;
 }
 
+static char **inherit(char **variables, const char *name)
+{
+    const char *value = getenv(name);
+
+    return value ? set(variables, name, value) : variables;
+}
+
 /* The keys open this server alone: those of whoever runs it stay with him, unless he says otherwise. */
 static char **set_keys(const process_spec *of, char **variables)
 {
@@ -202,11 +209,10 @@ static char **set_keys(const process_spec *of, char **variables)
     for (i = 0; i < sizeof names / sizeof names[0]; i++)
         if (!is_real)
             variables = set(variables, names[i], i < 2 ? KEY_OF_FUNCTIONS : credentials_of_functions());
-        else if (getenv(names[i]))
-            variables = set(variables, names[i], getenv(names[i]));
+        else
+            variables = inherit(variables, names[i]);
     for (i = 0; is_real && i < sizeof files / sizeof files[0]; i++)
-        if (getenv(files[i]))
-            variables = set(variables, files[i], getenv(files[i]));
+        variables = inherit(variables, files[i]);
     return variables;
 }
 
