@@ -98,13 +98,3 @@ void lii_reply_empty(lii_request *request, int32_t status)
 {
     lii_reply_raw(request, status, NULL, "", 0);
 }
-
-void lii_reply_result(lii_request *request, int32_t status, li_status result, const li_error *err)
-{
-    if (result != LI_OK)
-        lii_reply_status(request, result, err);
-    else if (request->out.len > 0 || request->out.status != LI_OK)
-        lii_reply(request, status);
-    else
-        lii_reply_empty(request, status);
-}

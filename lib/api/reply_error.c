@@ -476,3 +476,19 @@ void lii_reply_plain(lii_request *request, li_status status, const li_error *err
         m++;
     lii_reply_error(request, m->http, m->code, m->type, "%s", err && err->text[0] ? err->text : li_strerror(status));
 }
+
+void lii_reply_result(lii_request *request, int32_t status, li_status result, const li_error *err)
+{
+    if (result != LI_OK)
+        lii_reply_status(request, result, err);
+    else if (request->out.len > 0 || request->out.status != LI_OK)
+        lii_reply(request, status);
+    else
+        lii_reply_empty(request, status);
+}
+
+int lii_reply_invalid(lii_request *request, const char *text)
+{
+    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s", text);
+    return -1;
+}

@@ -134,7 +134,7 @@ int lii_access_is_local(li_slice host);
  * refused (REL-74, REL-75). */
 const char *lii_head_refusal(const lii_request *request, int32_t *status);
 
-/* ---- what an operation reads: request.c */
+/* ---- what an operation reads: request.c, and parameters.c for those that may respond */
 
 /* Begin a request: what came is copied, but for the bytes that it points at. NULL: no memory. */
 lii_request *lii_request_new(li_api *api, const li_api_request *given, li_api_respond respond, void *user);
@@ -200,8 +200,6 @@ void lii_reply_list(lii_request *request, lii_json_writer *w, const char *name);
 void lii_reply(lii_request *request, int32_t status);
 /* Answer without a body. */
 void lii_reply_empty(lii_request *request, int32_t status);
-/* Answer with what is in out, if anything is; or with the error, if result is one. */
-void lii_reply_result(lii_request *request, int32_t status, li_status result, const li_error *err);
 /* Answer with these bytes. type NULL: there is no Content-Type. */
 void lii_reply_raw(lii_request *request, int32_t status, const char *type, const char *body, size_t len);
 
@@ -251,6 +249,10 @@ void lii_reply_error(lii_request *request, int32_t status, const char *code, con
 void lii_reply_refusal(lii_request *request, int32_t status, const char *why);
 /* Answer with an error of the library, as the service words it. */
 void lii_reply_status(lii_request *request, li_status status, const li_error *err);
+/* Answer with what is in out, if anything is; or with the error, if result is one. */
+void lii_reply_result(lii_request *request, int32_t status, li_status result, const li_error *err);
+/* Respond with InvalidParameterValueException. Returns -1. */
+int lii_reply_invalid(lii_request *request, const char *text);
 /* Answer with an error of the library in its own words: for the engine's own routes. */
 void lii_reply_plain(lii_request *request, li_status status, const li_error *err);
 /* Answer: 1 validation error detected: Value 'v' at 'member' failed to satisfy constraint: …; v NULL: null without quotes. */

@@ -279,3 +279,12 @@ uint64_t lii_shelf_bytes(lii_shelf *shelf)
     pthread_mutex_unlock(&shelf->locked.lock);
     return bytes;
 }
+
+void lii_code_name(const char *hash, char out[LII_SHELF_NAME])
+{
+    size_t i;
+
+    for (i = 0; hash && i < LII_SHELF_NAME - 5 && hash[i] && hash[i] != '='; i++)
+        out[i] = (char)(hash[i] == '/' ? '_' : hash[i] == '+' ? '-' : hash[i]);
+    memcpy(out + i, ".zip", 5);
+}

@@ -24,6 +24,9 @@ typedef struct lii_shelf {
     } locked;
 } lii_shelf;
 
+/* The file name of code with this hash. It is safe in a URL too. */
+void lii_code_name(const char *hash, char out[LII_SHELF_NAME]);
+
 /* Make one, or take over what lies in a directory, which is made when it is not there. */
 li_status lii_shelf_open(lii_shelf *shelf, li_slice directory, li_error *err);
 void lii_shelf_close(lii_shelf *shelf);

@@ -80,6 +80,17 @@ cJSON *lii_aws_form_read(li_slice form)
 
 /* ---- the answer */
 
+void lii_aws_xml(lii_buf *out, const char *text, size_t len)
+{
+    size_t i;
+
+    for (i = 0; i < len; i++)
+        if (text[i] == '<' || text[i] == '>' || text[i] == '&' || text[i] == '"')
+            lii_buf_add_z(out, text[i] == '<' ? "&lt;" : text[i] == '>' ? "&gt;" : text[i] == '&' ? "&amp;" : "&quot;");
+        else
+            lii_buf_add_byte(out, text[i]);
+}
+
 static void write_member(lii_buf *out, const char *name, const cJSON *value)
 {
     static const struct {

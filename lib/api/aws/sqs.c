@@ -13,13 +13,6 @@ enum { CONTENT_BASED = 1 };
 
 /* ---- reading requests */
 
-const char *lii_aws_text(const cJSON *map, const char *name)
-{
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(map, name));
-
-    return text ? text : "";
-}
-
 /* Find the queue by its name, or by the last part of its URL or ARN. If there is none, respond with an error and return NULL. */
 static li_local_queue *find(const lii_aws_call *call, const cJSON *body)
 {

@@ -8,6 +8,13 @@
 #include "api/aws/aws.h"
 #include "base/base64.h"
 
+const char *lii_aws_text(const cJSON *map, const char *name)
+{
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(map, name));
+
+    return text ? text : "";
+}
+
 #ifdef LII_HAVE_CODE
 #include <nettle/md5.h>
 

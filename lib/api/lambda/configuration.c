@@ -107,18 +107,6 @@ static void write_state(const configuration *c)
     lii_json_member_string(c->w, is_created ? "StateReasonCode" : "LastUpdateStatusReasonCode", "Creating", LI_Z);
 }
 
-int lii_configuration_is_ours(const char *name)
-{
-    static const char *const ours[] = { "FunctionName", "FunctionArn", "Description", "Timeout", "MemorySize", "LastModified", "Version",
-                                        "DeadLetterConfig", "RevisionId", "State", "StateReason", "StateReasonCode", "LastUpdateStatus",
-                                        "LastUpdateStatusReason", "LastUpdateStatusReasonCode", "LoggingConfig" };
-    size_t i = 0;
-
-    while (i < sizeof ours / sizeof ours[0] && (ours[i][0] != name[0] || strcmp(ours[i], name) != 0))
-        i++;
-    return i < sizeof ours / sizeof ours[0];
-}
-
 static void write_attributes(const configuration *c, lii_json_value attributes)
 {
     lii_json_value name, value;

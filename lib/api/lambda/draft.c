@@ -185,6 +185,18 @@ static void read_engine_settings(const cJSON *body, const li_function_info *was,
 /* ---- what is kept for the next read, in the form that answers have */
 
 /* Members that are not of a configuration, or that only we say. */
+int lii_configuration_is_ours(const char *name)
+{
+    static const char *const ours[] = { "FunctionName", "FunctionArn", "Description", "Timeout", "MemorySize", "LastModified", "Version",
+                                        "DeadLetterConfig", "RevisionId", "State", "StateReason", "StateReasonCode", "LastUpdateStatus",
+                                        "LastUpdateStatusReason", "LastUpdateStatusReasonCode", "LoggingConfig" };
+    size_t i = 0;
+
+    while (i < sizeof ours / sizeof ours[0] && (ours[i][0] != name[0] || strcmp(ours[i], name) != 0))
+        i++;
+    return i < sizeof ours / sizeof ours[0];
+}
+
 static const char *const not_kept[] = { "Code", "Publish", "PublishTo", "Tags", "CodeSigningConfigArn", "CodeSha256", "CodeSize", "LogGroup" };
 
 static int is_kept(const char *name)

@@ -17,8 +17,6 @@ enum {
 };
 /* Write the configuration of a function, as every answer has it; its ARN ends in the qualifier, if that is not "". */
 void lii_configuration_write(li_engine *engine, lii_json_writer *w, const li_function_info *f, const char *qualifier, int how);
-/* Whether a member of it says what the engine knows itself, whatever a request or an attribute says. */
-int lii_configuration_is_ours(const char *name);
 /* The same, as it would be with other attributes. */
 void lii_configuration_write_with(li_engine *engine, lii_json_writer *w, const li_function_info *f, const char *attributes);
 /* A function that is changed already is refused (INV-614), and so is a revision that is not its newest (INV-615). */
@@ -43,13 +41,13 @@ int lii_draft_check(lii_request *request, const struct cJSON *body, const struct
 void lii_draft_begin(li_engine *engine, struct cJSON *body, const li_function_info *was, lii_draft *draft);
 li_status lii_draft_close(li_api *api, lii_draft *draft, li_error *err);   /* attributes into the spec, once all are set */
 void lii_draft_end(lii_draft *draft);
+/* Whether a member of a configuration says what the engine knows itself, whatever a request or an attribute says. */
+int lii_configuration_is_ours(const char *name);
 /* The attributes of a function to be changed, ended by cJSON_Delete; NULL: no memory. */
 struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
 
-/* ---- code.c */
+/* ---- code_store.c */
 
-/* The name of code on the shelf, by its hash; it is good for a URL, too. */
-void lii_code_name(const char *hash, char out[LII_SHELF_NAME]);
 /* The hash of a function's code as answers have it, of its attributes or of no bytes. */
 void lii_code_sha256(li_engine *engine, const li_function_info *f, char out[48]);
 /* Write where the code can be fetched. */
@@ -57,18 +55,22 @@ void lii_code_location(lii_request *request, const li_function_info *f, lii_json
 /* Check and keep a zip in base64, which is decoded where it stands: its hash and length. LI_E_CORRUPT and others with a text. */
 li_status lii_code_keep(li_api *api, char *base64, int is_dry, char hash[48], size_t *len, li_error *err);
 void lii_code_url(const lii_request *request, const char *hash, char *out, size_t size);
-void lii_code_mark(li_api *api, const char *hash);   /* somebody has it: for lii_code_sweep */
 /* Answer a change of code, which has errors of its own. */
 void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err);
+/* Remove code that no function and no version has any more; under the lock of changes. */
+void lii_code_sweep(li_api *api);
 
-/* ---- layers.c */
+/* ---- layer_index.c */
 
+void lii_code_mark(li_api *api, const char *hash);   /* somebody has it: for lii_code_sweep */
+li_status lii_layers_save(li_api *api, li_error *err);
+/* The name in NAME or in the ARN of a layer or version. Returns the version's number, or "". */
+const char *lii_layer_name_in(const char *arn, char name[160]);
+void lii_layer_arn(li_engine *engine, const char *name, const char *version, char out[340]);
 li_status lii_layers_open(li_api *api);              /* those of an earlier life; LI_E_CORRUPT and others: nobody knows them */
 void lii_layers_mark(li_api *api);                   /* their code */
 /* The length of a layer's code; -1: there is none of this ARN in this account. */
 int64_t lii_layer_size(li_api *api, const char *arn);
 void lii_layer_hash(li_api *api, const char *arn, char out[48]);     /* of its code; "": there is none. Outside changes */
-/* Remove code that no function and no version has any more; under the lock of changes. */
-void lii_code_sweep(li_api *api);
 
 #endif

@@ -1,7 +1,4 @@
-/* layers.c - layers: published, listed and given back; functions name them, and nothing mounts them (INV-653).
- *
- * What is known of all layers is one document, {"NAME":{"Next":3,"Versions":{"2":{…}}}}, in memory and in a file of the shelf. Both
- * belong to the lock of changes. */
+/* layers.c - the operations that publish, get, list and delete layer versions (INV-653). layer_index.c stores them. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,102 +9,9 @@
 #include "base/error.h"
 #include "base/time.h"
 
-enum { DOCUMENT_MAX = 16 << 20 };
-static const char file[] = "layers.json";
-
-/* ---- the document */
-
-li_status lii_layers_open(li_api *api)
-{
-    li_status status;
-    lii_buf text;
-
-    lii_buf_init(&text, &lii_malloc_allocator);
-    status = lii_shelf_get(&api->shelf, file, &text);
-    if (status == LI_OK)
-        api->layers = cJSON_ParseWithLengthOpts(text.data, text.len, NULL, 0);
-    else if (status == LI_E_NOT_FOUND)
-        api->layers = cJSON_CreateObject();
-    lii_buf_fini(&text);
-    if (cJSON_IsObject(api->layers))
-        return LI_OK;
-    return status == LI_OK ? LI_E_CORRUPT : status == LI_E_NOT_FOUND ? LI_E_NOMEM : status;
-}
-
-static li_status save(li_api *api, li_error *err)
-{
-    char *text = cJSON_PrintUnformatted(api->layers);
-    size_t len = text ? strlen(text) : 0;
-    li_status status = !text              ? lii_no_memory(err, "layers")
-                       : len > DOCUMENT_MAX ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, file, LI_Z, "there are too many layers")
-                                          : lii_shelf_replace(&api->shelf, file, text, len, err);
-
-    cJSON_free(text);
-    return status;
-}
-
 static cJSON *member(const cJSON *object, const char *name)
 {
     return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
-void lii_layers_mark(li_api *api)
-{
-    const cJSON *layer, *version;
-
-    lii_shelf_mark(&api->shelf, file);
-    cJSON_ArrayForEach(layer, api->layers)
-        cJSON_ArrayForEach(version, member(layer, "Versions"))
-            lii_code_mark(api, lii_body_text(version, "CodeSha256").ptr);
-}
-
-/* ---- names: NAME, the ARN of a layer, or that of a version, whose number stands behind a colon */
-
-static const char *name_in(const char *arn, char name[160])
-{
-    const char *mark = strstr(arn, ":layer:"), *version;
-
-    arn = mark ? mark + 7 : arn;
-    snprintf(name, 160, "%.*s", (int)strcspn(arn, ":"), arn);
-    version = arn + strcspn(arn, ":");
-    return *version ? version + 1 : version;
-}
-
-/* Before the colon of ":layer:". */
-static void write_arn(li_engine *engine, const char *name, const char *version, char out[340])
-{
-    snprintf(out, 340, "arn:%s:lambda:%s:%s:layer:%s%s%s", li_engine_get_partition(engine), li_engine_get_region(engine),
-             li_engine_get_account(engine), name, version[0] ? ":" : "", version);
-}
-
-/* A version of this account; NULL: there is none, or it is another's, and nobody can know. */
-static const cJSON *find_own(li_api *api, const char *arn, int *is_own)
-{
-    char name[160], own[340];
-    const char *number = name_in(arn, name);
-
-    write_arn(api->engine, name, number, own);
-    *is_own = strcmp(own, arn) == 0;
-    return *is_own ? member(member(member(api->layers, name), "Versions"), number) : NULL;
-}
-
-int64_t lii_layer_size(li_api *api, const char *arn)
-{
-    int is_own;
-    const cJSON *size = member(find_own(api, arn, &is_own), "CodeSize");
-
-    return cJSON_IsNumber(size) ? (int64_t)size->valuedouble : is_own ? -1 : 0;
-}
-
-void lii_layer_hash(li_api *api, const char *arn, char out[48])
-{
-    int is_own;
-    const char *hash;
-
-    pthread_mutex_lock(&api->changing);
-    hash = lii_body_text(find_own(api, arn, &is_own), "CodeSha256").ptr;
-    snprintf(out, 48, "%s", hash ? hash : "");
-    pthread_mutex_unlock(&api->changing);
 }
 
 /* ---- writing */
@@ -126,10 +30,10 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
         lii_json_member_string(w, "CodeSha256", lii_body_text(version, "CodeSha256").ptr, LI_Z);
         lii_json_member_u64(w, "CodeSize", (uint64_t)member(version, "CodeSize")->valuedouble);
         lii_json_close(w, '}');
-        write_arn(request->engine, name, "", arn);
+        lii_layer_arn(request->engine, name, "", arn);
         lii_json_member_string(w, "LayerArn", arn, LI_Z);
     }
-    write_arn(request->engine, name, version->string, arn);
+    lii_layer_arn(request->engine, name, version->string, arn);
     lii_json_member_string(w, "LayerVersionArn", arn, LI_Z);
     lii_json_member_u64(w, "Version", strtoull(version->string, NULL, 10));
     cJSON_ArrayForEach(item, version)
@@ -195,7 +99,7 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
     lii_time_offset(li_engine_now_ms(request->engine), now);
     cJSON_AddStringToObject(version, "CreatedDate", now);
     if (cJSON_AddNumberToObject(version, "CodeSize", (double)len) && cJSON_AddStringToObject(version, "CodeSha256", hash))
-        status = save(request->api, err);
+        status = lii_layers_save(request->api, err);
     else
         status = lii_no_memory(err, "a layer");
     if (status != LI_OK) {
@@ -216,7 +120,7 @@ static void publish_layer(lii_request *request)
 
     if (!body)
         return;
-    name_in(request->parts[0].ptr, name);
+    lii_layer_name_in(request->parts[0].ptr, name);
     if (strlen(name) > 140 || !lii_pattern_fits(request->api, "[a-zA-Z0-9-_]+", name)) {
         lii_reply_validation(request, "layerName", name, "Member must satisfy regular expression pattern: [a-zA-Z0-9-_]{1,140}");
     } else if (lii_members_check(request, body, members, NULL) == 0) {
@@ -253,7 +157,7 @@ static void get_layer_version(lii_request *request)
 {
     char name[160];
 
-    name_in(request->parts[0].ptr, name);
+    lii_layer_name_in(request->parts[0].ptr, name);
     reply_version(request, name, request->parts[1].ptr);
 }
 
@@ -264,12 +168,12 @@ static void delete_layer_version(lii_request *request)
     cJSON *versions;
     char name[160];
 
-    name_in(request->parts[0].ptr, name);
+    lii_layer_name_in(request->parts[0].ptr, name);
     pthread_mutex_lock(&request->api->changing);
     versions = member(member(request->api->layers, name), "Versions");
     if (member(versions, request->parts[1].ptr)) {
         cJSON_DeleteItemFromObjectCaseSensitive(versions, request->parts[1].ptr);
-        status = save(request->api, &err);
+        status = lii_layers_save(request->api, &err);
         lii_code_sweep(request->api);
     }
     pthread_mutex_unlock(&request->api->changing);
@@ -292,7 +196,7 @@ static void list_layer_versions(lii_request *request)
     char name[160];
     int is_whole;
 
-    name_in(request->parts[0].ptr, name);
+    lii_layer_name_in(request->parts[0].ptr, name);
     if (lii_page_begin(request, &page, "LayerVersions", "layer-versions", 50) != 0)
         return;
     pthread_mutex_lock(&request->api->changing);
@@ -320,7 +224,7 @@ static void list_all(lii_request *request)
         newest = before(member(layer, "Versions"), NULL);
         if (!newest || !lii_page_takes(&page, layer->string))
             continue;
-        write_arn(request->engine, layer->string, "", arn);
+        lii_layer_arn(request->engine, layer->string, "", arn);
         lii_json_open(&page.w, '{');
         lii_json_member_string(&page.w, "LayerName", layer->string, LI_Z);
         lii_json_member_string(&page.w, "LayerArn", arn, LI_Z);
@@ -345,7 +249,7 @@ static void list_layers(lii_request *request)
     }
     request->operation = "GetLayerVersionByArn";
     lii_request_query(request, "Arn", arn, sizeof arn);
-    number = name_in(arn, name);
+    number = lii_layer_name_in(arn, name);
     reply_version(request, name, number);
 }
 

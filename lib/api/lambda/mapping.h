@@ -67,7 +67,5 @@ int lii_mapping_write_deleted(lii_request *request, const char *uuid);    /* 0: 
 void lii_mapping_changes_free(li_api *api);
 
 int lii_is_queue_arn(li_slice arn);
-/* Answer that a parameter is wrong; -1. */
-int lii_reply_invalid(lii_request *request, const char *text);
 
 #endif

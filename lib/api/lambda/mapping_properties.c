@@ -202,12 +202,6 @@ li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char
 
 /* ---- a body */
 
-int lii_reply_invalid(lii_request *request, const char *text)
-{
-    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s", text);
-    return -1;
-}
-
 /* {"Filters":[{"Pattern":"…"}]} is a list of texts; without any there are none. */
 static int read_filters(lii_request *request, const cJSON *body, lii_properties *x)
 {

@@ -1,13 +1,11 @@
-/* tags.c - tags of functions and mappings, by ARN (INV-650, ESM-14). */
+/* tags.c - checks tags, and stores those of functions among their annotations (INV-650). */
 #include <cjson/cJSON.h>
 #include <string.h>
 #include <strings.h>
 
 #include "api/lambda/annotations.h"
-#include "api/lambda/mapping.h"
 #include "api/lambda/tags.h"
 #include "base/error.h"
-#include "base/format/names.h"
 
 enum { TAGS_MAX = 50 };
 
@@ -43,7 +41,7 @@ li_status lii_annotations_set(li_engine *engine, li_slice function, cJSON *annot
 
 /* ---- tags among them */
 
-static cJSON *tags_in(cJSON *annotations)
+cJSON *lii_tags_in(cJSON *annotations)
 {
     cJSON *tags = cJSON_GetObjectItemCaseSensitive(annotations, "Tags");
 
@@ -64,7 +62,7 @@ li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)
 
 li_status lii_tags_set(li_engine *engine, li_slice function, const cJSON *given, li_error *err)
 {
-    cJSON *annotations = lii_annotations_get(engine, function, err), *tags = tags_in(annotations);
+    cJSON *annotations = lii_annotations_get(engine, function, err), *tags = lii_tags_in(annotations);
     const cJSON *one;
 
     if (!annotations)
@@ -94,85 +92,6 @@ void lii_tags_write(li_engine *engine, const li_function_info *f, lii_json_write
     cJSON_Delete(annotations);
 }
 
-/* ---- the operations */
-
-/* The function that an ARN names, into the first part of the path. 0, or -1. */
-static int read_resource(lii_request *request, li_function_info *info)
-{
-    li_slice arn = request->parts[0];
-
-    if (!lii_looks_like_arn(arn.ptr, arn.len)) {
-        lii_reply_validation(request, "resource", arn.ptr, "Member must satisfy regular expression pattern: arn:(aws[a-zA-Z-]*):lambda:.*");
-        return -1;
-    }
-    if (!strstr(arn.ptr, ":function:")) {
-        lii_reply_error(request, 501, "NotImplementedException", "Service", "Only functions and event source mappings have tags here, not %.*s", LII_TEXT_OF(arn));
-        return -1;
-    }
-    if (lii_request_qualifier(request)[0]) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                        "Tags on function aliases and versions are not supported. Please specify a function ARN.");
-        return -1;
-    }
-    return lii_request_function(request, info);
-}
-
-static void list_tags(lii_request *request)
-{
-    li_function_info info;
-    lii_json_writer w;
-    size_t empty;
-    int is_answered;
-    const char *uuid = lii_mapping_of_arn(request, &is_answered);
-
-    if (uuid)
-        lii_mapping_tags_list(request, uuid);
-    if (uuid || is_answered)
-        return;
-    if (read_resource(request, &info) != 0)
-        return;
-    lii_json_begin(&w, &request->out);
-    lii_json_open(&w, '{');
-    empty = request->out.len;
-    lii_tags_write(request->engine, &info, &w);
-    if (request->out.len == empty) {
-        lii_json_key(&w, "Tags");
-        lii_json_raw(&w, "{}", 2);
-    }
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
-}
-
-static void tag_resource(lii_request *request)
-{
-    static const lii_member members[] = { { "Tags", LII_MAP_MEMBER, 1, 0, 0, NULL, lii_tag_members }, LII_MEMBERS_END };
-    li_error err = LI_ERROR_INIT;
-    li_function_info info;
-    const cJSON *tags;
-    li_status status;
-    cJSON *body;
-    int is_answered;
-    const char *uuid = lii_mapping_of_arn(request, &is_answered);
-
-    if (is_answered || (!uuid && read_resource(request, &info) != 0) || !(body = lii_body(request)))
-        return;
-    tags = cJSON_GetObjectItemCaseSensitive(body, "Tags");
-    if (lii_members_check(request, body, members, NULL) != 0) {
-        cJSON_Delete(body);
-        return;
-    }
-    if (!tags->child) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "An error occurred and the request cannot be processed.");
-    } else {
-        pthread_mutex_lock(&request->api->changing);
-        status = uuid ? lii_mapping_tag(request->engine, uuid, tags, &err)
-                      : lii_tags_set(request->engine, lii_slice(info.name, LI_Z), tags, &err);
-        pthread_mutex_unlock(&request->api->changing);
-        lii_reply_result(request, 204, status, &err);
-    }
-    cJSON_Delete(body);
-}
-
 /* Take the tags of "tagKeys=a&tagKeys=b" away: how many keys there are, or -1. */
 int lii_tags_remove(const lii_request *request, cJSON *tags)
 {
@@ -195,40 +114,3 @@ int lii_tags_remove(const lii_request *request, cJSON *tags)
     }
     return n;
 }
-
-static void untag_resource(lii_request *request)
-{
-    li_error err = LI_ERROR_INIT;
-    li_status status = LI_OK;
-    li_function_info info;
-    cJSON *annotations;
-    int n, is_answered;
-    const char *uuid = lii_mapping_of_arn(request, &is_answered);
-
-    if (uuid)
-        lii_mapping_untag(request, uuid);
-    if (uuid || is_answered)
-        return;
-    if (read_resource(request, &info) != 0)
-        return;
-    n = lii_tags_remove(request, NULL);
-    if (n <= 0) {
-        lii_reply_validation(request, "tagKeys", NULL, "Member must not be null");
-        return;
-    }
-    pthread_mutex_lock(&request->api->changing);
-    annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), &err);
-    if (annotations) {
-        lii_tags_remove(request, tags_in(annotations));
-        status = lii_annotations_set(request->engine, lii_slice(info.name, LI_Z), annotations, &err);
-    }
-    pthread_mutex_unlock(&request->api->changing);
-    lii_reply_result(request, 204, annotations ? status : err.status, &err);
-}
-
-const lii_route lii_tags_routes[] = {
-    { "GET", "/2017-03-31/tags/{}", "ListTags", list_tags, LII_DOCUMENT, LII_OPEN },
-    { "POST", "/2017-03-31/tags/{}", "TagResource", tag_resource, LII_DOCUMENT, LII_OPEN },
-    { "DELETE", "/2017-03-31/tags/{}", "UntagResource", untag_resource, LII_DOCUMENT, LII_OPEN },
-    LII_ROUTES_END
-};

@@ -7,6 +7,8 @@
 extern const lii_member lii_tag_members[];      /* of a map: key and value */
 /* Whether a function may have so many, and those that are given; NULL: none are. */
 li_status lii_tags_check(const struct cJSON *tags, const struct cJSON *given, li_error *err);
+/* The member Tags of annotations, which is added if it is missing. */
+struct cJSON *lii_tags_in(struct cJSON *annotations);
 /* Add tags to those of a function, under the lock of changes. */
 li_status lii_tags_set(li_engine *engine, li_slice function, const struct cJSON *tags, li_error *err);
 /* Write them as a member, if there are any. */

@@ -7,35 +7,6 @@
 enum { IDLE_LOG = 4096,          /* bytes of the output between two invocations that are kept for the next */
        HOUR_MS = 3600000 };
 
-li_runtime *lii_runtime_new(li_runtimes *runtimes)
-{
-    li_runtime *runtime = lii_calloc(&lii_malloc_allocator, 1, sizeof *runtime);
-
-    if (!runtime)
-        return NULL;
-    runtime->runtimes = runtimes;
-    atomic_init(&runtime->refs, 1);
-    lii_buf_init(&runtime->log, &lii_malloc_allocator);
-    atomic_fetch_add(&runtimes->refs, 1);
-    return runtime;
-}
-
-void li_runtime_retain(li_runtime *runtime)
-{
-    atomic_fetch_add_explicit(&runtime->refs, 1, memory_order_relaxed);
-}
-
-void li_runtime_release(li_runtime *runtime)
-{
-    /* release pairs with the acquire of the last one */
-    if (!runtime || atomic_fetch_sub_explicit(&runtime->refs, 1, memory_order_acq_rel) != 1)
-        return;
-    lii_buf_fini(&runtime->log);
-    lii_free(&lii_malloc_allocator, runtime->function);
-    lii_runtimes_release(runtime->runtimes);
-    lii_free(&lii_malloc_allocator, runtime);
-}
-
 const char *lii_runtime_state_name(const li_runtime *runtime)
 {
     static const char *const names[] = {

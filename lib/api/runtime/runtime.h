@@ -94,13 +94,13 @@ struct li_runtime_request {
     lii_buf texts;               /* the error type of the head; then values of the answer's headers */
 };
 
-/* ---- runtimes.c */
+/* ---- references.c */
 
+li_runtime *lii_runtime_new(li_runtimes *runtimes);      /* with one reference; NULL: no memory */
 void lii_runtimes_release(li_runtimes *runtimes);
 
 /* ---- runtime.c */
 
-li_runtime *lii_runtime_new(li_runtimes *runtimes);      /* with one reference; NULL: no memory */
 const char *lii_runtime_state_name(const li_runtime *runtime);
 /* The engine lets go of it: its program ends, and so does its `next`. */
 void lii_runtime_over(li_runtime *runtime, int32_t reason);
@@ -113,7 +113,7 @@ void lii_runtime_fail_unlock(li_runtime *runtime);
 /* Give the event that waits to the `next` that waits, if both are there. */
 void lii_runtime_meet(li_runtime *runtime);
 
-/* ---- request.c */
+/* ---- response.c */
 
 void lii_ask_answer(li_runtime_request *request);        /* with its status, headers and body; it is gone afterwards */
 void lii_ask_refuse(li_runtime_request *request, int32_t status, const char *type, const char *format, ...)

@@ -171,14 +171,6 @@ static void retire(void *self, void *environment, int32_t reason)
 
 /* ---- all of them */
 
-void lii_runtimes_release(li_runtimes *runtimes)
-{
-    if (atomic_fetch_sub_explicit(&runtimes->refs, 1, memory_order_acq_rel) != 1)
-        return;
-    pthread_mutex_destroy(&runtimes->lock);
-    lii_free(&lii_malloc_allocator, runtimes);
-}
-
 void li_runtimes_free(li_runtimes *runtimes)
 {
     li_runtime *runtime;

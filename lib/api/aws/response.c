@@ -1,0 +1,71 @@
+/* response.c - responses and errors of SQS, SNS and EventBridge, in the protocol that the client used. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "api/aws/aws.h"
+
+void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, const char *format, ...)
+{
+    lii_request *request = call->request;
+    char text[600];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    lii_buf_clear(&request->out);
+    if (call->protocol == LII_AWS_JSON || (call->protocol == LII_AWS_REST && strcmp(call->service, "s3") != 0)) {
+        lii_buf_addf(&request->out, "{\"__type\":\"%s\",\"message\":\"", code);
+        lii_json_escape(&request->out, text, strlen(text));
+        lii_buf_add_z(&request->out, "\"}");
+        lii_reply_header(request, "x-amzn-ErrorType", code, strlen(code));
+        lii_reply_raw(request, status, "application/x-amz-json-1.0", request->out.data, request->out.len);
+        return;
+    }
+    if (call->protocol == LII_AWS_QUERY) {
+        lii_buf_add_z(&request->out, "<ErrorResponse>");
+        code = strchr(code, '#') ? strchr(code, '#') + 1 : code;
+    }
+    lii_buf_addf(&request->out, "<Error><Type>%s</Type><Code>%s</Code><Message>", status < 500 ? "Sender" : "Receiver", code);
+    lii_aws_xml(&request->out, text, strlen(text));
+    lii_buf_add_z(&request->out, "</Message></Error>");
+    if (call->protocol == LII_AWS_QUERY)
+        lii_buf_add_z(&request->out, "<RequestId>00000000-0000-0000-0000-000000000000</RequestId></ErrorResponse>");
+    lii_reply_raw(request, status, "text/xml", request->out.data, request->out.len);
+}
+
+/* SNS declares the throttle "Throttled", but botocore retries only "Throttling", which all services of the query protocol may send. */
+const char *lii_aws_unstored_code(const char *service, li_status status)
+{
+    int is_full = status == LI_E_FULL;
+
+    if (strcmp(service, "events") == 0)
+        return is_full ? "ThrottlingException" : "InternalException";
+    if (strcmp(service, "sqs") == 0)
+        return is_full ? "RequestThrottled" : "InternalError";
+    return is_full ? "Throttling" : "InternalError";
+}
+
+const char *lii_aws_unstored_text(li_status status)
+{
+    return status == LI_E_FULL ? "The queue is full. Retry later, or raise its limit; see lambdainvoke-limits(7)." : li_strerror(status);
+}
+
+void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status)
+{
+    int32_t http = status != LI_E_FULL ? 500 : strcmp(call->service, "sqs") == 0 ? 403 : 400;    /* as in botocore's _retry.json */
+
+    lii_aws_refuse(call, http, lii_aws_unstored_code(call->service, status), "The message was not stored: %s",
+                   lii_aws_unstored_text(status));
+}
+
+void lii_aws_reply(const lii_aws_call *call)
+{
+    lii_buf *out = &call->request->out;
+
+    if (call->protocol == LII_AWS_QUERY) {
+        lii_aws_form_reply(call);
+        return;
+    }
+    lii_reply_raw(call->request, 200, strcmp(call->service, "events") == 0 ? "application/x-amz-json-1.1" : "application/x-amz-json-1.0", out->data, out->len);
+}

@@ -1,0 +1,121 @@
+/* code_store.c - the zip files of functions and layers. A file is checked, stored on the shelf under its hash, and removed when no version
+ * uses it any more. code.c and layers.c have the operations that call this. */
+#include <stdio.h>
+
+#include "api/lambda/function.h"
+#include "api/lambda/package.h"
+#include "base/base64.h"
+#include "base/error.h"
+#include "json/scan.h"
+
+static void read_hash(void *user, const char *json, size_t len)
+{
+    lii_json_value hash = lii_json_get(lii_json_root(json, len), "CodeSha256", LI_Z);
+
+    char *out = user;
+
+    if (hash.type == LII_JSON_STRING && hash.len < 48)
+        out[lii_json_text(hash, out, 47)] = '\0';
+}
+
+void lii_code_sha256(li_engine *engine, const li_function_info *f, char out[48])
+{
+    memcpy(out, LII_CODE_SHA256, sizeof LII_CODE_SHA256);
+    li_function_get_attributes(engine, f->name, LI_Z, f->version, LI_Z, read_hash, out, NULL);
+}
+
+void lii_code_url(const lii_request *request, const char *hash, char *out, size_t size)
+{
+    char name[LII_SHELF_NAME];
+
+    lii_code_name(hash, name);
+    snprintf(out, size, "%s://%.*s/_lambdainvoke/code/%s", lii_request_scheme(request), LII_TEXT_OF(request->host), name);
+}
+
+static void write_image(void *user, const char *json, size_t len)
+{
+    lii_json_value uri = lii_json_get(lii_json_root(json, len), "ImageUri", LI_Z);
+    lii_json_writer *w = user;
+
+    if (uri.type != LII_JSON_STRING)
+        return;
+    lii_json_member_string(w, "RepositoryType", "ECR", LI_Z);
+    lii_json_key(w, "ImageUri");
+    lii_json_raw(w, uri.ptr, uri.len);
+    lii_json_key(w, "ResolvedImageUri");
+    lii_json_raw(w, uri.ptr, uri.len);
+}
+
+void lii_code_location(lii_request *request, const li_function_info *f, lii_json_writer *w)
+{
+    char hash[48], url[400] = "";
+    size_t len = request->out.len;
+
+    li_function_get_attributes(request->engine, f->name, LI_Z, f->version, LI_Z, write_image, w, NULL);
+    if (request->out.len > len)
+        return;
+    lii_code_sha256(request->engine, f, hash);
+    if (strcmp(hash, LII_CODE_SHA256) != 0)
+        lii_code_url(request, hash, url, sizeof url);
+    lii_json_member_string(w, "RepositoryType", "S3", LI_Z);
+    lii_json_member_string(w, "Location", url, LI_Z);
+}
+
+/* ---- garbage collection */
+
+static void mark_version(void *user, const li_function_info *info)
+{
+    li_api *api = user;
+    char hash[48];
+
+    lii_code_sha256(api->engine, info, hash);
+    lii_code_mark(api, hash);
+}
+
+static void mark_function(void *user, const li_function_info *info)
+{
+    li_api *api = user;
+
+    li_version_each(api->engine, info->name, LI_Z, 0, SIZE_MAX, mark_version, api, NULL);
+}
+
+void lii_code_sweep(li_api *api)
+{
+    if (lii_shelf_bytes(&api->shelf) == 0)
+        return;
+    li_function_each(api->engine, NULL, 0, SIZE_MAX, mark_function, api);
+    lii_layers_mark(api);
+    lii_shelf_sweep(&api->shelf);
+    lii_unpacked_sweep(api->unpacked, &api->shelf);
+}
+
+/* ---- new code */
+
+li_status lii_code_keep(li_api *api, char *base64, int is_dry, char hash[48], size_t *len, li_error *err)
+{
+    char name[LII_SHELF_NAME];
+    li_status status;
+
+    *len = lii_base64_read(base64, strlen(base64), base64);
+    if (*len == SIZE_MAX)
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "zipFile", LI_Z, "ZipFile is no base64");
+    lii_package_hash(base64, *len, hash);
+    lii_code_name(hash, name);
+    if (lii_shelf_has(&api->shelf, name, NULL))  /* it was checked when it came */
+        return LI_OK;
+    status = lii_package_check(base64, *len, err);
+    if (status != LI_OK)
+        return status;
+    if (!hash[0])
+        return lii_no_memory(err, "code");
+    return is_dry ? LI_OK : lii_shelf_put(&api->shelf, name, base64, *len, err);
+}
+
+void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err)
+{
+    if (status == LI_E_CORRUPT || status == LI_E_FULL || status == LI_E_NOTSUP)
+        lii_reply_error(request, 400, status == LI_E_FULL ? "CodeStorageExceededException" : "InvalidParameterValueException", "User",
+                        "%s", err->text);
+    else
+        lii_reply_result(request, http, status, err);
+}
