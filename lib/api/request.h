@@ -51,7 +51,10 @@ struct li_api {
         pthread_mutex_t lock;
         lii_table by_id;         /* of function URLs (url/index.c) */
     } urls;
-    struct cJSON *layers;        /* what is known of them (lambda/layers.c); changing */
+    struct {                     /* since the last sweep of unused code (lambda/code_store.c); changing */
+        size_t n_versions, n_changes;
+    } sweep;
+    struct cJSON *layers;        /* what is known of them (lambda/layer_index.c); changing */
     struct lii_mapping_change *mapping_changes;  /* that are not over (lambda/mapping_change.c); changing */
     pthread_mutex_t changing;    /* held from what an operation reads of a function to what it writes; never while the host is called */
     struct {

@@ -1,5 +1,5 @@
 /* account.c - the limits of the account, and what it uses of them. */
-#include "api/request.h"
+#include "api/lambda/function.h"
 
 static void sum_reserved(void *user, const li_function_info *info)
 {
@@ -13,6 +13,10 @@ static void get_account_settings(lii_request *request)
 {
     int64_t limit = 1000, sums[2] = { 0, 0 };
 
+    pthread_mutex_lock(&request->api->changing);
+    if (request->api->sweep.n_changes > 0)       /* TotalCodeSize does not count unused code */
+        lii_code_sweep(request->api);
+    pthread_mutex_unlock(&request->api->changing);
     li_config_get(request->engine, "limits.account_concurrency", &limit);
     li_function_each(request->engine, NULL, 0, SIZE_MAX, sum_reserved, sums);
     lii_buf_addf(&request->out,

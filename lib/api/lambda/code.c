@@ -181,7 +181,7 @@ static void create_function(lii_request *request)
         pthread_mutex_lock(&request->api->changing);
         status = create(request, body, &info, &err);
         if (status != LI_OK)
-            lii_code_sweep(request->api);
+            lii_code_released(request->api);
         pthread_mutex_unlock(&request->api->changing);
         reply_changed(request, 201, LII_CREATED, status, &info, &err);
     }
@@ -248,7 +248,7 @@ static void update_code(lii_request *request)
     if (lii_members_check(request, body, code_members, NULL) == 0) {
         pthread_mutex_lock(&request->api->changing);
         status = update(request, body, &info, &err);
-        lii_code_sweep(request->api);
+        lii_code_released(request->api);
         pthread_mutex_unlock(&request->api->changing);
         reply_changed(request, 200, LII_CHANGED, status, &info, &err);
     }

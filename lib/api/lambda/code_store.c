@@ -70,6 +70,7 @@ static void mark_version(void *user, const li_function_info *info)
 
     lii_code_sha256(api->engine, info, hash);
     lii_code_mark(api, hash);
+    api->sweep.n_versions++;
 }
 
 static void mark_function(void *user, const li_function_info *info)
@@ -81,12 +82,23 @@ static void mark_function(void *user, const li_function_info *info)
 
 void lii_code_sweep(li_api *api)
 {
+    api->sweep.n_versions = api->sweep.n_changes = 0;
     if (lii_shelf_bytes(&api->shelf) == 0)
         return;
     li_function_each(api->engine, NULL, 0, SIZE_MAX, mark_function, api);
     lii_layers_mark(api);
     lii_shelf_sweep(&api->shelf);
     lii_unpacked_sweep(api->unpacked, &api->shelf);
+}
+
+/* A sweep visits every version, so with many versions it waits for as many changes as pay for it. The unused code that remains meanwhile
+ * is that of at most one version in VISITS_PER_CHANGE. */
+void lii_code_released(li_api *api)
+{
+    enum { VISITS_PER_CHANGE = 32 };
+
+    if (++api->sweep.n_changes * VISITS_PER_CHANGE >= api->sweep.n_versions)
+        lii_code_sweep(api);
 }
 
 /* ---- new code */
@@ -108,7 +120,13 @@ li_status lii_code_keep(li_api *api, char *base64, int is_dry, char hash[48], si
         return status;
     if (!hash[0])
         return lii_no_memory(err, "code");
-    return is_dry ? LI_OK : lii_shelf_put(&api->shelf, name, base64, *len, err);
+    if (is_dry)
+        return LI_OK;
+    status = lii_shelf_put(&api->shelf, name, base64, *len, err);
+    if (status != LI_E_FULL && status != LI_E_NOSPC)
+        return status;
+    lii_code_sweep(api);
+    return lii_shelf_put(&api->shelf, name, base64, *len, err);
 }
 
 void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err)

@@ -174,7 +174,7 @@ static void delete_all(lii_request *request)
     status = li_function_remove(request->engine, name.ptr, name.len, &err);
     if (status == LI_OK)
         lii_url_index_forget(request->api, text, NULL);
-    lii_code_sweep(request->api);
+    lii_code_released(request->api);
     pthread_mutex_unlock(&request->api->changing);
     lii_reply_result(request, 204, status, &err);
 }

@@ -59,6 +59,8 @@ void lii_code_url(const lii_request *request, const char *hash, char *out, size_
 void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err);
 /* Remove code that no function and no version has any more; under the lock of changes. */
 void lii_code_sweep(li_api *api);
+/* A change may have left code unused. It is removed now, or soon if there are many functions. Under the same lock. */
+void lii_code_released(li_api *api);
 
 /* ---- layer_index.c */
 

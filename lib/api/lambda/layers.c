@@ -127,7 +127,7 @@ static void publish_layer(lii_request *request)
         pthread_mutex_lock(&request->api->changing);
         status = publish(request, name, body, &err);
         if (status != LI_OK)
-            lii_code_sweep(request->api);
+            lii_code_released(request->api);
         pthread_mutex_unlock(&request->api->changing);
         lii_code_reply(request, 201, status, &err);
     }
@@ -174,7 +174,7 @@ static void delete_layer_version(lii_request *request)
     if (member(versions, request->parts[1].ptr)) {
         cJSON_DeleteItemFromObjectCaseSensitive(versions, request->parts[1].ptr);
         status = lii_layers_save(request->api, &err);
-        lii_code_sweep(request->api);
+        lii_code_released(request->api);
     }
     pthread_mutex_unlock(&request->api->changing);
     lii_reply_result(request, 204, status, &err);
