@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "service/number.h"
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 enum { DEPTH = 16 };
 enum { NOTHING = 0, NUMBER, TEXT, TRUTH, DOCUMENT };

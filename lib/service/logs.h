@@ -2,7 +2,7 @@
 #ifndef LII_SERVICE_LOGS_H
 #define LII_SERVICE_LOGS_H
 
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 enum { LII_LOG_FIELDS = 64 };
 

@@ -2,7 +2,7 @@
 #ifndef LII_SERVICE_PREVIEW_H
 #define LII_SERVICE_PREVIEW_H
 
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 /* Members "match" of w's object: would the sample match, and the first key that failed. Nothing for kinds without a pattern, or
  * when there is none among the options yet. sample.ptr NULL: only whether the pattern is one. */

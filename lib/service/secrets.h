@@ -2,7 +2,7 @@
 #ifndef LII_SERVICE_SECRETS_H
 #define LII_SERVICE_SECRETS_H
 
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 extern const lii_trigger_kind lii_secrets_kind;
 

@@ -9,7 +9,7 @@
 #include <lambdainvoke/services.h>
 
 #include "service/iam.h"
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 extern const lii_trigger_kind lii_alarm_kind;
 extern const lii_trigger_kind lii_alb_kind;

@@ -4,7 +4,7 @@
 #include <lambdainvoke/pattern.h>
 
 #include "base/time.h"
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 enum { ATTRIBUTES_MAX = 64, POLICY_MAX = 262144 };
 

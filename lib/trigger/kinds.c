@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 static const lii_trigger_kind *const built_in[] = { &lii_custom_kind, &lii_s3_kind, &lii_schedule_kind };
 enum { N_BUILT_IN = sizeof built_in / sizeof *built_in };

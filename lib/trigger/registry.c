@@ -300,3 +300,61 @@ void lii_trigger_release(li_trigger *t)
         t->kind->code->finish(t);
     lii_free(lii_engine_allocator(t->engine), t);
 }
+
+/* ---- finding, linking and unlinking one trigger */
+
+li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err)
+{
+    li_status status = engine ? lii_engine_check_fork(engine, err)
+                              : lii_is_null(err, "engine");
+
+    *r = status == LI_OK ? lii_triggers_get(engine) : NULL;
+    return status != LI_OK || *r ? status : no_memory(err);
+}
+
+li_status lii_trigger_missing(const char *id, size_t len, li_error *err)
+{
+    return lii_blame(err, LI_E_NOT_FOUND, LI_DETAIL_TRIGGER_NOT_FOUND, lii_slice(id, len), "no trigger has the id \"%.*s\"");
+}
+
+li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id)
+{
+    li_trigger *t;
+
+    pthread_mutex_lock(&r->locked.lock);
+    t = id.ptr ? lii_table_get(&r->locked.by_id, id.ptr, id.len) : NULL;
+    if (t)
+        atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
+    pthread_mutex_unlock(&r->locked.lock);
+    return t;
+}
+
+li_status lii_trigger_link_locked(lii_triggers *r, li_trigger *t, li_error *err)
+{
+    t->sequence = r->locked.sequence + 1;
+    if (lii_trigger_name_locked(r, t) != LI_OK || lii_list_reserve_locked(r) != LI_OK || lii_table_reserve(&r->locked.by_id, 1) != LI_OK ||
+        lii_source_link_locked(r, t) != LI_OK)
+        return lii_no_memory(err, "a trigger");
+    lii_table_put(&r->locked.by_id, t->id, strlen(t->id), t, NULL);      /* there is room */
+    r->locked.sequence = t->sequence;
+    r->locked.list[r->locked.count++] = t;
+    t->is_listed = 1;
+    return LI_OK;
+}
+
+li_trigger *lii_trigger_unlink_locked(lii_triggers *r, const char *id, size_t len)
+{
+    li_trigger *t = lii_table_remove(&r->locked.by_id, id, len);
+    size_t i;
+
+    if (!t)
+        return NULL;
+    lii_source_unlink_locked(r, t);
+    i = lii_trigger_place_locked(r, t);
+    r->locked.count--;
+    memmove(r->locked.list + i, r->locked.list + i + 1, (r->locked.count - i) * sizeof(*r->locked.list));
+    lii_heap_remove(&r->locked.due, &t->due);
+    t->is_enabled = 0;
+    t->is_listed = 0;
+    return t;
+}

@@ -3,47 +3,15 @@
 
 #include "base/crc.h"
 #include "base/format/names.h"
-#include "base/options.h"
 #include "trigger/by_form.h"
 #include "trigger/firing.h"
 #include "trigger/policy.h"
-
-enum { ID_MAX = 100 };
 
 /* ---- adding */
 
 static li_status no_memory(li_error *err)
 {
     return lii_no_memory(err, "a trigger");
-}
-
-li_status lii_trigger_missing(const char *id, size_t len, li_error *err)
-{
-    return lii_blame(err, LI_E_NOT_FOUND, LI_DETAIL_TRIGGER_NOT_FOUND, lii_slice(id, len), "no trigger has the id \"%.*s\"");
-}
-
-li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id)
-{
-    li_trigger *t;
-
-    pthread_mutex_lock(&r->locked.lock);
-    t = id.ptr ? lii_table_get(&r->locked.by_id, id.ptr, id.len) : NULL;
-    if (t)
-        atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-    pthread_mutex_unlock(&r->locked.lock);
-    return t;
-}
-
-li_status lii_trigger_check_function(li_engine *engine, li_slice function, li_error *err)
-{
-    li_function_info info;
-
-    memset(&info, 0, sizeof info);
-    info.size = sizeof info;
-    if (function.len == 0 || function.len > LII_FUNCTION_MAX)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NAME, function.ptr, function.len,
-                        "a trigger needs a function, of 1 to %d bytes", LII_FUNCTION_MAX);
-    return li_function_describe(engine, function.ptr, function.len, NULL, 0, &info, err);
 }
 
 /* old: the one that t takes the place of; NULL: none. */
@@ -73,36 +41,6 @@ static li_status check_others_locked(lii_triggers *r, const li_trigger *t, const
     if (!old && r->locked.count >= (uint64_t)limit)
         return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.triggers", "limits.triggers is %lld and reached",
                          (long long)limit);
-    return LI_OK;
-}
-
-li_trigger *lii_trigger_unlink_locked(lii_triggers *r, const char *id, size_t len)
-{
-    li_trigger *t = lii_table_remove(&r->locked.by_id, id, len);
-    size_t i;
-
-    if (!t)
-        return NULL;
-    lii_source_unlink_locked(r, t);
-    i = lii_trigger_place_locked(r, t);
-    r->locked.count--;
-    memmove(r->locked.list + i, r->locked.list + i + 1, (r->locked.count - i) * sizeof(*r->locked.list));
-    lii_heap_remove(&r->locked.due, &t->due);
-    t->is_enabled = 0;
-    t->is_listed = 0;
-    return t;
-}
-
-li_status lii_trigger_link_locked(lii_triggers *r, li_trigger *t, li_error *err)
-{
-    t->sequence = r->locked.sequence + 1;
-    if (lii_trigger_name_locked(r, t) != LI_OK || lii_list_reserve_locked(r) != LI_OK || lii_table_reserve(&r->locked.by_id, 1) != LI_OK ||
-        lii_source_link_locked(r, t) != LI_OK)
-        return no_memory(err);
-    lii_table_put(&r->locked.by_id, t->id, strlen(t->id), t, NULL);      /* there is room */
-    r->locked.sequence = t->sequence;
-    r->locked.list[r->locked.count++] = t;
-    t->is_listed = 1;
     return LI_OK;
 }
 
@@ -169,42 +107,6 @@ static li_status admit(lii_triggers *r, li_trigger *t, const li_trigger_spec *s,
     return status;
 }
 
-/* flags: those that may be set. */
-static li_status read_spec(li_engine *engine, const li_trigger_spec *given, li_trigger_spec *s, uint32_t flags, li_error *err)
-{
-    li_status status;
-
-    if (!engine || !given)
-        return lii_is_null(err, "engine or spec");
-    li_trigger_spec_init(s, sizeof *s);
-    status = lii_engine_check_fork(engine, err);
-    if (status == LI_OK)
-        status = lii_options_read(s, sizeof *s, given, "li_trigger_spec", err);
-    if (status != LI_OK)
-        return status;
-    s->kind = lii_measured(s->kind);
-    s->function = lii_measured(s->function);
-    s->id = lii_measured(s->id);
-    s->options = lii_measured(s->options);
-    if (s->flags & ~flags)
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "flags", "LI_TRIGGER_BY_FORM is the only flag, of li_trigger_add");
-    if (s->id.ptr && !lii_is_plain(s->id, ID_MAX))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, s->id.ptr, s->id.len,
-                        "a trigger's id is 1 to %d of a-z, A-Z, 0-9, - and _", ID_MAX);
-    return LI_OK;
-}
-
-li_status lii_trigger_check_permission(const li_trigger *t, li_error *err)
-{
-    if (!(t->kind->flags & LII_KIND_ASKS) || lii_option_number(t, "skipDestinationValidation"))
-        return LI_OK;
-    if (lii_trigger_allowed(t) == LI_OK)
-        return LI_OK;
-    return lii_fail(err, LI_E_DENIED, LI_DETAIL_TRIGGER_PERMISSION, t->function.ptr, t->function.len,
-                    "the policy of function %.*s does not let %s invoke it for %.80s", LII_TEXT(t->function),
-                    t->kind->principal, t->source_arn);
-}
-
 /* With a reference of the caller's, which it releases. */
 static void lint(li_trigger *t)
 {
@@ -213,27 +115,6 @@ static void lint(li_trigger *t)
     if (warning)
         lii_trigger_warn(t, warning);
     lii_trigger_release(t);
-}
-
-/* What is read lies in room. */
-static li_status read_added(li_engine *engine, const li_trigger_spec *spec, uint32_t flags, li_trigger_spec *s,
-                            const lii_trigger_kind **kind, lii_buf *room, li_error *err)
-{
-    li_status status = read_spec(engine, spec, s, flags, err);
-
-    if (status != LI_OK)
-        return status;
-    lii_buf_init(room, lii_engine_allocator(engine));
-    status = lii_kind_find(engine, s->kind, kind, err);
-    if (status == LI_OK && (s->flags & LI_TRIGGER_BY_FORM))
-        status = lii_form_take(engine, s, room, err);
-    if (status == LI_OK)
-        status = lii_trigger_check_function(engine, s->function, err);
-    if (!s->options.ptr)
-        s->options = LII_S("{}");
-    if (status != LI_OK)
-        lii_buf_fini(room);
-    return status;
 }
 
 /* ---- changing */
@@ -339,7 +220,7 @@ static li_status declare(li_engine *engine, const li_trigger_spec *spec, int is_
     lii_triggers *r;
     uint32_t declared;
     lii_buf room;
-    li_status status = read_added(engine, spec, is_put ? 0 : LI_TRIGGER_BY_FORM, &s, &kind, &room, err);
+    li_status status = lii_trigger_spec_read_new(engine, spec, is_put ? 0 : LI_TRIGGER_BY_FORM, &s, &kind, &room, err);
 
     if (status != LI_OK)
         return status;
@@ -389,7 +270,7 @@ li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_e
     li_trigger *t = NULL, *old;
     lii_triggers *r;
     li_trigger_spec s;
-    li_status status = read_spec(engine, spec, &s, 0, err);
+    li_status status = lii_trigger_spec_read(engine, spec, &s, 0, err);
 
     if (status == LI_OK && s.function.ptr)
         status = lii_trigger_check_function(engine, s.function, err);
@@ -419,21 +300,7 @@ li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_e
     return status;
 }
 
-li_status li_trigger_spec_init(li_trigger_spec *spec, size_t size)
-{
-    return lii_sized_init(spec, size);
-}
-
 /* ---- removing, enabling */
-
-li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err)
-{
-    li_status status = engine ? lii_engine_check_fork(engine, err)
-                              : lii_is_null(err, "engine");
-
-    *r = status == LI_OK ? lii_triggers_get(engine) : NULL;
-    return status != LI_OK || *r ? status : no_memory(err);
-}
 
 li_status li_trigger_remove(li_engine *engine, const char *id, size_t id_len, li_error *err)
 {

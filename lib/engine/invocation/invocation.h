@@ -222,16 +222,19 @@ static inline void lii_guard_unlock(li_invocation *invocation)
 li_invocation *lii_invocation_new(li_engine *engine);
 void lii_invocation_free(li_invocation *invocation);
 void lii_invocation_drop_response(li_invocation *invocation);
+void lii_invocation_drop_given(li_invocation *invocation);     /* only the buffer of li_invocation_respond_give */
+
+/* Keep the bytes of its lease when the lease ends, for a handler that still reads them: until the invocation begins anew. */
+void lii_invocation_pin(li_invocation *invocation);
+void lii_invocation_unpin(li_invocation *invocation);
+
+/* ---- respond.c */
 
 /* A virtual clock stands still for an invocation that is held: somebody outside works on it. */
 void lii_post_locked(li_invocation *invocation);       /* a worker's turn with it: its deadline runs now; without memory in a second */
 void lii_postpone_locked(li_invocation *invocation);   /* that second */
 void lii_hold_locked(li_invocation *invocation);
 void lii_external_end_locked(li_invocation *invocation);
-
-/* Keep the bytes of its lease when the lease ends, for a handler that still reads them: until the invocation begins anew. */
-void lii_invocation_pin(li_invocation *invocation);
-void lii_invocation_unpin(li_invocation *invocation);
 
 /* ---- poll.c */
 

@@ -2,7 +2,7 @@
 #include "support/fixture.h"
 #include "support/hand_clock.h"
 #include "support/scarce.h"
-#include "trigger/kinds.h"
+#include "trigger/services.h"
 
 #include <pthread.h>
 

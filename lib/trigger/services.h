@@ -1,8 +1,8 @@
-/* kinds.h - what the triggers of AWS services (lib/service) build on, and the list of them that an engine is given.
+/* services.h - what the triggers of AWS services (lib/service) build on, and the list of them that an engine is given.
  *
  * The list is added at run time so that a statically linked program which uses no service trigger does not carry them. */
-#ifndef LII_TRIGGER_KINDS_H
-#define LII_TRIGGER_KINDS_H
+#ifndef LII_TRIGGER_SERVICES_H
+#define LII_TRIGGER_SERVICES_H
 
 #include "schedule/next.h"
 #include "trigger/by_form.h"
