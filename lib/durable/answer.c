@@ -1,4 +1,4 @@
-/* answer.c - operations that wait for others: callbacks, and functions that were invoked. Both are found by one kind of id. */
+/* answer.c - completes the operations that wait for somebody else: callbacks and chained invokes. Both are found by the same kind of ID. */
 #include "base/base64.h"
 #include "durable/live.h"
 #include "json/scan.h"

@@ -10,7 +10,7 @@ static void take(void *user, const char *data, size_t len)
     lii_durables *r = user;
     li_durable_event e;
 
-    if (lii_past_read(lii_slice(data, len), &e) != 0)
+    if (lii_event_row_read(lii_slice(data, len), &e) != 0)
         return;
     r->left.running = e.seconds;
     r->left.paused = e.heartbeat_s;
@@ -44,7 +44,7 @@ void lii_left_write(lii_durables *r)
     li_store_change c;
     lii_buf row;
 
-    if (!r->is_recovered || r->host[0] || r->laters || r->measures.awaiting > 0 || atomic_load(&r->left.stands))
+    if (!r->is_recovered || r->host[0] || r->deferred || r->measures.awaiting > 0 || atomic_load(&r->left.stands))
         return;
     e.kind = 1;
     e.seconds = r->measures.sums.running;
@@ -52,7 +52,7 @@ void lii_left_write(lii_durables *r)
     if (e.seconds + e.heartbeat_s == 0)
         return;
     lii_buf_init(&row, r->allocator);
-    lii_past_write(&row, &e);
+    lii_event_row_write(&row, &e);
     lii_left_removal(r, &c);
     c.is_removal = 0;
     c.value = lii_slice(row.data, row.len);

@@ -129,11 +129,12 @@ typedef struct lii_execution {
 void lii_execution_init(lii_execution *x, const li_allocator *allocator);
 void lii_execution_fini(lii_execution *x);
 
-/* ---- events as they are stored: past.c */
+/* ---- events as they are stored: event_row.c */
 
-void lii_past_write(lii_buf *out, const li_durable_event *event);
-int lii_past_read(li_slice row, li_durable_event *event);           /* -1: it is damaged. Texts stay where they are */
-int lii_past_look(li_slice row, uint32_t *flags, li_slice *id);     /* the same for what stands first, and no more */
+void lii_event_row_write(lii_buf *out, const li_durable_event *event);
+int lii_event_row_read(li_slice row, li_durable_event *event);           /* -1: it is damaged. Texts stay where they are */
+int lii_event_row_look(li_slice row, uint32_t *flags, li_slice *id);     /* the same for what stands first, and no more */
+void lii_event_point_texts(li_durable_event *event, li_slice row);  /* makes its texts point into a copy of its row */
 #define LII_EVENT_INIT { .size = sizeof(li_durable_event) }
 
 /* Events that are about to happen, in a buffer: each as it is stored, behind its length. */
@@ -151,6 +152,8 @@ li_durable_event *lii_event_begin(lii_events *events, int32_t kind, uint64_t now
 li_status lii_event_end(lii_events *events);
 int lii_events_next(const lii_events *events, size_t *at, li_slice *row);   /* 0: no more */
 static inline int lii_event_is_stored(li_slice row) { return row.len > 0 && row.ptr[0] != LII_EVENT_STEP_READY; }
+
+/* ---- history.c */
 
 /* Whether nobody writes such an event but the function's turn. */
 int lii_event_is_of_turn(int32_t kind);

@@ -1,4 +1,4 @@
-/* handler.c - what a handler in C says to its execution. */
+/* handler.c - the API of durable handlers in C: steps, waits, callbacks and child contexts. */
 #include <stdio.h>
 
 #include "durable/live.h"

@@ -1,4 +1,4 @@
-/* job_ask.c - jobs are asked for, listed and cancelled. */
+/* job_ask.c - starts, lists and cancels the jobs that stop many executions. */
 #include <stdlib.h>
 
 #include "durable/job.h"

@@ -38,7 +38,7 @@ li_status lii_job_write(lii_durables *r, const li_id *id, const li_durable_job *
     e.version = job->version;
     e.payload = job->reason;
     lii_buf_init(&row, r->allocator);
-    lii_past_write(&row, &e);
+    lii_event_row_write(&row, &e);
     memset(&change, 0, sizeof change);
     change.table = LII_JOB_TABLE;
     change.key = key_of(id);
@@ -55,7 +55,7 @@ int lii_job_read(li_slice key, li_slice row, char *id, li_durable_job *job)
     li_durable_event e;
     li_id bytes;
 
-    if (key.len != sizeof bytes || lii_past_read(row, &e) != 0)
+    if (key.len != sizeof bytes || lii_event_row_read(row, &e) != 0)
         return -1;
     memcpy(&bytes, key.ptr, sizeof bytes);
     li_id_format(&bytes, id);

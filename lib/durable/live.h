@@ -116,8 +116,8 @@ struct lii_durables {
     lii_turn turns;                  /* the ring's beginning; lock */
     lii_turn *expected;              /* in it: whose turn is next; lock */
     lii_waiter *gone;                /* waiter.c; lock */
-    struct lii_step *laters;        /* later.c: timers that have not run; lock */
-    lii_table calls;                 /* later.c: functions that were invoked and have not answered; lock */
+    struct lii_deferred *deferred;   /* deferred.c: timers that have not run; lock */
+    lii_table calls;                 /* chained_invoke.c: functions that were invoked and have not answered; lock */
     lii_table tenants;               /* tenant.c: of invocations that run; lock */
     uint64_t made_ms;
     pthread_mutex_t starting;        /* a named one: looked for and written */
@@ -235,8 +235,19 @@ void lii_waiters_free(lii_durables *r, lii_waiter *waiters);                    
 li_status lii_durable_call(li_engine *engine, const char *function, const char *qualifier, li_slice payload, const li_invoke_options *options,
                            li_invoke_done done, void *user, li_error *err);
 
-/* ---- later.c: what is done by a step of its own */
-void lii_steps_end(lii_durables *r);
+/* ---- deferred.c and chained_invoke.c */
+enum { LII_RETRY_MS = 1000 };
+typedef struct lii_deferred {
+    lii_timer timer;
+    struct lii_deferred *next, **link;      /* of those that are set: registry->lock */
+    lii_durables *registry;
+    li_id id;
+} lii_deferred;
+/* Calls run after a delay, with a lii_deferred as the timer's user. run ends it with lii_deferred_end. */
+void lii_defer(lii_durables *r, const li_id *id, uint64_t delay_ms, void (*run)(lii_timer *timer));
+void lii_deferred_end(lii_deferred *deferred);
+void lii_deferred_end_all(lii_durables *r);
+void lii_calls_end(lii_durables *r);
 int lii_will_pass(li_status status);                 /* the store or memory fails now, or the engine stops: what was asked is done again later */
 void lii_wake_later(lii_durables *r, const li_id *id, uint64_t delay_ms);
 void lii_look_later(lii_durables *r, const li_id *id, uint64_t age_ms);        /* whether it has ended at another host, for those who wait here */

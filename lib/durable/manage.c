@@ -1,4 +1,4 @@
-/* manage.c - executions looked at, listed and stopped by those who own the engine. */
+/* manage.c - gets, lists and stops executions. */
 #include <stdlib.h>
 
 #include "durable/live.h"
@@ -33,7 +33,7 @@ li_status li_durable_history(li_engine *engine, const char *arn, size_t arn_len,
         return status;
     li_id_format(&l->id, request_id);    /* of a turn of a handler in C, and of one that an older build wrote */
     for (past = l->x.first; past; past = past->next) {
-        if (lii_past_read(lii_slice(past->bytes, past->len), &e) != 0 || e.kind >= LI_DURABLE_EVENT_END_)
+        if (lii_event_row_read(lii_slice(past->bytes, past->len), &e) != 0 || e.kind >= LI_DURABLE_EVENT_END_)
             continue;
         e.number = ++number;
         if (e.kind == LI_DURABLE_INVOCATION_COMPLETED && !e.target.ptr)

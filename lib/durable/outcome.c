@@ -1,4 +1,4 @@
-/* outcome.c - what the answer of a turn means: the execution sleeps, has ended, or the turn is to be tried again. */
+/* outcome.c - interprets the response of a durable function: the execution suspends, has ended, or the invocation is retried. */
 #include "durable/live.h"
 #include "json/scan.h"
 

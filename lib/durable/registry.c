@@ -40,7 +40,8 @@ static void end(void *registry)
     pthread_mutex_destroy(&r->lock);
     pthread_mutex_destroy(&r->starting);
     lii_jobs_end(r);
-    lii_steps_end(r);
+    lii_deferred_end_all(r);
+    lii_calls_end(r);
     lii_tenants_end(r);
     lii_waiters_free(r, r->gone);
     pthread_mutex_destroy(&r->jobs_lock);

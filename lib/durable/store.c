@@ -19,7 +19,7 @@ static void head_write(lii_buf *out, const lii_head *h, li_slice events)
     e.name = lii_slice(h->name, LI_Z);
     e.parent_id = lii_slice(h->parent, LI_Z);
     e.payload = events;
-    lii_past_write(out, &e);
+    lii_event_row_write(out, &e);
 }
 
 void lii_head_text(char *out, size_t size, li_slice text)
@@ -37,7 +37,7 @@ static int read_head(li_slice row, lii_head *h, li_slice *events)
     li_durable_event e;
 
     memset(h, 0, sizeof *h);
-    if (lii_past_read(row, &e) != 0)
+    if (lii_event_row_read(row, &e) != 0)
         return -1;
     *events = e.payload;
     h->status = e.kind;
@@ -65,7 +65,7 @@ int lii_head_runs(li_slice row, li_slice *function, int32_t *pause, int32_t *awa
 {
     uint32_t flags;
 
-    if (row.len == 0 || row.ptr[0] != LI_DURABLE_RUNNING || lii_past_look(row, &flags, function) != 0)
+    if (row.len == 0 || row.ptr[0] != LI_DURABLE_RUNNING || lii_event_row_look(row, &flags, function) != 0)
         return 0;
     *awaits_others = flags & 1;
     *pause = (int32_t)(flags >> 1) & 3;
@@ -278,7 +278,7 @@ static void head_after(const lii_live *l, const lii_events *events, lii_head *he
 
     *head = l->head;
     while (lii_events_next(events, &at, &row)) {
-        if (!is_of_head(l, row.ptr[0]) || lii_past_read(row, &e) != 0)
+        if (!is_of_head(l, row.ptr[0]) || lii_event_row_read(row, &e) != 0)
             continue;
         if (e.kind == LI_DURABLE_INVOKE_STARTED || e.kind == LI_DURABLE_CALLBACK_STARTED) {
             head->awaits_others = 1;

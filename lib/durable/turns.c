@@ -1,4 +1,4 @@
-/* turns.c - an execution's turns: what its function gets, what its answer means, and when it runs again. */
+/* turns.c - the invocations of an execution, which this folder calls turns: the input of each, its outcome, and when the next is due. */
 #include <stdio.h>
 
 #include "base/log.h"

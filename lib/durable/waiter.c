@@ -1,4 +1,4 @@
-/* waiter.c - who waits for the end of an execution, and for how long. */
+/* waiter.c - callers that wait for an execution to end, and their timeouts. */
 #include <stdio.h>
 
 #include "durable/live.h"

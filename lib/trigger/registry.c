@@ -309,7 +309,7 @@ li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err)
                               : lii_is_null(err, "engine");
 
     *r = status == LI_OK ? lii_triggers_get(engine) : NULL;
-    return status != LI_OK || *r ? status : no_memory(err);
+    return status != LI_OK || *r ? status : lii_no_memory(err, "a trigger");
 }
 
 li_status lii_trigger_missing(const char *id, size_t len, li_error *err)

@@ -288,7 +288,7 @@ li_status li_activemq_source_new(const li_activemq_options *options, li_source *
 
 /* ---- the part: brokers by their places */
 
-static li_status connect_places(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
+static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
     static const lii_broker_scheme ours[] = { { "activemq", 5672, 0 }, { "amqp+ssl", 5671, 1 }, { NULL, 0, 0 } };
 
@@ -297,7 +297,7 @@ static li_status connect_places(li_engine *engine, const li_endpoint *endpoints,
 
 const li_part *li_part_activemq(void)
 {
-    static const li_part part = { sizeof part, 1, 0, "activemq", "Qpid Proton", NULL, 0, "mq", connect_places, NULL };
+    static const li_part part = { sizeof part, 1, 0, "activemq", "Qpid Proton", NULL, 0, "mq", connect_endpoints, NULL };
 
     return &part;
 }

@@ -53,18 +53,18 @@ li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice act
 {
     waiting w = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0 };
     lii_aws *client = lii_aws_new(&lii_malloc_allocator);
-    lii_aws_place *places = NULL;
+    lii_aws_endpoint *endpoints = NULL;
     char text[LII_AWS_REGION], name[100];
     lii_aws_request r;
     li_status status;
 
     if (!client)
         return lii_no_memory(err, "a client of AWS services");
-    status = lii_aws_place_add(client, &places, endpoint, err);
+    status = lii_aws_endpoint_add(client, &endpoints, endpoint, err);
     if (status == LI_OK) {
         snprintf(text, sizeof text, "%.*s", LII_TEXT(lii_measured(region)));
         snprintf(name, sizeof name, "%.*s", LII_TEXT(lii_measured(action)));
-        lii_aws_request_begin(&r, places, text);
+        lii_aws_request_begin(&r, endpoints, text);
         r.action = name;
         r.type = strncmp(name, "Kinesis", 7) == 0 ? "application/x-amz-json-1.1" : r.type;
         r.timeout_ms = TIMEOUT_MS;
@@ -81,7 +81,7 @@ li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice act
         status = answer_of(&r, answer, err);
         lii_aws_request_end(&r);
     }
-    lii_aws_places_free(places);
+    lii_aws_endpoints_free(endpoints);
     lii_aws_free(client);
     return status;
 }

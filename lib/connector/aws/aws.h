@@ -23,21 +23,21 @@ enum { LII_AWS_ANSWER_MOST = 33554432, LII_AWS_REGION = 32, LII_AWS_CODE = 64, L
 
 typedef struct lii_aws lii_aws;
 
-/* A place that was named; as long as the client. */
-typedef struct lii_aws_place {
-    struct lii_aws_place *next;
+/* A configured endpoint. It lives as long as the client. */
+typedef struct lii_aws_endpoint {
+    struct lii_aws_endpoint *next;
     lii_aws *client;
     char *service, *target, *uri;      /* as li_endpoint has them; the URI without a slash at its end */
     char *keys;                        /* KEY:SECRET */
     char *token;                       /* NULL: none */
     li_engine *engine;                 /* NULL in lii_aws_ask */
     uint32_t logged;                   /* the key of the last logged delivery failure; only the client's thread uses it */
-} lii_aws_place;
+} lii_aws_endpoint;
 
 /* A request of its owner, used again and again, by one call at a time. Zeroed and begun once, ended when none is under way. */
 typedef struct lii_aws_request {
     struct lii_aws_request *next, **link;          /* the client's */
-    const lii_aws_place *place;
+    const lii_aws_endpoint *endpoint;
     void *easy, *headers;                          /* libcurl's */
     const char *action;                            /* "AmazonSQS.ReceiveMessage"; NULL: none, path says it */
     const char *operation;                         /* its name in messages if action is NULL */
@@ -75,30 +75,30 @@ void lii_aws_stop(lii_aws *client);                                        /* wa
 void lii_aws_free(lii_aws *client);                                        /* after stop */
 const li_allocator *lii_aws_allocator(const lii_aws *client);
 uint64_t lii_aws_now_ms(void);                                             /* the client's clock: never goes back */
-void lii_aws_request_begin(lii_aws_request *request, const lii_aws_place *place, const char *region);
+void lii_aws_request_begin(lii_aws_request *request, const lii_aws_endpoint *endpoint, const char *region);
 void lii_aws_request_end(lii_aws_request *request);
 /* done is called once, on the client's thread. Any thread, with any lock of a source. */
 void lii_aws_send(lii_aws_request *request, uint64_t delay_ms);
 void lii_aws_hasten(lii_aws_request *request, uint64_t due_ms);            /* moves a delayed request forward, never back */
 void lii_aws_cancel(lii_aws_request *request);                             /* its connection is closed; done is called all the same */
 
-/* ---- place.c */
-li_status lii_aws_place_add(lii_aws *client, lii_aws_place **places, const li_endpoint *endpoint, li_error *err);
-const lii_aws_place *lii_aws_place_of(const lii_aws_place *places, const char *arn);        /* the closest; NULL: none was named */
-void lii_aws_places_free(lii_aws_place *places);
+/* ---- endpoint.c */
+li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, const li_endpoint *endpoint, li_error *err);
+const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *endpoints, const char *arn);        /* the closest; NULL: none was named */
+void lii_aws_endpoints_free(lii_aws_endpoint *endpoints);
 
 /* An ARN in pieces, which stand in it: arn:partition:service:region:account:resource. 0, or -1: it is none. */
 int lii_aws_arn_read(const char *text, size_t len, lii_arn *arn);
 
 /* ---- sources */
-li_status lii_sqs_source_make(const lii_aws_place *place, const lii_arn *arn, li_source *source);
-li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, const lii_arn *arn, li_source *source);
+li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *arn, li_source *source);
+li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn, li_source *source);
 
 /* ---- ask.c: as li_part has it */
 li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err);
 
 /* ---- destination.c */
-/* What a destination of the place does with a record; self is the place. NULL: its service takes none. */
-const li_destination_ops *lii_aws_destination_of(const lii_aws_place *place);
+/* What a destination of the endpoint does with a record; self is the endpoint. NULL: its service takes none. */
+const li_destination_ops *lii_aws_destination_of(const lii_aws_endpoint *endpoint);
 
 #endif

@@ -114,9 +114,9 @@ static void *headers_of(const lii_aws_request *r)
             snprintf(line, sizeof line, "Content-Type: %s", r->type);
         else if (i == 1 && r->action)
             snprintf(line, sizeof line, "X-Amz-Target: %s", r->action);
-        else if (i == 2 && r->place->token)
-            snprintf(line, sizeof line, "X-Amz-Security-Token: %s", r->place->token);
-        else if (i == 3 && strcmp(r->place->service, "s3") == 0)
+        else if (i == 2 && r->endpoint->token)
+            snprintf(line, sizeof line, "X-Amz-Security-Token: %s", r->endpoint->token);
+        else if (i == 3 && strcmp(r->endpoint->service, "s3") == 0)
             snprintf(line, sizeof line, "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD");     /* buckets want to be told */
         else
             continue;
@@ -136,11 +136,11 @@ static CURLcode describe(lii_aws_request *r)
     char text[900];
     CURLcode code;
 
-    snprintf(text, sizeof text, "%s%s", r->place->uri, r->path ? r->path : "/");
+    snprintf(text, sizeof text, "%s%s", r->endpoint->uri, r->path ? r->path : "/");
     code = curl_easy_setopt(h, CURLOPT_URL, text);
-    snprintf(text, sizeof text, "aws:amz:%s:%s", r->region, r->place->service);
+    snprintf(text, sizeof text, "aws:amz:%s:%s", r->region, r->endpoint->service);
     code = code ? code : curl_easy_setopt(h, CURLOPT_AWS_SIGV4, text);
-    code = code ? code : curl_easy_setopt(h, CURLOPT_USERPWD, r->place->keys);
+    code = code ? code : curl_easy_setopt(h, CURLOPT_USERPWD, r->endpoint->keys);
     curl_easy_setopt(h, CURLOPT_HTTPHEADER, r->headers);
     curl_easy_setopt(h, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.len);
     curl_easy_setopt(h, CURLOPT_POSTFIELDS, r->body.len ? r->body.data : "");
@@ -369,12 +369,12 @@ const li_allocator *lii_aws_allocator(const lii_aws *c)
     return c->allocator;
 }
 
-void lii_aws_request_begin(lii_aws_request *r, const lii_aws_place *place, const char *region)
+void lii_aws_request_begin(lii_aws_request *r, const lii_aws_endpoint *endpoint, const char *region)
 {
-    const li_allocator *allocator = place->client->allocator;
+    const li_allocator *allocator = endpoint->client->allocator;
 
     memset(r, 0, sizeof *r);
-    r->place = place;
+    r->endpoint = endpoint;
     r->type = "application/x-amz-json-1.0";
     r->timeout_ms = 30000;
     snprintf(r->region, sizeof r->region, "%s", region[0] ? region : "us-east-1");
@@ -391,7 +391,7 @@ void lii_aws_request_end(lii_aws_request *r)
 
 void lii_aws_send(lii_aws_request *r, uint64_t delay_ms)
 {
-    lii_aws *c = r->place->client;
+    lii_aws *c = r->endpoint->client;
 
     r->due_ms = lii_aws_now_ms() + delay_ms;
     pthread_mutex_lock(&c->lock);
@@ -410,12 +410,12 @@ void lii_aws_hasten(lii_aws_request *r, uint64_t due_ms)
     if (due_ms >= r->due_ms)
         return;
     r->due_ms = due_ms;
-    curl_multi_wakeup(r->place->client->multi);
+    curl_multi_wakeup(r->endpoint->client->multi);
 }
 
 void lii_aws_cancel(lii_aws_request *r)
 {
-    lii_aws *c = r->place->client;
+    lii_aws *c = r->endpoint->client;
 
     pthread_mutex_lock(&c->lock);
     r->is_cancelled = c->has_cancelled = 1;

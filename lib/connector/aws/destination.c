@@ -16,7 +16,7 @@ typedef struct delivery {
     lii_aws_request request;
     li_destination_done done;
     void *user;
-    lii_aws_place *place;
+    lii_aws_endpoint *endpoint;
     li_slice target;
     char *error;                       /* li_record.error */
     size_t error_size;
@@ -30,7 +30,7 @@ static li_status status_of(lii_aws_request *r)
     lii_json_value entry;
     size_t at = 0;
 
-    if (r->status == LI_OK && strcmp(r->place->service, "events") == 0 && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0 &&
+    if (r->status == LI_OK && strcmp(r->endpoint->service, "events") == 0 && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0 &&
         lii_json_next(lii_json_get(lii_json_root(r->answer.data, r->answer.len), "Entries", LI_Z), &at, NULL, &entry) &&
         lii_json_get(entry, "ErrorCode", LI_Z).type == LII_JSON_STRING)
         return lii_aws_judge_entry(r, entry);
@@ -50,10 +50,10 @@ static void report(const delivery *d, li_status status)
                  r->bucket_region[0] ? " The bucket is in " : "", r->bucket_region);
         if (d->error)
             snprintf(d->error, d->error_size, "%s", text);
-        if (key != d->place->logged)
-            li_part_log(d->place->engine, LI_LOG_WARN, text);
+        if (key != d->endpoint->logged)
+            li_part_log(d->endpoint->engine, LI_LOG_WARN, text);
     }
-    d->place->logged = key;
+    d->endpoint->logged = key;
 }
 
 /* When S3 names another region, the request is signed for that region and sent once more to the same endpoint. The host that a redirect
@@ -61,7 +61,7 @@ static void report(const delivery *d, li_status status)
 static void delivered(lii_aws_request *r)
 {
     delivery *d = r->user;
-    const li_allocator *allocator = lii_aws_allocator(r->place->client);
+    const li_allocator *allocator = lii_aws_allocator(r->endpoint->client);
     li_status status = status_of(r);
 
     if (r->path && r->bucket_region[0] && strcmp(r->bucket_region, r->region) != 0 && !d->is_redirected) {
@@ -118,7 +118,7 @@ static void write_queue(const li_record *record, const lii_arn *arn, delivery *d
     lii_json_begin(&w, &d->request.body);
     lii_json_open(&w, '{');
     lii_json_key(&w, "QueueUrl");                      /* a queue is found by the end of it, as its server has it */
-    lii_buf_addf(&d->request.body, "\"%s/%.*s/%.*s\"", d->request.place->uri, LII_TEXT(arn->account), LII_TEXT(arn->resource));
+    lii_buf_addf(&d->request.body, "\"%s/%.*s/%.*s\"", d->request.endpoint->uri, LII_TEXT(arn->account), LII_TEXT(arn->resource));
     w.needs_comma = 1;
     lii_json_member_string(&w, "MessageBody", record->body.ptr, record->body.len);
     if (record->n_attributes > 0) {
@@ -219,8 +219,8 @@ static void write_object(const li_record *record, const lii_arn *arn, delivery *
 static li_status put(const li_record *record, void *self, void (*write)(const li_record *, const lii_arn *, delivery *),
                      li_destination_done done, void *user)
 {
-    lii_aws_place *place = self;
-    const li_allocator *allocator = lii_aws_allocator(place->client);
+    lii_aws_endpoint *endpoint = self;
+    const li_allocator *allocator = lii_aws_allocator(endpoint->client);
     char region[LII_AWS_REGION];
     lii_arn arn;
     delivery *d;
@@ -231,8 +231,8 @@ static li_status put(const li_record *record, void *self, void (*write)(const li
     if (!d)
         return LI_E_NOMEM;
     snprintf(region, sizeof region, "%.*s", (int)arn.region.len, arn.region.ptr);
-    lii_aws_request_begin(&d->request, place, region[0] ? region : li_engine_get_region(place->engine));   /* a bucket's ARN has no region */
-    d->place = place;
+    lii_aws_request_begin(&d->request, endpoint, region[0] ? region : li_engine_get_region(endpoint->engine));   /* a bucket's ARN has no region */
+    d->endpoint = endpoint;
     d->target = lii_measured(record->target);
     if (record->size >= offsetof(li_record, error_size) + sizeof record->error_size) {
         d->error = record->error;
@@ -260,13 +260,13 @@ SERVICE(topic, write_topic, "sns")
 SERVICE(bus, write_bus, "events")
 SERVICE(bucket, write_object, "s3")
 
-const li_destination_ops *lii_aws_destination_of(const lii_aws_place *place)
+const li_destination_ops *lii_aws_destination_of(const lii_aws_endpoint *endpoint)
 {
     static const li_destination_ops *const all[] = { &queue, &topic, &bus, &bucket };
     size_t i;
 
     for (i = 0; i < sizeof all / sizeof all[0]; i++)
-        if (strcmp(all[i]->name, place->service) == 0)
+        if (strcmp(all[i]->name, endpoint->service) == 0)
             return all[i];
     return NULL;
 }

@@ -35,10 +35,10 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
     return 0;
 }
 
-/* It knows no times: what is older than the place is left out when it comes. */
+/* It knows no times: what is older than the position is left out when it comes. */
 static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
 {
-    int has_record = shard->place[0] && shard->place[0] != '@';
+    int has_record = shard->cursor[0] && shard->cursor[0] != '@';
     lii_json_writer w;
 
     lii_json_begin(&w, body);
@@ -47,7 +47,7 @@ static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
     lii_json_member_string(&w, "ShardId", shard->id, LI_Z);
     lii_json_member_string(&w, "ShardIteratorType", shard->is_latest ? "LATEST" : has_record ? "AFTER_SEQUENCE_NUMBER" : "TRIM_HORIZON", LI_Z);
     if (!shard->is_latest && has_record)
-        lii_json_member_string(&w, "SequenceNumber", shard->place, LI_Z);
+        lii_json_member_string(&w, "SequenceNumber", shard->cursor, LI_Z);
     lii_json_close(&w, '}');
 }
 

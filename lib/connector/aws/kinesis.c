@@ -15,7 +15,7 @@ static void name_stream(const lii_shard_source *s, lii_json_writer *w)
 /* Some stand-in servers know only StreamName. It is sent for the engine's own account alone, because in any other it names another stream. */
 static void name_stream_twice(const lii_shard_source *s, lii_json_writer *w)
 {
-    if (s->place->engine && strcmp(s->account, li_engine_get_account(s->place->engine)) == 0)
+    if (s->endpoint->engine && strcmp(s->account, li_engine_get_account(s->endpoint->engine)) == 0)
         lii_json_member_string(w, "StreamName", s->name, LI_Z);
     name_stream(s, w);
 }
@@ -56,23 +56,23 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
 
 static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
 {
-    const char *place = shard->place;
+    const char *position = shard->cursor;
     lii_json_writer w;
 
     lii_json_begin(&w, body);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "ShardId", shard->id, LI_Z);
     lii_json_member_string(&w, "ShardIteratorType", shard->is_latest  ? "LATEST"
-                                                    : place[0] == '@' ? "AT_TIMESTAMP"
-                                                    : place[0]        ? "AFTER_SEQUENCE_NUMBER" : "TRIM_HORIZON", LI_Z);
-    if (!shard->is_latest && place[0] == '@') {
+                                                    : position[0] == '@' ? "AT_TIMESTAMP"
+                                                    : position[0]        ? "AFTER_SEQUENCE_NUMBER" : "TRIM_HORIZON", LI_Z);
+    if (!shard->is_latest && position[0] == '@') {
         char seconds[40];
-        uint64_t ms = strtoull(place + 1, NULL, 10);
+        uint64_t ms = strtoull(position + 1, NULL, 10);
 
         lii_json_key(&w, "Timestamp");
         lii_json_raw(&w, seconds, (size_t)snprintf(seconds, sizeof seconds, "%llu.%03u", (unsigned long long)(ms / 1000), (unsigned)(ms % 1000)));
-    } else if (!shard->is_latest && place[0]) {
-        lii_json_member_string(&w, "StartingSequenceNumber", place, LI_Z);
+    } else if (!shard->is_latest && position[0]) {
+        lii_json_member_string(&w, "StartingSequenceNumber", position, LI_Z);
     }
     name_stream_twice(shard->source, &w);
     lii_json_close(&w, '}');

@@ -248,7 +248,7 @@ static void listed(lii_aws_request *r)
 void lii_shards_list_begin(lii_shard_source *s)
 {
     s->is_paused = 1;
-    lii_aws_request_begin(&s->listing, s->place, s->region);
+    lii_aws_request_begin(&s->listing, s->endpoint, s->region);
     s->listing.type = s->service->type;
     s->listing.is_poll = 1;
     s->listing.prepare = prepare;

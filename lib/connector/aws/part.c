@@ -1,27 +1,27 @@
-/* part.c - the places of an engine, and who looks there: a finder of sources, and a destination for each. */
+/* part.c - connects an engine to AWS endpoints: it adds a finder of event sources, and a destination for each endpoint. */
 #include <curl/curl.h>
 
 #include "connector/aws/aws.h"
 
 /* Of one engine. It ends with its destinations, of which `owner` is one: sources are gone then. */
-typedef struct places {
+typedef struct connection {
     lii_aws *client;
-    lii_aws_place *first;
-} places;
+    lii_aws_endpoint *first;
+} connection;
 
 static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
 {
-    const lii_aws_place *place = lii_aws_place_of(((places *)user)->first, wanted->arn);
+    const lii_aws_endpoint *endpoint = lii_aws_endpoint_of(((connection *)user)->first, wanted->arn);
     li_status status = LI_E_NOT_FOUND;
     lii_arn arn;
 
     (void)engine;
-    if (!place || lii_aws_arn_read(wanted->arn, strlen(wanted->arn), &arn) != 0)
+    if (!endpoint || lii_aws_arn_read(wanted->arn, strlen(wanted->arn), &arn) != 0)
         return LI_E_NOT_FOUND;
     if (lii_slice_is(arn.service, "sqs"))
-        status = lii_sqs_source_make(place, &arn, source);
+        status = lii_sqs_source_make(endpoint, &arn, source);
     else if (lii_slice_is(arn.service, "kinesis") || lii_slice_is(arn.service, "dynamodb"))
-        status = lii_shards_source_make(place, wanted->arn, &arn, source);
+        status = lii_shards_source_make(endpoint, wanted->arn, &arn, source);
     return status == LI_E_NOMEM ? lii_no_memory(err, "a source") : status;
 }
 
@@ -31,36 +31,36 @@ static li_status refuse(void *self, const li_record *record, li_destination_done
     return LI_E_NOTSUP;
 }
 
-static void places_free(void *self)
+static void connection_free(void *self)
 {
-    places *p = self;
+    connection *p = self;
 
     lii_aws_stop(p->client);
-    lii_aws_places_free(p->first);
+    lii_aws_endpoints_free(p->first);
     lii_aws_free(p->client);
     lii_free(&lii_malloc_allocator, p);
 }
 
-static const li_destination_ops owner = { sizeof owner, 1, 0, "aws", refuse, places_free };
+static const li_destination_ops owner = { sizeof owner, 1, 0, "aws", refuse, connection_free };
 
-static li_status add_destinations(li_engine *engine, const places *p, li_error *err)
+static li_status add_destinations(li_engine *engine, const connection *p, li_error *err)
 {
     li_status status = LI_OK;
-    const lii_aws_place *place;
+    const lii_aws_endpoint *endpoint;
     li_destination d;
 
-    for (place = p->first; status == LI_OK && place; place = place->next) {
-        d.ops = lii_aws_destination_of(place);
-        d.self = (void *)(uintptr_t)place;
+    for (endpoint = p->first; status == LI_OK && endpoint; endpoint = endpoint->next) {
+        d.ops = lii_aws_destination_of(endpoint);
+        d.self = (void *)(uintptr_t)endpoint;
         if (d.ops)
-            status = li_destination_add(engine, place->target, LI_Z, &d, err);
+            status = li_destination_add(engine, endpoint->target, LI_Z, &d, err);
     }
     return status;
 }
 
 static li_status connect_to(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
-    places *p = lii_calloc(&lii_malloc_allocator, 1, sizeof *p);
+    connection *p = lii_calloc(&lii_malloc_allocator, 1, sizeof *p);
     li_source_finder finder = { sizeof finder, find, p, NULL };
     li_destination d = { &owner, p };
     li_status status = LI_OK;
@@ -73,12 +73,12 @@ static li_status connect_to(li_engine *engine, const li_endpoint *endpoints, siz
         return lii_no_memory(err, "a client of AWS services");
     }
     for (i = 0; status == LI_OK && i < n; i++) {
-        status = lii_aws_place_add(p->client, &p->first, &endpoints[i], err);
+        status = lii_aws_endpoint_add(p->client, &p->first, &endpoints[i], err);
         if (status == LI_OK)
             p->first->engine = engine;
     }
     if (status != LI_OK) {
-        places_free(p);
+        connection_free(p);
         return status;
     }
     status = li_destination_add(engine, "aws:client", LI_Z, &d, err);

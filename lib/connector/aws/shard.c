@@ -63,16 +63,16 @@ void lii_shard_log(const lii_shard_source *s, const char *what, const char *text
     char line[sizeof s->arn + LII_AWS_TEXT + 200];
 
     snprintf(line, sizeof line, "%s: %s: %s", s->arn, what, text);
-    li_part_log(s->place->engine, LI_LOG_WARN, line);
+    li_part_log(s->endpoint->engine, LI_LOG_WARN, line);
 }
 
 /* ---- positions */
 
 size_t lii_shard_position(const lii_aws_shard *shard, char out[LII_POSITION_TEXT])
 {
-    size_t len = strlen(shard->place);
+    size_t len = strlen(shard->cursor);
 
-    memcpy(out, shard->place, len + 1);
+    memcpy(out, shard->cursor, len + 1);
     if (shard->created_ms == 0)
         return len;
     return len + 1 + (size_t)snprintf(out + len + 1, LII_POSITION_TEXT - len - 1, "%llu", (unsigned long long)shard->created_ms);
@@ -86,7 +86,7 @@ static void check_stream_locked(lii_aws_shard *shard)
     if (shard->created_ms > 0) {
         lii_shard_log(shard->source, shard->id, "the stream has been created again, so the shard is read from TRIM_HORIZON");
         lii_buf_clear(&shard->iterator);
-        shard->place[0] = '\0';
+        shard->cursor[0] = '\0';
         shard->skip_ms = 0;
         shard->is_latest = 0;
     }
@@ -106,7 +106,7 @@ static void add_position(lii_aws_shard *shard, lii_buf *text, lii_shards_record 
     char position[LII_POSITION_TEXT];
 
     if (r->sequence.len > 0 && text->status == LI_OK)
-        snprintf(shard->place, sizeof shard->place, "%.*s", (int)r->sequence.len, text->data + (uintptr_t)r->sequence.ptr);
+        snprintf(shard->cursor, sizeof shard->cursor, "%.*s", (int)r->sequence.len, text->data + (uintptr_t)r->sequence.ptr);
     r->position.ptr = (const char *)(uintptr_t)text->len;
     r->position.len = lii_shard_position(shard, position);
     lii_buf_add(text, position, r->position.len);
@@ -115,7 +115,7 @@ static void add_position(lii_aws_shard *shard, lii_buf *text, lii_shards_record 
 /* NULL: there is no memory, or it is no answer; *status says so, and the shard has not advanced. */
 static lii_shards_answer *read_answer(lii_aws_shard *shard, lii_json_value records, li_status *status)
 {
-    char before[LII_PLACE_TEXT];
+    char before[LII_CURSOR_TEXT];
     const lii_shard_source *s = shard->source;
     lii_shards_answer *a;
     lii_json_value record;
@@ -130,7 +130,7 @@ static lii_shards_answer *read_answer(lii_aws_shard *shard, lii_json_value recor
     a->refs = 1;
     lii_buf_init(&a->text, s->allocator);
     lii_buf_reserve(&a->text, records.len * 2);
-    memcpy(before, shard->place, sizeof before);
+    memcpy(before, shard->cursor, sizeof before);
     for (at = 0; *status == LI_OK && lii_json_next(records, &at, NULL, &record); a->n++) {
         a->records[a->n].json = (const char *)(uintptr_t)a->text.len;
         *status = s->service->write(s, shard, record, &a->text, &a->records[a->n]);
@@ -146,7 +146,7 @@ static lii_shards_answer *read_answer(lii_aws_shard *shard, lii_json_value recor
     }
     if (*status == LI_OK)
         return a;
-    memcpy(shard->place, before, sizeof before);
+    memcpy(shard->cursor, before, sizeof before);
     lii_shards_answer_release(s, a);
     return NULL;
 }
@@ -234,9 +234,9 @@ static void take_refusal_locked(lii_aws_shard *shard, li_status status)
         lii_buf_clear(&shard->iterator);
     } else if (status == LI_E_PRECONDITION) {
         lii_aws_describe(&shard->request, status, text);
-        if (shard->place[0] && shard->place[0] != '@') {
+        if (shard->cursor[0] && shard->cursor[0] != '@') {
             lii_shard_log(shard->source, "unread records have expired", text);
-            shard->place[0] = '\0';
+            shard->cursor[0] = '\0';
         }
         lii_buf_clear(&shard->iterator);
     } else if (status == LI_E_THROTTLED) {
@@ -274,7 +274,7 @@ static void answered(lii_aws_request *r)
     shard->is_busy = 0;
     shard->next_ms = lii_aws_now_ms() + BEHIND_MS;
     if (s->host && !shard->is_stopped) {
-        shard->is_latest = 0;          /* a later LATEST would skip what arrives meanwhile, so a retry starts at the time in place */
+        shard->is_latest = 0;          /* a later LATEST would skip what arrives meanwhile, so a retry starts at the time in position */
         if (r->status == LI_OK) {
             shard->is_missing = 0;     /* the list that was to say why may have failed, too: a later one says nothing of then */
             take_answer_locked(shard);
@@ -303,8 +303,8 @@ void lii_shard_read_locked(lii_aws_shard *shard)
     check_stream_locked(shard);
     lii_buf_clear(&r->body);
     if (shard->iterator.len == 0) {
-        if (!shard->is_latest && shard->place[0] == '@')
-            shard->skip_ms = strtoull(shard->place + 1, NULL, 10);
+        if (!shard->is_latest && shard->cursor[0] == '@')
+            shard->skip_ms = strtoull(shard->cursor + 1, NULL, 10);
         r->action = s->service->iterator;
         s->service->ask_iterator(shard, &r->body);
     } else {
@@ -328,7 +328,7 @@ void lii_shard_begin(lii_shard_source *s, lii_aws_shard *shard)
     shard->last = &shard->first;
     shard->is_stopped = 1;
     lii_buf_init(&shard->iterator, s->allocator);
-    lii_aws_request_begin(&shard->request, s->place, s->region);
+    lii_aws_request_begin(&shard->request, s->endpoint, s->region);
     shard->request.type = s->service->type;
     shard->request.done = answered;
     shard->request.user = shard;

@@ -238,7 +238,7 @@ static void give_back_locked(lii_sqs_source *s)
 
 static int is_same(const lii_sqs_source *one, const lii_sqs_source *other)
 {
-    return one->place == other->place && strcmp(one->name, other->name) == 0 && strcmp(one->account, other->account) == 0 &&
+    return one->endpoint == other->endpoint && strcmp(one->name, other->name) == 0 && strcmp(one->account, other->account) == 0 &&
            strcmp(one->setup.region, other->setup.region) == 0;
 }
 
@@ -247,7 +247,7 @@ static int is_same(const lii_sqs_source *one, const lii_sqs_source *other)
  * fewer at once does not get them. 0: nobody has them. */
 static int pass_on(const lii_sqs_source *s, const lii_sqs_receive *x)
 {
-    lii_aws_readers *readers = lii_aws_readers_of(s->place->client);
+    lii_aws_readers *readers = lii_aws_readers_of(s->endpoint->client);
     lii_sqs_source *other;
     int is_passed = 0;
 
@@ -336,7 +336,7 @@ static void leave(const lii_sqs_source *s, lii_aws_readers *readers)
 static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_sqs_source *s = self;
-    lii_aws_readers *readers = lii_aws_readers_of(s->place->client);
+    lii_aws_readers *readers = lii_aws_readers_of(s->endpoint->client);
     li_status status = LI_OK;
 
     pthread_mutex_lock(&readers->lock);
@@ -364,7 +364,7 @@ static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
 static void sqs_close(void *self)
 {
     lii_sqs_source *s = self;
-    lii_aws_readers *readers = lii_aws_readers_of(s->place->client);
+    lii_aws_readers *readers = lii_aws_readers_of(s->endpoint->client);
 
     pthread_mutex_lock(&readers->lock);
     leave(s, readers);
@@ -536,14 +536,14 @@ static void begin(lii_sqs_source *s, const char *region)
 {
     size_t i;
 
-    lii_aws_request_begin(&s->setup, s->place, region);
+    lii_aws_request_begin(&s->setup, s->endpoint, region);
     s->setup.done = setup_done;
     s->setup.user = s;
     s->most_receives = 1;
     for (i = 0; i < LII_SQS_RECEIVES; i++) {
         lii_sqs_receive *x = &s->receives[i];
 
-        lii_aws_request_begin(&x->request, s->place, region);
+        lii_aws_request_begin(&x->request, s->endpoint, region);
         x->request.timeout_ms = (WAIT_S + 10) * 1000;
         x->request.action = "AmazonSQS.ReceiveMessage";
         x->request.is_poll = 1;
@@ -554,9 +554,9 @@ static void begin(lii_sqs_source *s, const char *region)
     lii_sqs_changes_begin(s, region);
 }
 
-li_status lii_sqs_source_make(const lii_aws_place *place, const lii_arn *arn, li_source *source)
+li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *arn, li_source *source)
 {
-    const li_allocator *allocator = lii_aws_allocator(place->client);
+    const li_allocator *allocator = lii_aws_allocator(endpoint->client);
     lii_sqs_source *s;
     char region[LII_AWS_REGION];
 
@@ -566,7 +566,7 @@ li_status lii_sqs_source_make(const lii_aws_place *place, const lii_arn *arn, li
     if (!s)
         return LI_E_NOMEM;
     s->allocator = allocator;
-    s->place = place;
+    s->endpoint = endpoint;
     s->refs = 1;
     s->last = &s->first;
     pthread_mutex_init(&s->lock, NULL);

@@ -68,7 +68,7 @@ typedef struct lii_sqs_receive {
 
 typedef struct lii_sqs_source {
     const li_allocator *allocator;
-    const lii_aws_place *place;
+    const lii_aws_endpoint *endpoint;
     struct lii_sqs_source *next_open;  /* client's readers */
     pthread_mutex_t lock;              /* for all below */
     pthread_cond_t known;

@@ -210,7 +210,7 @@ static void begin(lii_sqs_source *s, lii_sqs_changes *all, const char *action, c
     for (i = 0; i < LII_SQS_SENDINGS; i++) {
         lii_sqs_sending *x = &all->sendings[i];
 
-        lii_aws_request_begin(&x->request, s->place, region);
+        lii_aws_request_begin(&x->request, s->endpoint, region);
         x->request.action = action;
         x->request.prepare = prepare;
         x->request.done = done;

@@ -109,7 +109,7 @@ static void restore(lii_aws_shard *shard, li_slice stored)
 
     if (stored.len > 0)
         memcpy(text, stored.ptr, stored.len < LII_POSITION_TEXT ? stored.len : LII_POSITION_TEXT - 1);
-    snprintf(shard->place, sizeof shard->place, "%.*s", LII_PLACE_TEXT - 1, text);
+    snprintf(shard->cursor, sizeof shard->cursor, "%.*s", LII_CURSOR_TEXT - 1, text);
     created_ms = strtoull(text + strlen(text) + 1, NULL, 10);
     if (created_ms > 0)
         shard->created_ms = created_ms;
@@ -132,7 +132,7 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     }
     lii_shard_drop_locked(shard);
     lii_buf_clear(&shard->iterator);
-    shard->place[0] = '\0';
+    shard->cursor[0] = '\0';
     shard->is_telling = from->kind == LI_POSITION_LATEST;
     shard->is_latest = shard->is_telling && !s->was_awaited;
     shard->is_ended = shard->is_finished = shard->is_stopped = shard->is_missing = 0;
@@ -142,7 +142,7 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     if (from->kind == LI_POSITION_STORED)
         restore(shard, from->stored);
     else if (from->kind != LI_POSITION_TRIM_HORIZON)
-        snprintf(shard->place, sizeof shard->place, "@%llu",
+        snprintf(shard->cursor, sizeof shard->cursor, "@%llu",
                  (unsigned long long)(shard->is_latest ? lii_shards_real_ms() : shard->is_telling ? s->opened_ms : from->time_ms));
     if (shard->is_telling) {
         shard->told_len = lii_shard_position(shard, shard->told);
@@ -184,7 +184,7 @@ static void give_item(li_item *item, const lii_shards_record *r)
 }
 
 /* The latest record is where it was when the mapping began: that is waited for, but not for long (ESM-105). */
-static void wait_for_place_locked(lii_aws_shard *shard)
+static void wait_for_position_locked(lii_aws_shard *shard)
 {
     struct timespec end;
 
@@ -210,7 +210,7 @@ li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait
         return LI_E_NOT_FOUND;
     }
     if (shard->is_telling && fetch->max == 0)
-        wait_for_place_locked(shard);
+        wait_for_position_locked(shard);
     a = shard->first;
     status = a ? LI_OK : shard->trouble;
     shard->trouble = a ? shard->trouble : LI_OK;
@@ -338,9 +338,9 @@ li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *l
 
 /* ---- made */
 
-li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, const lii_arn *arn, li_source *source)
+li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn, li_source *source)
 {
-    const li_allocator *allocator = lii_aws_allocator(place->client);
+    const li_allocator *allocator = lii_aws_allocator(endpoint->client);
     int is_table = lii_slice_is(arn->service, "dynamodb");
     const char *name = memchr(arn->resource.ptr, '/', arn->resource.len);
     lii_shard_source *s;
@@ -352,7 +352,7 @@ li_status lii_shards_source_make(const lii_aws_place *place, const char *whole, 
     if (!s)
         return LI_E_NOMEM;
     s->allocator = allocator;
-    s->place = place;
+    s->endpoint = endpoint;
     s->service = is_table ? &lii_dynamodb : &lii_kinesis;
     s->refs = 1;
     s->last = &s->first;

@@ -2,7 +2,7 @@
  * dynamodb.c know how a service calls things.
  *
  * A shard has one request at a time: for an iterator, then for records, as long as its lane asks for more than has arrived. What is read
- * is remembered by sequence number, never by iterator: one that has expired is made again behind the last record (ESM-109, 273). A place
+ * is remembered by sequence number, never by iterator: one that has expired is made again behind the last record (ESM-109, 273). A position
  * without a record is a time, written @MILLISECONDS.
  *
  * The position that the mapping stores is that text, a NUL byte, and the stream's creation time in milliseconds. A position is discarded only
@@ -13,7 +13,7 @@
 #include "connector/aws/judge.h"
 #include "json/write.h"
 
-enum { LII_PLACE_TEXT = 160, LII_POSITION_TEXT = LII_PLACE_TEXT + 24 };
+enum { LII_CURSOR_TEXT = 160, LII_POSITION_TEXT = LII_CURSOR_TEXT + 24 };
 
 typedef struct lii_shards_record {
     li_slice sequence, key, data;      /* data: as filters have it */
@@ -39,10 +39,10 @@ typedef struct lii_aws_shard {
     char id[80], parents[2][80];
     /* source's lock */
     lii_aws_request request;
-    char place[LII_PLACE_TEXT];        /* read on behind it; "": from the first record on */
+    char cursor[LII_CURSOR_TEXT];      /* read on behind it; "": from the first record on */
     char told[LII_POSITION_TEXT];      /* the position of a fetch without records: the start at LATEST, or the end */
     size_t told_len;
-    uint64_t created_ms;               /* the creation time of the stream that place belongs to; 0 if unknown */
+    uint64_t created_ms;               /* the creation time of the stream that the cursor belongs to; 0 if unknown */
     uint64_t skip_ms;                  /* records from before this time are skipped */
     lii_buf iterator;                  /* empty: there is none */
     int32_t is_latest;                 /* the next iterator begins at the latest record */
@@ -80,7 +80,7 @@ typedef struct lii_shards_service {
 
 struct lii_shard_source {
     const li_allocator *allocator;
-    const lii_aws_place *place;
+    const lii_aws_endpoint *endpoint;
     const lii_shards_service *service;
     char arn[520], name[130], region[LII_AWS_REGION], account[20], partition[20];
     pthread_mutex_t lock;              /* for all below */

@@ -299,7 +299,7 @@ static void rebalance(lii_kafka *k, rd_kafka_event_t *event)
         revoke(k, partitions);
     else if (err != RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS)
         rd_kafka_assign(k->client, NULL);
-    else if (partitions->cnt == 0 || k->host->from->kind == LI_POSITION_TRIM_HORIZON || !lii_kafka_place_begin(k, partitions))
+    else if (partitions->cnt == 0 || k->host->from->kind == LI_POSITION_TRIM_HORIZON || !lii_kafka_start_offset_begin(k, partitions))
         assign(k, partitions);
 }
 
@@ -333,11 +333,11 @@ void lii_kafka_serve(lii_kafka *k)
 {
     rd_kafka_event_t *event;
 
-    if (atomic_load_explicit(&k->place.is_done, memory_order_acquire) && k->place.partitions) {
-        rd_kafka_topic_partition_list_t *found = k->place.partitions;
+    if (atomic_load_explicit(&k->start_offset.is_done, memory_order_acquire) && k->start_offset.partitions) {
+        rd_kafka_topic_partition_list_t *found = k->start_offset.partitions;
 
-        k->place.partitions = NULL;
-        lii_kafka_place_end(k);
+        k->start_offset.partitions = NULL;
+        lii_kafka_start_offset_end(k);
         assign(k, found);
         rd_kafka_topic_partition_list_destroy(found);
     }
@@ -389,7 +389,7 @@ void lii_kafka_leave(lii_kafka *k)
 {
     if (!k->client)
         return;
-    lii_kafka_place_end(k);
+    lii_kafka_start_offset_end(k);
     lii_kafka_commit(k, 1);
     rd_kafka_queue_cb_event_enable(k->news, NULL, NULL);
     rd_kafka_queue_cb_event_enable(k->commits, NULL, NULL);

@@ -34,8 +34,8 @@ typedef struct lii_kafka_lane {
     char id[LII_KAFKA_TOPIC_MOST + 13];
 } lii_kafka_lane;
 
-/* Where partitions begin that have no commit: found by a thread that ends with it (place.c). */
-typedef struct lii_kafka_place {
+/* Where partitions begin that have no commit: found by a thread that ends with it (start_offset.c). */
+typedef struct lii_kafka_start_offset {
     rd_kafka_topic_partition_list_t *partitions;
     pthread_t thread;
     _Atomic int is_done;              /* the thread's last word */
@@ -43,7 +43,7 @@ typedef struct lii_kafka_place {
     int32_t is_running;
     int32_t n_old;                    /* partitions that were there when the mapping began; 0: it has not */
     rd_kafka_resp_err_t err;
-} lii_kafka_place;
+} lii_kafka_start_offset;
 
 typedef struct lii_kafka {
     li_allocator allocator;
@@ -55,7 +55,7 @@ typedef struct lii_kafka {
     rd_kafka_queue_t *news, *commits;
     lii_kafka_lane *lanes;
     rd_kafka_topic_partition_list_t *leaving; /* the group wants them back; NULL: none */
-    lii_kafka_place place;
+    lii_kafka_start_offset start_offset;
     lii_buf text;                     /* a record, while it is written */
     lii_buf head;                     /* how each record of a partition begins */
     _Atomic int is_behind;            /* something was finished while a commit was under way: its answer is news */
@@ -96,9 +96,9 @@ void lii_kafka_left(lii_kafka *k, lii_kafka_lane *lane);
 void lii_kafka_leave(lii_kafka *k);                /* the group; also when it has */
 void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text);
 
-/* ---- place.c */
-int lii_kafka_place_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions);
-void lii_kafka_place_end(lii_kafka *k);            /* waits for the thread */
+/* ---- start_offset.c */
+int lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions);
+void lii_kafka_start_offset_end(lii_kafka *k);            /* waits for the thread */
 
 /* ---- digits.c */
 char *lii_kafka_digits(char *at, const char *data, size_t len);           /* as lii_base64, where there is room; returns their end */

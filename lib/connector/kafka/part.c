@@ -1,4 +1,4 @@
-/* part.c - clusters by their places: kafka://HOST:PORT,…?SETTING=VALUE&…, for the mappings of an engine that say their topic. */
+/* part.c - clusters by their endpoints: kafka://HOST:PORT,…?SETTING=VALUE&…, for the mappings of an engine that say their topic. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -227,7 +227,7 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
 
 /* ---- the part */
 
-static li_status connect_places(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
+static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
     clusters *c = calloc(1, sizeof *c + n * sizeof c->all[0]);
     li_source_finder finder = { sizeof finder, find, c, NULL };
@@ -253,7 +253,7 @@ static li_status connect_places(li_engine *engine, const li_endpoint *endpoints,
 
 const li_part *li_part_kafka(void)
 {
-    static const li_part part = { sizeof part, 1, 0, "kafka", "librdkafka", NULL, 0, "kafka", connect_places, NULL };
+    static const li_part part = { sizeof part, 1, 0, "kafka", "librdkafka", NULL, 0, "kafka", connect_endpoints, NULL };
 
     return &part;
 }

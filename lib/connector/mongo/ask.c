@@ -32,7 +32,7 @@ char *lii_mongo_begin(lii_mongo *s, bson_error_t *error)
     if (!ask_log(s, 1, &seconds, &increment, error))
         return NULL;
     s->is_at_horizon = seconds > 1;
-    return lii_mongo_place_at(s->server->allocator, seconds, increment);
+    return lii_mongo_checkpoint_at(s->server->allocator, seconds, increment);
 }
 
 /* Behind the last thing that has happened, which members of a replica set say with every answer. */
@@ -51,5 +51,5 @@ char *lii_mongo_end(const lii_mongo *s, bson_error_t *error)
         seconds = (uint32_t)time(NULL);
     bson_destroy(&reply);
     bson_destroy(ping);
-    return is_there ? lii_mongo_place_at(s->server->allocator, seconds, increment + 1) : NULL;
+    return is_there ? lii_mongo_checkpoint_at(s->server->allocator, seconds, increment + 1) : NULL;
 }

@@ -1,11 +1,11 @@
-/* change.c - changes as functions see them, and places in a stream (ESM-160, 162). */
+/* change.c - changes as functions see them, and checkpoints in a stream (ESM-160, 162). */
 #include <stdio.h>
 
 #include "base/buf.h"
 #include "connector/mongo/mongo.h"
 
 enum { EVENT_MOST = 6291456, ENVELOPE = 2300,      /* of all events together, and what stands around them */
-       PLACE_MOST = 4096 };                        /* what the engine keeps */
+       CHECKPOINT_MOST = 4096 };                        /* what the engine keeps */
 
 /* libbson writes a blank around everything. */
 static size_t squeeze(char *text)
@@ -36,30 +36,30 @@ static char *text_of(const bson_t *document, size_t *len)
     return text;
 }
 
-static lii_mongo_change *change_new(const li_allocator *allocator, const char *event, size_t len, const char *place)
+static lii_mongo_change *change_new(const li_allocator *allocator, const char *event, size_t len, const char *checkpoint)
 {
-    size_t place_len = strlen(place);
-    lii_mongo_change *c = lii_alloc(allocator, sizeof *c + len + place_len);
+    size_t checkpoint_len = strlen(checkpoint);
+    lii_mongo_change *c = lii_alloc(allocator, sizeof *c + len + checkpoint_len);
 
     if (!c)
         return NULL;
     memset(c, 0, sizeof *c);
     c->len = len;
-    c->place_len = place_len;
+    c->checkpoint_len = checkpoint_len;
     if (len > 0)
         memcpy(c->text, event, len);
-    memcpy(c->text + len, place, place_len);
+    memcpy(c->text + len, checkpoint, checkpoint_len);
     return c;
 }
 
-lii_mongo_change *lii_mongo_place_new(const li_allocator *allocator, const char *place)
+lii_mongo_change *lii_mongo_checkpoint_new(const li_allocator *allocator, const char *checkpoint)
 {
-    return change_new(allocator, NULL, 0, place);
+    return change_new(allocator, NULL, 0, checkpoint);
 }
 
-char *lii_mongo_place_of(const li_allocator *allocator, const char *option, const bson_t *token)
+char *lii_mongo_checkpoint_of(const li_allocator *allocator, const char *option, const bson_t *token)
 {
-    char *text, *place = NULL;
+    char *text, *checkpoint = NULL;
     lii_buf out;
     size_t len;
 
@@ -69,14 +69,14 @@ char *lii_mongo_place_of(const li_allocator *allocator, const char *option, cons
         lii_buf_addf(&out, "{\"%s\":", option);
         lii_buf_add(&out, text, len);
         lii_buf_add(&out, "}", 2);
-        place = lii_buf_take(&out, &len);
+        checkpoint = lii_buf_take(&out, &len);
     }
     bson_free(text);
     lii_buf_fini(&out);
-    return place;
+    return checkpoint;
 }
 
-char *lii_mongo_place_at(const li_allocator *allocator, uint32_t seconds, uint32_t increment)
+char *lii_mongo_checkpoint_at(const li_allocator *allocator, uint32_t seconds, uint32_t increment)
 {
     char text[100];
     int len = snprintf(text, sizeof text, "{\"startAtOperationTime\":{\"$timestamp\":{\"t\":%u,\"i\":%u}}}", seconds, increment);
@@ -99,7 +99,7 @@ lii_mongo_change *lii_mongo_change_new(const lii_mongo *s, const bson_t *change)
     uint32_t seconds = 0, increment = 0, size;
     lii_mongo_change *made = NULL;
     const uint8_t *data;
-    char *place = NULL, *text;
+    char *checkpoint = NULL, *text;
     bson_iter_t member;
     bson_t token;
     size_t len;
@@ -107,25 +107,25 @@ lii_mongo_change *lii_mongo_change_new(const lii_mongo *s, const bson_t *change)
     if (bson_iter_init_find(&member, change, "_id") && BSON_ITER_HOLDS_DOCUMENT(&member)) {
         bson_iter_document(&member, &size, &data);
         if (bson_init_static(&token, data, size))
-            place = lii_mongo_place_of(allocator, option_behind(change), &token);
+            checkpoint = lii_mongo_checkpoint_of(allocator, option_behind(change), &token);
     }
     if (bson_iter_init_find(&member, change, "clusterTime") && BSON_ITER_HOLDS_TIMESTAMP(&member))
         bson_iter_timestamp(&member, &seconds, &increment);
-    if (place && strlen(place) > PLACE_MOST) {     /* a token has the document's key in it, which may be long: this change comes again */
-        lii_free(allocator, place);
-        place = lii_mongo_place_at(allocator, seconds, increment);
+    if (checkpoint && strlen(checkpoint) > CHECKPOINT_MOST) {     /* a token has the document's key in it, which may be long: this change comes again */
+        lii_free(allocator, checkpoint);
+        checkpoint = lii_mongo_checkpoint_at(allocator, seconds, increment);
     }
-    text = place ? text_of(change, &len) : NULL;
+    text = checkpoint ? text_of(change, &len) : NULL;
     if (text) {
         int is_dropped = len > EVENT_MOST - ENVELOPE;
 
-        made = change_new(allocator, text, is_dropped ? 0 : len, place);
+        made = change_new(allocator, text, is_dropped ? 0 : len, checkpoint);
         if (made) {
             made->is_dropped = is_dropped;
             made->arrival_ms = (uint64_t)seconds * 1000;
         }
     }
     bson_free(text);
-    lii_free(allocator, place);
+    lii_free(allocator, checkpoint);
     return made;
 }

@@ -4,7 +4,7 @@
  * streams of all its mappings in turn (reader.c); a mapping's own turn only takes what has arrived (source.c). What both of them know is
  * under the server's lock, which is taken before those of the engine.
  *
- * A place in a stream is written as the option by which the server goes on there: {"resumeAfter":{"_data":"82…"}}. */
+ * A checkpoint in a stream is written as the option by which the server goes on there: {"resumeAfter":{"_data":"82…"}}. */
 #ifndef LII_CONNECTOR_MONGO_MONGO_H
 #define LII_CONNECTOR_MONGO_MONGO_H
 
@@ -23,11 +23,11 @@
 
 enum { LII_MONGO_FETCH_MOST = 1000 };
 
-/* One change as an event, or a place alone. */
+/* One change as an event, or a checkpoint alone. */
 typedef struct lii_mongo_change {
     struct lii_mongo_change *next;
     uint64_t arrival_ms;
-    size_t len, place_len;            /* of text: the event's object, and behind it the place; len 0: no event */
+    size_t len, checkpoint_len;            /* of text: the event's object, and behind it the checkpoint; len 0: no event */
     int32_t is_dropped;               /* 1: there was one, which is larger than an event may be */
     int32_t reserved;
     char text[];
@@ -64,14 +64,14 @@ struct lii_mongo {
     int32_t is_new;                   /* and it was not yet */
     int32_t is_placing;               /* it begins at the latest change, and has not heard yet where that is */
     int32_t is_started, is_freed;
-    int32_t is_lost;                  /* the server has forgotten its place */
+    int32_t is_lost;                  /* the server has forgotten its checkpoint */
     lii_mongo_change *changes, **last;
     size_t n, wanted;                 /* changes that wait, and that were asked for and are not there */
     uint64_t due_ms;                  /* not read before */
     li_status told;                   /* how it does, as the mapping knows */
     mongoc_change_stream_t *stream;   /* the thread's own, as all that follows; NULL: to be opened */
     int32_t is_at_horizon;            /* it begins at the oldest change, as the server told it, and has read none */
-    char *place;                      /* behind what was read last */
+    char *checkpoint;                      /* behind what was read last */
     uint64_t placed_ms;               /* that was told then */
     uint32_t n_failed, n_empty;       /* in a row */
 };
@@ -86,9 +86,9 @@ void lii_mongo_release(lii_mongo *source);                         /* its memory
 
 /* ---- change.c: what a server says, as text */
 lii_mongo_change *lii_mongo_change_new(const lii_mongo *source, const bson_t *change);
-lii_mongo_change *lii_mongo_place_new(const li_allocator *allocator, const char *place);
-char *lii_mongo_place_of(const li_allocator *allocator, const char *option, const bson_t *token);
-char *lii_mongo_place_at(const li_allocator *allocator, uint32_t seconds, uint32_t increment);
+lii_mongo_change *lii_mongo_checkpoint_new(const li_allocator *allocator, const char *checkpoint);
+char *lii_mongo_checkpoint_of(const li_allocator *allocator, const char *option, const bson_t *token);
+char *lii_mongo_checkpoint_at(const li_allocator *allocator, uint32_t seconds, uint32_t increment);
 
 /* ---- ask.c: the first and the last moment of which a server knows changes. NULL: an error, or no memory */
 char *lii_mongo_begin(lii_mongo *source, bson_error_t *error);

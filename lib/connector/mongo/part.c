@@ -1,4 +1,4 @@
-/* part.c - servers by their places, mongodb://HOST:PORT,…, and the mappings of an engine that say their database. */
+/* part.c - servers by their endpoints, mongodb://HOST:PORT,…, and the mappings of an engine that say their database. */
 #include "base/error.h"
 #include "connector/mongo/mongo.h"
 #include "json/scan.h"
@@ -188,7 +188,7 @@ static li_status refuse(void *self, const li_record *record, li_destination_done
 
 static const li_destination_ops owner = { sizeof owner, 1, 0, "docdb", refuse, servers_free };
 
-static li_status connect_places(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
+static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
     servers *all = lii_calloc(&lii_malloc_allocator, 1, sizeof *all);
     li_source_finder finder = { sizeof finder, find, all, NULL };
@@ -216,7 +216,7 @@ static li_status connect_places(li_engine *engine, const li_endpoint *endpoints,
 
 const li_part *li_part_mongo(void)
 {
-    static const li_part part = { sizeof part, 1, 0, "mongo", "libmongoc", NULL, 0, "docdb rds", connect_places, NULL };
+    static const li_part part = { sizeof part, 1, 0, "mongo", "libmongoc", NULL, 0, "docdb rds", connect_endpoints, NULL };
 
     return &part;
 }

@@ -49,7 +49,7 @@ void lii_mongo_release(lii_mongo *s)
     lii_free(allocator, s->database);
     lii_free(allocator, s->collection);
     lii_free(allocator, s->from);
-    lii_free(allocator, s->place);
+    lii_free(allocator, s->checkpoint);
     lii_free(allocator, s);
 }
 
@@ -57,7 +57,7 @@ void lii_mongo_release(lii_mongo *s)
 
 enum { AUTHENTICATION_FAILED = 18, UNAUTHORIZED = 13 };
 
-/* The server's codes for a place that it does not have any more, or never had. */
+/* The server's codes for a checkpoint that it does not have any more, or never had. */
 static int is_lost(const bson_error_t *e)
 {
     return e->domain == MONGOC_ERROR_SERVER && (e->code == 286 || e->code == 280 || e->code == 260 || e->code == 136);
@@ -83,7 +83,7 @@ static li_status status_of(const bson_error_t *e, const char **reason)
     return is_lost(e) ? LI_E_PRECONDITION : LI_E_IO;
 }
 
-/* Told once for each change. One that has lost its place ends. */
+/* Told once for each change. One that has lost its checkpoint ends. */
 static void tell_locked(lii_mongo *s, const bson_error_t *e)
 {
     const char *reason = NULL;
@@ -109,22 +109,22 @@ static void end_stream(lii_mongo *s)
     s->stream = NULL;
 }
 
-static void put_place(lii_mongo *s, char *place)
+static void put_checkpoint(lii_mongo *s, char *checkpoint)
 {
-    lii_free(s->server->allocator, s->place);
-    s->place = place;
+    lii_free(s->server->allocator, s->checkpoint);
+    s->checkpoint = checkpoint;
 }
 
 /* Changes are asked for without waiting at the server, where others of this thread have their turn. */
 static int open_stream(lii_mongo *s, bson_error_t *error)
 {
     bson_t *options = BCON_NEW("batchSize", BCON_INT32(LII_MONGO_FETCH_MOST), "maxAwaitTimeMS", BCON_INT64(1)), all = BSON_INITIALIZER;
-    bson_t *place = bson_new_from_json((const uint8_t *)s->place, -1, error);
+    bson_t *checkpoint = bson_new_from_json((const uint8_t *)s->checkpoint, -1, error);
     mongoc_client_t *client = s->server->client;
 
     if (s->has_lookup)
         BSON_APPEND_UTF8(options, "fullDocument", "updateLookup");
-    if (place && bson_concat(options, place)) {
+    if (checkpoint && bson_concat(options, checkpoint)) {
         if (s->collection) {
             mongoc_collection_t *collection = mongoc_client_get_collection(client, s->database, s->collection);
 
@@ -137,8 +137,8 @@ static int open_stream(lii_mongo *s, bson_error_t *error)
             mongoc_database_destroy(database);
         }
     }
-    if (place)
-        bson_destroy(place);
+    if (checkpoint)
+        bson_destroy(checkpoint);
     bson_destroy(options);
     return s->stream != NULL;
 }
@@ -152,14 +152,14 @@ typedef struct round {
 
 static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
 {
-    char *place = c ? lii_copy_text(s->server->allocator, c->text + c->len, c->place_len) : NULL;
+    char *checkpoint = c ? lii_copy_text(s->server->allocator, c->text + c->len, c->checkpoint_len) : NULL;
 
-    if (!place) {                      /* without memory it is read again from where it stood */
+    if (!checkpoint) {                      /* without memory it is read again from where it stood */
         lii_free(s->server->allocator, c);
         end_stream(s);
         return 0;
     }
-    put_place(s, place);
+    put_checkpoint(s, checkpoint);
     s->placed_ms = lii_mongo_now_ms();
     *r->last = c;
     r->last = &c->next;
@@ -168,24 +168,24 @@ static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
     return 1;
 }
 
-/* The server moves on although nothing happens in this stream: who begins again after a long time shall not have lost its place. */
-static void add_place(lii_mongo *s, round_of *r)
+/* The server moves on although nothing happens in this stream: who begins again after a long time shall not have lost its checkpoint. */
+static void add_checkpoint(lii_mongo *s, round_of *r)
 {
     const bson_t *token = mongoc_change_stream_get_resume_token(s->stream);
-    char *place;
+    char *checkpoint;
 
     if (!token || lii_mongo_now_ms() - s->placed_ms < PLACE_EACH_MS)
         return;
-    place = lii_mongo_place_of(s->server->allocator, "resumeAfter", token);
-    if (place && strcmp(place, s->place) != 0)
-        add(s, r, lii_mongo_place_new(s->server->allocator, place));
+    checkpoint = lii_mongo_checkpoint_of(s->server->allocator, "resumeAfter", token);
+    if (checkpoint && strcmp(checkpoint, s->checkpoint) != 0)
+        add(s, r, lii_mongo_checkpoint_new(s->server->allocator, checkpoint));
     s->placed_ms = lii_mongo_now_ms();
-    lii_free(s->server->allocator, place);
+    lii_free(s->server->allocator, checkpoint);
 }
 
 static int is_at_end(const lii_mongo *s)
 {
-    return strncmp(s->place, "{\"startAfter\"", 13) == 0;
+    return strncmp(s->checkpoint, "{\"startAfter\"", 13) == 0;
 }
 
 static void read_stream(lii_mongo *s, size_t most, round_of *r)
@@ -201,24 +201,24 @@ static void read_stream(lii_mongo *s, size_t most, round_of *r)
     if (r->is_failed)
         end_stream(s);
     else if (!r->first)
-        add_place(s, r);
+        add_checkpoint(s, r);
 }
 
-static void begin_place(lii_mongo *s, int32_t position, round_of *r)
+static void begin_checkpoint(lii_mongo *s, int32_t position, round_of *r)
 {
-    char *place = position == LI_POSITION_LATEST ? lii_mongo_end(s, &r->error) : lii_mongo_begin(s, &r->error);
+    char *checkpoint = position == LI_POSITION_LATEST ? lii_mongo_end(s, &r->error) : lii_mongo_begin(s, &r->error);
 
-    r->is_failed = !place;
-    if (place)
-        add(s, r, lii_mongo_place_new(s->server->allocator, place));
-    lii_free(s->server->allocator, place);
+    r->is_failed = !checkpoint;
+    if (checkpoint)
+        add(s, r, lii_mongo_checkpoint_new(s->server->allocator, checkpoint));
+    lii_free(s->server->allocator, checkpoint);
 }
 
 /* What was the oldest change when it was asked for may be gone before the first is read: then another one is the oldest. */
 static void look_for_horizon(lii_mongo *s, round_of *r)
 {
     if (s->is_at_horizon && r->is_failed && is_lost(&r->error)) {
-        put_place(s, NULL);
+        put_checkpoint(s, NULL);
         r->is_failed = 0;
     } else if (!r->is_failed) {
         s->is_at_horizon = 0;
@@ -271,16 +271,16 @@ static void read_locked(lii_mongo *s)
     memset(&r, 0, sizeof r);
     r.last = &r.first;
     if (is_new) {
-        put_place(s, s->from);
+        put_checkpoint(s, s->from);
         s->from = NULL;
         s->is_new = s->is_at_horizon = 0;
     }
     pthread_mutex_unlock(&server->lock);
     if (is_new)
         end_stream(s);
-    r.is_failed = (!server->client && !connect_to(server, &r.error)) || (s->place && !s->stream && !open_stream(s, &r.error));
-    if (!r.is_failed && !s->place) {
-        begin_place(s, position, &r);
+    r.is_failed = (!server->client && !connect_to(server, &r.error)) || (s->checkpoint && !s->stream && !open_stream(s, &r.error));
+    if (!r.is_failed && !s->checkpoint) {
+        begin_checkpoint(s, position, &r);
     } else {
         if (!r.is_failed)
             read_stream(s, most, &r);

@@ -60,23 +60,23 @@ static li_status mongo_lanes(void *self, li_source_lane *lanes, size_t max, size
 }
 
 /* A time needs no server; where the first and the latest change are only that knows. */
-static li_status place_of(const lii_mongo *s, const li_source_position *from, char **place)
+static li_status checkpoint_of(const lii_mongo *s, const li_source_position *from, char **checkpoint)
 {
     const li_allocator *allocator = s->server->allocator;
 
-    *place = NULL;
+    *checkpoint = NULL;
     if (from->kind == LI_POSITION_STORED)
-        *place = lii_copy_text(allocator, from->stored.ptr ? from->stored.ptr : "", from->stored.len);
+        *checkpoint = lii_copy_text(allocator, from->stored.ptr ? from->stored.ptr : "", from->stored.len);
     else if (from->kind == LI_POSITION_TIME)
-        *place = lii_mongo_place_at(allocator, (uint32_t)((from->time_ms + 999) / 1000), 1);
-    return *place || from->kind == LI_POSITION_LATEST || from->kind == LI_POSITION_TRIM_HORIZON ? LI_OK : LI_E_NOMEM;
+        *checkpoint = lii_mongo_checkpoint_at(allocator, (uint32_t)((from->time_ms + 999) / 1000), 1);
+    return *checkpoint || from->kind == LI_POSITION_LATEST || from->kind == LI_POSITION_TRIM_HORIZON ? LI_OK : LI_E_NOMEM;
 }
 
 static li_status mongo_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
     lii_mongo *s = self;
-    char *place;
-    li_status status = place_of(s, from, &place);
+    char *checkpoint;
+    li_status status = checkpoint_of(s, from, &checkpoint);
 
     (void)lane;
     if (status != LI_OK)
@@ -84,7 +84,7 @@ static li_status mongo_start(void *self, const li_source_lane *lane, const li_so
     pthread_mutex_lock(&s->server->lock);
     lii_mongo_drop_locked(s);
     lii_free(s->server->allocator, s->from);
-    s->from = place;
+    s->from = checkpoint;
     s->position = from->kind;
     s->is_placing = from->kind == LI_POSITION_LATEST;
     s->is_new = s->is_started = 1;
@@ -113,7 +113,7 @@ static void mongo_stop(void *self, const li_source_lane *lane)
 static void give_item(li_item *item, lii_mongo_change *c)
 {
     memset(item, 0, sizeof *item);
-    item->sequence = item->identifier = lii_slice(c->text + c->len, c->place_len);
+    item->sequence = item->identifier = lii_slice(c->text + c->len, c->checkpoint_len);
     item->arrival_ms = c->arrival_ms;
     item->lease_until_ms = UINT64_MAX;
     item->data = c->text;
@@ -122,7 +122,7 @@ static void give_item(li_item *item, lii_mongo_change *c)
 }
 
 /* A mapping that begins at the latest change begins when it is made: that is waited for, but not for long (ESM-105, 352). */
-static li_status wait_for_place_locked(const lii_mongo *s)
+static li_status wait_for_checkpoint_locked(const lii_mongo *s)
 {
     uint64_t until_ms = lii_mongo_now_ms() + PLACE_MS;
     struct timespec end = { (time_t)(until_ms / 1000), (long)(until_ms % 1000 * 1000000) };
@@ -137,22 +137,22 @@ static li_status wait_for_place_locked(const lii_mongo *s)
 static void take_locked(lii_mongo *s, li_fetch *fetch, size_t *n_dropped)
 {
     const li_allocator *allocator = s->server->allocator;
-    lii_mongo_change *c, *place = NULL;
+    lii_mongo_change *c, *checkpoint = NULL;
 
     while ((c = s->changes) != NULL && (c->len == 0 || fetch->n < fetch->max)) {
         s->changes = c->next;
         s->n -= c->len > 0;
         *n_dropped += c->is_dropped != 0;
-        lii_free(allocator, place);
-        place = c->len == 0 ? c : NULL;
+        lii_free(allocator, checkpoint);
+        checkpoint = c->len == 0 ? c : NULL;
         if (c->len > 0)
             give_item(&fetch->items[fetch->n++], c);
     }
     if (!s->changes)
         s->last = &s->changes;
-    fetch->internal = place;
-    if (place)
-        fetch->position = lii_slice(place->text, place->place_len);
+    fetch->internal = checkpoint;
+    if (checkpoint)
+        fetch->position = lii_slice(checkpoint->text, checkpoint->checkpoint_len);
 }
 
 static li_status mongo_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
@@ -165,7 +165,7 @@ static li_status mongo_fetch(void *self, const li_source_lane *lane, uint64_t wa
     fetch->n = 0;
     pthread_mutex_lock(&s->server->lock);
     if (fetch->max == 0)
-        status = wait_for_place_locked(s);
+        status = wait_for_checkpoint_locked(s);
     if (status == LI_OK) {
         take_locked(s, fetch, &n_dropped);
         s->wanted = fetch->max - fetch->n;
@@ -193,7 +193,7 @@ static void mongo_release(void *self, li_fetch *fetch)
 static li_status mongo_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
-    return LI_OK;                      /* places say it */
+    return LI_OK;                      /* checkpoints say it */
 }
 
 /* ---- the event */

@@ -196,7 +196,7 @@ li_status li_amqp_source_new(const li_amqp_options *options, li_source *source, 
 
 /* ---- the part: brokers by their places */
 
-static li_status connect_places(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
+static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
     static const lii_broker_scheme ours[] = { { "amqp", 5672, 0 }, { "amqps", 5671, 1 }, { NULL, 0, 0 } };
 
@@ -205,7 +205,7 @@ static li_status connect_places(li_engine *engine, const li_endpoint *endpoints,
 
 const li_part *li_part_amqp(void)
 {
-    static const li_part part = { sizeof part, 1, 0, "amqp", "librabbitmq", NULL, 0, "mq", connect_places, NULL };
+    static const li_part part = { sizeof part, 1, 0, "amqp", "librabbitmq", NULL, 0, "mq", connect_endpoints, NULL };
 
     return &part;
 }

@@ -611,7 +611,7 @@ START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lane
     li_source_position from = { .size = sizeof from, .kind = LI_POSITION_TRIM_HORIZON };
     lii_aws *client = lii_aws_new(&lii_malloc_allocator);
     li_source_lane lanes[2], unknown = { .size = sizeof unknown };
-    lii_aws_place *places = NULL;
+    lii_aws_endpoint *places = NULL;
     li_error err = LI_ERROR_INIT;
     char uri[60];
     li_source source;
@@ -624,7 +624,7 @@ START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lane
     there.service = li_z("kinesis");
     there.target = li_z("arn:aws:kinesis:");
     there.uri = li_z(uri);
-    ck_assert_int_eq(lii_aws_place_add(client, &places, &there, &err), LI_OK);
+    ck_assert_int_eq(lii_aws_endpoint_add(client, &places, &there, &err), LI_OK);
     ck_assert_int_eq(lii_aws_arn_read(CLICKS, strlen(CLICKS), &arn), 0);
     ck_assert_int_eq(lii_shards_source_make(places, CLICKS, &arn, &source), LI_OK);
     ck_assert_int_eq(source.ops->open(source.self, &host, &err), LI_OK);
@@ -641,7 +641,7 @@ START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lane
     source.ops->close(source.self);
     source.ops->free(source.self);
     lii_aws_stop(client);
-    lii_aws_places_free(places);
+    lii_aws_endpoints_free(places);
     lii_aws_free(client);
 }
 END_TEST

@@ -176,11 +176,11 @@ static void take_apart(void *user, const char *data, size_t len)
     split *s = user;
     li_durable_event e;
 
-    ck_assert_int_eq(lii_past_read((li_slice){ data, len }, &e), 0);
+    ck_assert_int_eq(lii_event_row_read((li_slice){ data, len }, &e), 0);
     ck_assert_ptr_nonnull(e.payload.ptr);
     lii_buf_add(&s->events, e.payload.ptr, e.payload.len);
     e.payload.ptr = NULL;
-    lii_past_write(&s->head, &e);
+    lii_event_row_write(&s->head, &e);
 }
 
 START_TEST(test_dur_111_an_execution_whose_events_stand_beside_its_head_goes_on)

@@ -363,12 +363,12 @@ START_TEST(test_rows_of_events_give_back_what_was_written_and_refuse_any_other)
     e.id = LII_S("1");
     e.payload = lii_slice("", 0);
     lii_buf_init(&row, &lii_malloc_allocator);
-    lii_past_write(&row, &e);
-    ck_assert_int_eq(lii_past_read(lii_slice(row.data, row.len), &back), 0);
+    lii_event_row_write(&row, &e);
+    ck_assert_int_eq(lii_event_row_read(lii_slice(row.data, row.len), &back), 0);
     ck_assert(back.time_ms == e.time_ms && back.seconds == 127 && back.attempt == 128);
     ck_assert(lii_slice_is(back.id, "1") && back.payload.ptr && back.payload.len == 0 && !back.error.ptr);
     for (len = 0; len < row.len; len++)
-        ck_assert_int_eq(lii_past_read(lii_slice(row.data, len), &back), -1);
+        ck_assert_int_eq(lii_event_row_read(lii_slice(row.data, len), &back), -1);
     lii_buf_fini(&row);
 }
 END_TEST

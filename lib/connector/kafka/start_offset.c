@@ -1,7 +1,7 @@
-/* place.c - where a partition begins that the group has no commit of, when that is not its first record: at its end, or at a time.
+/* start_offset.c - finds the offset at which a partition without a committed offset starts, for LATEST and AT_TIMESTAMP.
  *
- * librdkafka answers these questions only to who waits. So a thread asks them, assigns the partitions and ends. What it found is committed
- * at once: whoever begins again before the first record has been read begins at the same place (ESM-105, 143, 352). */
+ * librdkafka has only blocking calls for this, so a short-lived thread makes them and then assigns the partitions. The offsets are committed
+ * at once, so that a restart before the first record begins at the same offset (ESM-105, 143, 352). */
 #include <time.h>
 
 #include "base/spawn.h"
@@ -68,31 +68,31 @@ static int32_t count_known(const rd_kafka_topic_partition_list_t *all)
 }
 
 /* A partition that the topic got later is read from its first record on: those that came before the group heard of it are as new. */
-static void place_new(const lii_kafka *k, rd_kafka_topic_partition_list_t *all)
+static void start_new_partitions(const lii_kafka *k, rd_kafka_topic_partition_list_t *all)
 {
     int i;
 
     for (i = 0; i < all->cnt; i++)
-        if (all->elems[i].offset < 0 && all->elems[i].partition >= k->place.n_old)
+        if (all->elems[i].offset < 0 && all->elems[i].partition >= k->start_offset.n_old)
             all->elems[i].offset = 0;
 }
 
 static rd_kafka_resp_err_t find(lii_kafka *k)
 {
-    rd_kafka_topic_partition_list_t *all = k->place.partitions, *fresh;
+    rd_kafka_topic_partition_list_t *all = k->start_offset.partitions, *fresh;
     const li_source_position *from = k->host->from;
     rd_kafka_resp_err_t err = rd_kafka_committed(k->client, all, ASK_MS);
 
     if (err != RD_KAFKA_RESP_ERR_NO_ERROR)
         return err;
-    if (k->place.n_old == 0)
-        k->place.n_old = count_known(all);
-    if (k->place.n_old == 0)
-        err = count(k, &k->place.n_old);
+    if (k->start_offset.n_old == 0)
+        k->start_offset.n_old = count_known(all);
+    if (k->start_offset.n_old == 0)
+        err = count(k, &k->start_offset.n_old);
     if (err != RD_KAFKA_RESP_ERR_NO_ERROR)
         return err;
     fresh = list_new(all, RD_KAFKA_OFFSET_INVALID);
-    place_new(k, all);
+    start_new_partitions(k, all);
     if (from->kind == LI_POSITION_TIME)
         err = ask(k->client, all, (int64_t)from->time_ms);
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR)             /* where no record is that late, too */
@@ -108,32 +108,32 @@ static rd_kafka_resp_err_t find(lii_kafka *k)
     return err;
 }
 
-static void *place_thread(void *user)
+static void *find_offsets(void *user)
 {
     static const struct timespec pause = { 0, AGAIN_NS };
     lii_kafka *k = user;
 
-    while ((k->place.err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR && !atomic_load_explicit(&k->place.is_ended, memory_order_relaxed))
+    while ((k->start_offset.err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR && !atomic_load_explicit(&k->start_offset.is_ended, memory_order_relaxed))
         nanosleep(&pause, NULL);
-    atomic_store_explicit(&k->place.is_done, 1, memory_order_release);     /* pairs with lii_kafka_serve's acquire */
+    atomic_store_explicit(&k->start_offset.is_done, 1, memory_order_release);     /* pairs with lii_kafka_serve's acquire */
     k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
     return NULL;
 }
 
-int lii_kafka_place_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
+int lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
 {
-    lii_kafka_place *p = &k->place;
+    lii_kafka_start_offset *p = &k->start_offset;
 
     p->partitions = rd_kafka_topic_partition_list_copy(partitions);
     atomic_store_explicit(&p->is_done, 0, memory_order_relaxed);
     atomic_store_explicit(&p->is_ended, 0, memory_order_relaxed);
-    p->is_running = lii_spawn(&p->thread, place_thread, k) == 0;
+    p->is_running = lii_spawn(&p->thread, find_offsets, k) == 0;
     return p->is_running;
 }
 
-void lii_kafka_place_end(lii_kafka *k)
+void lii_kafka_start_offset_end(lii_kafka *k)
 {
-    lii_kafka_place *p = &k->place;
+    lii_kafka_start_offset *p = &k->start_offset;
 
     atomic_store_explicit(&p->is_ended, 1, memory_order_relaxed);
     if (p->is_running)

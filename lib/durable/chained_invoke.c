@@ -1,14 +1,7 @@
-/* later.c - what is done by a step of its own: an event is moved that was out, and functions are invoked for an execution. */
+/* chained_invoke.c - invokes another function on behalf of an execution, and records the result in its history (DUR-80 to 84). */
 #include <stdio.h>
 
 #include "durable/live.h"
-
-typedef struct lii_step {
-    lii_timer timer;
-    struct lii_step *next, **link;      /* of those that are set: registry->lock */
-    lii_durables *registry;
-    li_id id;
-} later;
 
 /* A chained invoke that was made, until its end is written. Its execution may leave memory meanwhile, and has other turns: registry->calls knows
  * what is out. */
@@ -23,187 +16,6 @@ typedef struct call {
     lii_buf said;
     char id[];                           /* of the operation, as of a callback */
 } call;
-
-static void forget_locked(later *l)
-{
-    *l->link = l->next;
-    if (l->next)
-        l->next->link = l->link;
-    lii_free(l->registry->allocator, l);
-}
-
-static void forget(later *l)
-{
-    lii_durables *r = l->registry;
-
-    pthread_mutex_lock(&r->lock);
-    forget_locked(l);
-    pthread_mutex_unlock(&r->lock);
-}
-
-void lii_steps_end(lii_durables *r)
-{
-    lii_table_slot *slot;
-    size_t i;
-
-    while (r->laters)
-        forget_locked(r->laters);
-    for (i = 0; (slot = lii_table_next(&r->calls, &i)) != NULL; i++) {
-        lii_buf_fini(&((call *)slot->value)->said);
-        lii_free(r->allocator, slot->value);
-    }
-    lii_table_fini(&r->calls);
-}
-
-static void set(lii_durables *r, const li_id *id, uint64_t delay_ms, void (*run)(lii_timer *timer))
-{
-    later *l = lii_calloc(r->allocator, 1, sizeof *l);
-
-    if (!l)
-        return;                          /* the execution's next timer, or the next start of the engine, finds it */
-    l->timer.run = run;
-    l->timer.user = l;
-    l->timer.is_once = 1;
-    l->registry = r;
-    l->id = *id;
-    pthread_mutex_lock(&r->lock);
-    l->next = r->laters;
-    l->link = &r->laters;
-    if (l->next)
-        l->next->link = &l->next;
-    r->laters = l;
-    pthread_mutex_unlock(&r->lock);
-    if (lii_timer_set(r->engine, &l->timer, lii_engine_now_ns(r->engine) + delay_ms * LI_MS_NS) != LI_OK)
-        forget(l);
-}
-
-enum { AGAIN_MS = 1000 };
-
-int lii_will_pass(li_status status)
-{
-    return status == LI_E_IO || status == LI_E_UNKNOWN || status == LI_E_NOSPC || status == LI_E_NOMEM || status == LI_E_BUSY ||
-           status == LI_E_CLOSED;
-}
-
-static void wake(lii_timer *timer)
-{
-    later *l = timer->user;
-    li_status status;
-    lii_live *live = lii_live_open(l->registry, &l->id, &status);
-
-    if (live) {
-        pthread_mutex_unlock(&live->lock);
-        lii_live_wake(live);
-        lii_live_release(live);
-    } else if (lii_will_pass(status)) {
-        lii_wake_later(l->registry, &l->id, AGAIN_MS);
-    }
-    forget(l);
-}
-
-void lii_wake_later(lii_durables *r, const li_id *id, uint64_t delay_ms)
-{
-    set(r, id, delay_ms, wake);
-}
-
-static void say_end(lii_timer *timer)
-{
-    later *l = timer->user;
-    li_status status;
-    lii_live *live = lii_live_open(l->registry, &l->id, &status);
-
-    if (live) {
-        int has_ended = live->x.status != LI_DURABLE_RUNNING;
-
-        pthread_mutex_unlock(&live->lock);
-        if (has_ended)
-            lii_live_ended(live);
-        lii_live_release(live);
-    } else if (lii_will_pass(status)) {
-        lii_end_later(l->registry, &l->id);
-    }
-    forget(l);
-}
-
-void lii_end_later(lii_durables *r, const li_id *id)
-{
-    set(r, id, AGAIN_MS, say_end);
-}
-
-/* Somebody waits here for an end that may come at another host. */
-static void look(lii_timer *timer)
-{
-    later *l = timer->user;
-    uint64_t age_ms = 0;
-    int is_waited_for = 0, has_ended;
-    li_status status;
-    lii_live *live = lii_live_open(l->registry, &l->id, &status);
-
-    if (live) {
-        is_waited_for = live->waiters != NULL;
-        has_ended = live->x.status != LI_DURABLE_RUNNING;
-        age_ms = li_engine_now_ms(l->registry->engine) - live->x.start_ms;
-        pthread_mutex_unlock(&live->lock);
-        if (is_waited_for && has_ended)
-            lii_live_ended(live);
-        else if (is_waited_for)
-            lii_look_later(l->registry, &l->id, age_ms);
-        lii_live_release(live);
-    }
-    forget(l);
-}
-
-void lii_look_later(lii_durables *r, const li_id *id, uint64_t age_ms)
-{
-    enum { LEAST_MS = 10, MOST_MS = 1000 };
-    uint64_t delay_ms = age_ms / 8;
-
-    if (r->host[0])
-        set(r, id, delay_ms < LEAST_MS ? LEAST_MS : delay_ms > MOST_MS ? MOST_MS : delay_ms, look);
-}
-
-static void recover(lii_timer *timer)
-{
-    later *l = timer->user;
-
-    if (lii_recover_one(l->registry, &l->id, 1) == LI_E_BUSY)
-        lii_recover_later(l->registry, &l->id);
-    forget(l);
-}
-
-void lii_recover_later(lii_durables *r, const li_id *id)
-{
-    if (r->host[0])
-        set(r, id, 1000, recover);
-}
-
-/* The reference of whoever could not take it back keeps it in the table. */
-static void take_back(lii_timer *timer)
-{
-    later *l = timer->user;
-    lii_durables *r = l->registry;
-    lii_live *live;
-
-    pthread_mutex_lock(&r->lock);
-    live = lii_table_get(&r->by_id, (const char *)l->id.bytes, sizeof l->id);
-    pthread_mutex_unlock(&r->lock);
-    if (live && lii_take_back(live) != LI_OK)
-        lii_take_back_later(live);
-    else if (live)
-        lii_live_release(live);
-    forget(l);
-}
-
-void lii_take_back_later(lii_live *live)
-{
-    enum { LEAST_MS = 1000, MOST_MS = 3600000 };
-    /* whoever invokes it waits until it can begin anew */
-    uint64_t age_ms = live->head.parent[0] ? 0 : li_engine_now_ms(live->registry->engine) - live->x.start_ms;
-
-    set(live->registry, &live->id, age_ms < LEAST_MS ? LEAST_MS : age_ms > MOST_MS ? MOST_MS : age_ms, take_back);
-}
-
-/* ---- chained invokes (DUR-80 to 84) */
 
 /* Whether a name says which version or alias it means. A function may be called function, and its account can stand before it. */
 static int has_qualifier(li_slice name)
@@ -276,7 +88,7 @@ static void put_off(call *c)
 {
     lii_durables *r = c->registry;
 
-    if (lii_timer_set(r->engine, &c->timer, lii_engine_now_ns(r->engine) + AGAIN_MS * LI_MS_NS) != LI_OK)
+    if (lii_timer_set(r->engine, &c->timer, lii_engine_now_ns(r->engine) + LII_RETRY_MS * LI_MS_NS) != LI_OK)
         call_free(c);                    /* the next start of the engine finds it */
 }
 
@@ -555,7 +367,7 @@ static call *next_call(lii_live *live, lii_operation *out, lii_buf *trace, int *
 
 static void invoke_all(lii_timer *timer)
 {
-    later *l = timer->user;
+    lii_deferred *l = timer->user;
     int is_short = 0;
     li_status status;
     lii_live *live = lii_live_open(l->registry, &l->id, &status);
@@ -579,14 +391,26 @@ static void invoke_all(lii_timer *timer)
             call_free(c);                /* what was begun says itself how it ends */
     }
     if (is_short)
-        lii_calls_later(l->registry, &l->id, AGAIN_MS);
+        lii_calls_later(l->registry, &l->id, LII_RETRY_MS);
     lii_buf_fini(&trace);
     if (live)
         lii_live_release(live);
-    forget(l);
+    lii_deferred_end(l);
 }
 
 void lii_calls_later(lii_durables *r, const li_id *id, uint64_t delay_ms)
 {
-    set(r, id, delay_ms, invoke_all);
+    lii_defer(r, id, delay_ms, invoke_all);
+}
+
+void lii_calls_end(lii_durables *r)
+{
+    lii_table_slot *slot;
+    size_t i;
+
+    for (i = 0; (slot = lii_table_next(&r->calls, &i)) != NULL; i++) {
+        lii_buf_fini(&((call *)slot->value)->said);
+        lii_free(r->allocator, slot->value);
+    }
+    lii_table_fini(&r->calls);
 }

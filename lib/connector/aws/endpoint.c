@@ -1,4 +1,4 @@
-/* place.c - places by what they are for; ARNs in pieces. */
+/* endpoint.c - the configured endpoints of AWS services, and which of them serves an ARN. */
 #include "connector/aws/aws.h"
 
 #include <stdio.h>
@@ -27,11 +27,11 @@ static int is_good(li_slice uri)
     return scheme > 0 && uri.len < 300;
 }
 
-li_status lii_aws_place_add(lii_aws *client, lii_aws_place **places, const li_endpoint *e, li_error *err)
+li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, const li_endpoint *e, li_error *err)
 {
     li_slice uri = lii_measured(e->uri), key = lii_measured(e->key), secret = lii_measured(e->secret), token = lii_measured(e->token);
     const li_allocator *allocator = lii_aws_allocator(client);
-    lii_aws_place *p;
+    lii_aws_endpoint *p;
     size_t size = key.len + secret.len + 20;
 
     if (uri.len > 0 && uri.ptr[uri.len - 1] == '/')
@@ -44,17 +44,17 @@ li_status lii_aws_place_add(lii_aws *client, lii_aws_place **places, const li_en
     }
     p = lii_calloc(allocator, 1, sizeof *p);
     if (!p)
-        return lii_no_memory(err, "a place");
+        return lii_no_memory(err, "an endpoint");
     p->client = client;
-    p->next = *places;
-    *places = p;
+    p->next = *endpoints;
+    *endpoints = p;
     p->service = copy(allocator, lii_measured(e->service));
     p->target = copy(allocator, lii_measured(e->target));
     p->uri = copy(allocator, uri);
     p->token = token.len > 0 ? copy(allocator, token) : NULL;
     p->keys = lii_alloc(allocator, size);
     if (!p->service || !p->target || !p->uri || !p->keys || (token.len > 0 && !p->token))
-        return lii_no_memory(err, "a place");
+        return lii_no_memory(err, "an endpoint");
     if (key.len > 0)                   /* servers that look at no signature want one all the same */
         snprintf(p->keys, size, "%.*s:%.*s", (int)key.len, key.ptr, (int)secret.len, secret.ptr);
     else
@@ -62,9 +62,9 @@ li_status lii_aws_place_add(lii_aws *client, lii_aws_place **places, const li_en
     return LI_OK;
 }
 
-const lii_aws_place *lii_aws_place_of(const lii_aws_place *p, const char *arn)
+const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *p, const char *arn)
 {
-    const lii_aws_place *best = NULL;
+    const lii_aws_endpoint *best = NULL;
     size_t len, best_len = 0;
 
     for (; p; p = p->next) {
@@ -77,9 +77,9 @@ const lii_aws_place *lii_aws_place_of(const lii_aws_place *p, const char *arn)
     return best;
 }
 
-void lii_aws_places_free(lii_aws_place *p)
+void lii_aws_endpoints_free(lii_aws_endpoint *p)
 {
-    lii_aws_place *next;
+    lii_aws_endpoint *next;
 
     for (; p; p = next) {
         const li_allocator *allocator = lii_aws_allocator(p->client);

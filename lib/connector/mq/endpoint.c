@@ -1,4 +1,5 @@
-/* place.c - brokers by their places: SCHEME://[USER[:PASSWORD]@]HOST[:PORT][,HOST…][/VIRTUAL_HOST][?cacertfile=FILE]. */
+/* endpoint.c - parses the URIs of RabbitMQ and ActiveMQ brokers, and finds the broker of a mapping.
+ * The form is SCHEME://[USER[:PASSWORD]@]HOST[:PORT][,HOST…][/VIRTUAL_HOST][?cacertfile=FILE]. */
 #include <stdlib.h>
 
 #include "base/error.h"
@@ -8,22 +9,22 @@
 
 enum { TEXT = LII_BROKER_HOST, HOSTS = 1000, PORT_MOST = 65535 };
 
-typedef struct place {
+typedef struct endpoint {
     char *target;
     char hosts[HOSTS], user[TEXT], password[TEXT], virtual_host[TEXT], ca_file[TEXT];
     uint32_t port;
     int32_t is_tls;
-} place;
+} endpoint;
 
-typedef struct places {
+typedef struct endpoint_list {
     lii_broker_make *make;
     size_t n;
-    place all[];
-} places;
+    endpoint all[];
+} endpoint_list;
 
-static void places_free(void *user)
+static void endpoints_free(void *user)
 {
-    places *p = user;
+    endpoint_list *p = user;
 
     while (p && p->n > 0) {
         p->n--;
@@ -77,7 +78,7 @@ int lii_broker_take_host(li_slice *hosts, char name[LII_BROKER_HOST], uint32_t *
     return host.len > 0 && keep(host, name) && (text.len == 0 || read_port(text, port));
 }
 
-static int read_hosts(li_slice hosts, place *p)
+static int read_hosts(li_slice hosts, endpoint *p)
 {
     char host[TEXT];
     uint32_t port;
@@ -92,7 +93,7 @@ static int read_hosts(li_slice hosts, place *p)
     return 1;
 }
 
-static int read_place(li_slice rest, place *p)
+static int read_uri(li_slice rest, endpoint *p)
 {
     li_slice query = rest, path, who, host;
 
@@ -120,14 +121,14 @@ static int has_scheme(li_slice uri, const char *name, li_slice *rest)
     return 1;
 }
 
-static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *scheme, li_slice rest, place *p, li_error *err)
+static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *scheme, li_slice rest, endpoint *p, li_error *err)
 {
     p->port = scheme->port;
     p->is_tls = scheme->is_tls;
     p->target = strndup(e->target.ptr, e->target.len);
     if (!p->target)
         return lii_no_memory(err, "an endpoint");
-    if (!read_place(rest, p))
+    if (!read_uri(rest, p))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len,
                         "a broker is at %s://[USER:PASSWORD@]HOST[:PORT][,HOST...][/VIRTUAL_HOST][?cacertfile=FILE]; that of %.*s is written otherwise", scheme->name,
                         LII_TEXT(e->target));
@@ -141,7 +142,7 @@ static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *sc
     return LI_OK;
 }
 
-/* Brokers of all parts have one service, mq: each part takes the places whose protocol it speaks. */
+/* Brokers of all parts have one service, mq: each part takes the endpoints whose protocol it speaks. */
 static int is_known(li_slice uri)
 {
     static const char *const all[] = { "amqp", "amqps", "activemq", "amqp+ssl" };
@@ -157,13 +158,13 @@ static int is_known(li_slice uri)
 /* ---- the queue of a mapping */
 
 /* The longest that fits: an ARN goes before the service. */
-static const place *place_of(const places *all, const char *arn)
+static const endpoint *endpoint_of(const endpoint_list *all, const char *arn)
 {
-    const place *best = NULL;
+    const endpoint *best = NULL;
     size_t i, len, best_len = 0;
 
     for (i = 0; i < all->n; i++) {
-        const place *p = &all->all[i];
+        const endpoint *p = &all->all[i];
 
         len = strlen(p->target);
         if (len > best_len && strncmp(p->target, arn, len) == 0 && (arn[len] == '\0' || p->target[len - 1] == ':')) {
@@ -183,8 +184,8 @@ static li_slice text_of(lii_json_value value, char out[TEXT])
 
 static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
 {
-    const places *all = user;
-    const place *p = place_of(all, wanted->arn);
+    const endpoint_list *all = user;
+    const endpoint *p = endpoint_of(all, wanted->arn);
     char name[TEXT], virtual_host[TEXT];
     lii_json_value root, each, queue;
     lii_broker_options o;
@@ -223,7 +224,7 @@ static li_endpoint measured(const li_endpoint *given)
     return e;
 }
 
-static li_status read_places(const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, places *all, li_error *err)
+static li_status read_endpoints(const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, endpoint_list *all, li_error *err)
 {
     li_status status = LI_OK;
     const lii_broker_scheme *scheme;
@@ -249,17 +250,17 @@ static li_status read_places(const li_endpoint *endpoints, size_t n, const lii_b
 li_status lii_broker_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, lii_broker_make *make,
                              lii_broker_add *add, li_error *err)
 {
-    places *all = calloc(1, sizeof *all + n * sizeof all->all[0]);
-    li_source_finder finder = { .size = sizeof finder, .find = find, .user = all, .free = places_free };
+    endpoint_list *all = calloc(1, sizeof *all + n * sizeof all->all[0]);
+    li_source_finder finder = { .size = sizeof finder, .find = find, .user = all, .free = endpoints_free };
     li_status status;
 
     if (!all)
         return lii_no_memory(err, "endpoints");
     all->make = make;
-    status = read_places(endpoints, n, ours, all, err);
+    status = read_endpoints(endpoints, n, ours, all, err);
     if (status == LI_OK && all->n > 0)
         status = add(engine, &finder, err);
     if (status != LI_OK || all->n == 0)
-        places_free(all);
+        endpoints_free(all);
     return status;
 }
