@@ -95,7 +95,7 @@ template <class Handler> auto call(Handler &handler, std::string_view payload, c
         return handler(payload);
 }
 
-template <class Handler> int32_t run(li_invocation *invocation, void *, void *user) noexcept
+template <class Handler> int32_t run(li_invocation *invocation, void *, void *user)
 {
     try {
         auto &handler = *static_cast<Handler *>(user);
@@ -110,6 +110,10 @@ template <class Handler> int32_t run(li_invocation *invocation, void *, void *us
             const std::string_view answer(result);
             return li_invocation_respond(invocation, answer.data(), answer.size()) == LI_OK ? LI_DONE : LI_FAILED;
         }
+#ifdef __GLIBCXX__
+    } catch (abi::__forced_unwind &) {   /* pthread_cancel: swallowing it would abort the process */
+        throw;
+#endif
     } catch (const std::exception &failure) {
         int status = 0;
         std::unique_ptr<char, decltype(&std::free)> name(abi::__cxa_demangle(typeid(failure).name(), nullptr, nullptr, &status), &std::free);

@@ -533,6 +533,32 @@ START_TEST(test_a_host_needs_no_role_and_names_a_package_that_is_there_by_its_ha
 }
 END_TEST
 
+START_TEST(test_unused_code_is_removed_soon_among_many_functions_and_is_never_counted)
+{
+    char text[600], url[100];
+    int i, n_updates = 0;
+
+    for (i = 0; i < 320; i++) {
+        snprintf(text, sizeof text, "{\"FunctionName\":\"g%d\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" TWO "\"}}", i);
+        ck_assert_int_eq(ask("POST", FUNCTIONS, text), 201);
+    }
+    for (i = 0; i < 3; i++) {
+        ck_assert_int_eq(ask("POST", FUNCTIONS, CREATE "}"), 201);
+        ck_assert_int_eq(ask("GET", F, NULL), 200);
+        ck_assert_int_eq(sscanf(strstr(got.body, "/_lambdainvoke/code/"), "%99[^\"]", url), 1);
+        ck_assert_int_eq(ask("DELETE", F, NULL), 204);
+        if (i == 1) {
+            ck_assert_int_eq(ask("GET", url, NULL), 200);        /* the first deletion swept, so this one does not */
+            ck_assert_int_eq(ask("GET", "/2016-08-19/account-settings", NULL), 200);
+            check_contains(got.body, "\"TotalCodeSize\":101,");
+        }
+        while (i == 2 && ask("GET", url, NULL) == 200 && n_updates++ < 10)
+            ck_assert_int_eq(ask("PUT", FUNCTIONS "/g0/code", "{\"DryRun\":true,\"ZipFile\":\"" TWO "\"}"), 200);
+        ck_assert_int_eq(ask("GET", url, NULL), 404);
+    }
+}
+END_TEST
+
 Suite *suite_api_functions(void)
 {
     Suite *s = suite_create("api_functions");
@@ -540,6 +566,7 @@ Suite *suite_api_functions(void)
 
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_inv_610_a_new_function_needs_a_name_a_role_and_code);
+    tcase_add_test(t, test_unused_code_is_removed_soon_among_many_functions_and_is_never_counted);
     tcase_add_test(t, test_a_host_needs_no_role_and_names_a_package_that_is_there_by_its_hash);
     tcase_add_loop_test(t, test_inv_606_a_text_is_held_to_the_pattern_of_its_member, 0, sizeof held / sizeof *held);
     tcase_add_test(t, test_inv_611_a_function_made_over_the_api_runs_the_handler_of_its_name_or_of_its_symbol);

@@ -856,6 +856,21 @@ START_TEST(test_gs_33_behind_each_fault_of_a_server_the_record_arrives)
 }
 END_TEST
 
+START_TEST(test_connecting_refuses_a_service_that_the_library_has_no_client_for)
+{
+    static const li_part storage = { .size = sizeof storage, .version = 1, .name = "tape" };
+    li_endpoint endpoint = { .size = sizeof endpoint, .service = li_z("kafka"), .target = li_z("arn:aws:kafka:"), .uri = li_z("kafka://h:1") };
+    li_error err = LI_ERROR_INIT;
+
+    ck_assert_int_eq(li_engine_connect(w.engine, li_part_aws(), &endpoint, 1, &err), LI_E_NOTSUP);
+    check_contains(err.text, "no client for the service \"kafka\"; it has: sqs");
+    ck_assert_int_eq(li_engine_connect(w.engine, &storage, &endpoint, 1, &err), LI_E_NOTSUP);
+    check_contains(err.text, "li_part_open");
+    ck_assert_int_eq(li_engine_connect(w.engine, NULL, &endpoint, 1, &err), LI_E_INVALID);
+    ck_assert_int_eq(li_engine_connect(NULL, li_part_aws(), &endpoint, 1, &err), LI_E_INVALID);
+}
+END_TEST
+
 Suite *suite_aws(void)
 {
     Suite *suite = suite_create("aws");
@@ -865,6 +880,7 @@ Suite *suite_aws(void)
     tcase_set_timeout(queue, 30);
     tcase_add_test(queue, test_esm_59_esm_72_texts_of_a_message_go_over_as_they_were_sent);
     tcase_add_test(queue, test_esm_261_each_entry_of_a_deletion_has_its_own_answer);
+    tcase_add_test(queue, test_connecting_refuses_a_service_that_the_library_has_no_client_for);
     tcase_add_test(queue, test_esm_74_esm_260_esm_262_a_receive_waits_and_asks_for_all_attributes);
     tcase_add_test(queue, test_gs_33_a_server_that_refuses_lies_and_stalls_loses_nothing);
     tcase_add_loop_test(queue, test_esm_26_esm_91_what_a_long_poll_still_brings_is_for_the_mapping_as_it_is_now, 0, 3);

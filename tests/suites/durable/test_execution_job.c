@@ -228,13 +228,27 @@ START_TEST(test_dur_97_a_job_goes_on_after_a_restart)
 }
 END_TEST
 
+START_TEST(test_durable_functions_of_one_engine_do_not_enable_those_of_another)
+{
+    li_durable_metrics metrics = LI_DURABLE_METRICS_INIT;
+    li_engine *other;
+
+    ck_assert_int_eq(li_durable_metrics_get(w.engine, &metrics), LI_OK);
+    ck_assert_int_eq(li_engine_new(&other, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_durable_metrics_get(other, &metrics), LI_E_MISUSE);
+    ck_assert_int_eq(li_durable_add(other, NULL), LI_OK);
+    ck_assert_int_eq(li_durable_metrics_get(other, &metrics), LI_OK);
+    ck_assert_int_eq(li_engine_free(other), LI_OK);
+}
+END_TEST
+
 Suite *suite_execution_job(void);
 Suite *suite_execution_job(void)
 {
     const TTest *const tests[] = {
         test_dur_97_a_job_stops_the_executions_that_it_names_and_no_other, test_dur_97_a_function_has_one_job_at_a_time_which_can_be_cancelled,
         test_dur_97_a_job_is_remembered_for_90_days, test_dur_97_what_a_job_cannot_be_is_refused,
-        test_dur_97_a_job_goes_on_after_a_restart
+        test_dur_97_a_job_goes_on_after_a_restart, test_durable_functions_of_one_engine_do_not_enable_those_of_another
     };
 
     return suite_of("execution job", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);
