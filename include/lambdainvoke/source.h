@@ -104,7 +104,7 @@ typedef struct li_source_host {
     const char *source_arn;
     void (*md5)(const void *data, size_t len, uint8_t digest[16]); /* NULL: none */
     void *host;
-    /* Since 0.2. For sources with traits; NULL for others, but for state. */
+    /* Since 0.2 for sources with traits, and since 0.3 for all. */
     /* Reports a failure of the source, or its recovery with LI_OK (ESM-20). reason is a static StateTransitionReason. text describes the failure,
      * is copied, and may be NULL. The failure is logged when the reason changes. Until the recovery, LastProcessingResult shows the text for
      * LI_E_DENIED, and a general connection error for LI_E_IO, LI_E_TIMEOUT and LI_E_NOT_FOUND. Since 0.3, a text that begins with "PROBLEM: ", as
@@ -190,7 +190,8 @@ typedef struct li_source_change {
     uint64_t delay_ms;             /* RETRY: not before; EXTEND: so long from now */
     int32_t kind;                  /* LI_SETTLE_* */
     uint32_t reserved;
-    void (*done)(void *user, li_status status, size_t n_done);     /* once, any thread, perhaps before change returns */
+    /* Call it once, from any thread, before the source is freed. Of LI_SETTLE_DONE, n_done messages count as deleted. */
+    void (*done)(void *user, li_status status, size_t n_done);
     void *user;
 } li_source_change;
 

@@ -1,230 +1,317 @@
-/* checkpoint.c - how far the lanes of a mapping have come, in the store: a row each, written together (ESM-104, 364).
+/* checkpoint.c - stores how far each partition of a mapping has been processed (ESM-104, 364). The poller saves and reads checkpoints,
+ * and a source without traits does so itself through position_put and position_get.
  *
- * The key is the mapping's UUID and the lane, as in source/store.c, which removes them with the mapping. The row without a lane says that
- * the mapping has begun: lanes that appear later are read from their first record on. */
-#include "mapping/local/stream.h"
-
-#include <stdio.h>
+ * A checkpoint is a row of the table "checkpoint" with the key UUID/PARTITION. The row UUID/ says that the mapping has begun, so that
+ * partitions which appear later are read from their first record. */
+#include "mapping/poller.h"
 
 #include "base/base64.h"
-#include "json/scan.h"
+#include "mapping/local/stream.h"
 
 static const char table[] = "checkpoint";
 
-enum { KEY_SIZE = LI_ID_TEXT_SIZE + LII_LANE_MOST };
+enum { KEY_SIZE = LI_ID_TEXT_SIZE + LII_PARTITION_ID_MOST };
 
-static li_slice key_of(const lii_poller *p, li_slice partition, char out[KEY_SIZE])
+static li_slice key_of(const li_mapping *m, li_slice id, char key[KEY_SIZE])
 {
-    size_t n = (size_t)snprintf(out, KEY_SIZE, "%s/", p->mapping->info.uuid);
+    size_t n = strnlen(m->info.uuid, LI_ID_TEXT_SIZE - 1);
 
-    if (partition.len > 0)
-        memcpy(out + n, partition.ptr, partition.len);
-    return lii_slice(out, n + partition.len);
+    memcpy(key, m->info.uuid, n);
+    key[n++] = '/';
+    if (id.len > 0)
+        memcpy(key + n, id.ptr, id.len);
+    return lii_piece(key, n + id.len);
 }
 
-typedef struct reading {
-    char *out;
-    size_t *len;
-    int *found;
-    lii_partition *state;            /* whose tumbling window it may have */
+/* ---- the index of keys. A store cannot list the rows of one mapping, so the first removal of a mapping reads all keys once. */
+
+typedef struct keys {
+    lii_intern set;
+    char uuid[];
+} keys;
+
+static void keys_free(const lii_mappings *r, keys *k)
+{
+    if (k)
+        lii_intern_fini(&k->set);
+    lii_free(r->allocator, k);
+}
+
+void lii_checkpoints_fini(lii_mappings *r)
+{
+    const lii_table_slot *each;
+    size_t i;
+
+    for (i = 0; (each = lii_table_next(&r->checkpoints, &i)) != NULL; i++)
+        keys_free(r, each->value);
+    lii_table_fini(&r->checkpoints);
+}
+
+/* When out of memory it marks the index as incomplete, and returns 1. */
+static int32_t index_key(void *registry, li_slice key, li_slice value)
+{
+    const char *slash = key.len > 0 ? memchr(key.ptr, '/', key.len) : NULL;
+    size_t len = slash ? (size_t)(slash - key.ptr) : 0;
+    lii_mappings *r = registry;
+    keys *k = lii_table_get(&r->checkpoints, key.ptr, len);
+
+    (void)value;
+    if (len == 0)
+        return 0;
+    if (!k && lii_table_reserve(&r->checkpoints, 1) == LI_OK && (k = lii_alloc(r->allocator, sizeof *k + len)) != NULL) {
+        lii_intern_init(&k->set, r->allocator);
+        lii_table_put(&r->checkpoints, memcpy(k->uuid, key.ptr, len), len, k, NULL);
+    }
+    if (!k || !lii_intern_text(&k->set, key.ptr, key.len))
+        r->has_checkpoints = 0;
+    return !r->has_checkpoints;
+}
+
+/* Other engines may have written to a shared store. */
+static li_status index_all(lii_mappings *r)
+{
     li_status status;
-    uint32_t reserved;
+
+    if (r->has_checkpoints && !lii_engine_is_shared(r->engine))
+        return LI_OK;
+    r->has_checkpoints = 1;
+    status = lii_store_each(r->engine, LII_S(table), index_key, r);
+    r->has_checkpoints &= status == LI_OK;
+    return status != LI_OK || r->has_checkpoints ? status : LI_E_NOMEM;
+}
+
+li_status lii_checkpoint_write(li_engine *engine, const char *uuid, const li_store_change *changes, size_t n, li_error *err)
+{
+    lii_mappings *r;
+    li_status status = lii_mappings_get(engine, &r, err);
+    size_t i;
+
+    if (status != LI_OK)
+        return status;
+    pthread_mutex_lock(&r->changing);
+    if (uuid && !lii_mapping_find(r, lii_slice(uuid, LI_Z)))
+        status = lii_mapping_none(lii_slice(uuid, LI_Z), err);
+    for (i = 0; status == LI_OK && r->has_checkpoints && i < n; i++)
+        index_key(r, changes[i].key, changes[i].value);
+    if (status == LI_OK)
+        status = lii_store_write(engine, changes, n, err);
+    pthread_mutex_unlock(&r->changing);
+    return status;
+}
+
+li_status lii_mapping_unstore(const li_mapping *m, li_error *err)
+{
+    li_slice uuid = lii_slice(m->info.uuid, LI_Z);
+    lii_mappings *r = m->registry;
+    li_status status = index_all(r);
+    const keys *k = lii_table_get(&r->checkpoints, uuid.ptr, uuid.len);
+    li_store_change *changes = status == LI_OK ? lii_calloc(r->allocator, 1 + (k ? k->set.table.count : 0), sizeof *changes) : NULL;
+    const lii_table_slot *each;
+    size_t i, n = 0;
+
+    if (!changes) {
+        status = status == LI_OK ? LI_E_NOMEM : status;
+        return lii_error(err, status, LI_DETAIL_NONE, m->info.uuid, "cannot read the checkpoints of mapping %s: %s", m->info.uuid, li_strerror(status));
+    }
+    for (i = 0; k && (each = lii_table_next(&k->set.table, &i)) != NULL; i++)
+        changes[n++] = (li_store_change){ .table = LII_S(table), .key = lii_piece(each->key, each->key_len), .is_removal = 1 };
+    changes[n++] = (li_store_change){ .table = LII_S("mapping"), .key = uuid, .is_removal = 1 };
+    status = lii_store_write(m->engine, changes, n, err);
+    if (status == LI_OK)
+        keys_free(r, lii_table_remove(&r->checkpoints, uuid.ptr, uuid.len));
+    lii_free(r->allocator, changes);
+    return status;
+}
+
+/* ---- reading */
+
+typedef struct reading {
+    lii_checkpoint *checkpoint;
+    lii_partition *restore;
 } reading;
 
 static void read_row(void *user, const char *data, size_t len)
 {
-    char bytes[LII_POSITION_MOST / 3 * 4 + 4];
+    lii_partition *restore = ((reading *)user)->restore;
+    lii_checkpoint *c = ((reading *)user)->checkpoint;
     lii_json_value row, text;
-    reading *r = user;
 
-    r->status = LI_E_CORRUPT;
     if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) != 0)
         return;
     row = lii_json_root(data, len);
     text = lii_json_get(row, "position", LI_Z);
-    if (text.type != LII_JSON_STRING || text.len - 2 > sizeof bytes)
+    if (text.type != LII_JSON_STRING || text.len - 2 > sizeof c->position)
         return;
-    *r->len = lii_base64_read(text.ptr + 1, text.len - 2, bytes);
-    if (*r->len > LII_POSITION_MOST)
-        return;
-    memcpy(r->out, bytes, *r->len);
-    if (r->state)
-        lii_window_restore(r->state, row);
-    *r->found = lii_json_get(row, "ended", LI_Z).type == LII_JSON_TRUE ? LII_CHECKPOINT_ENDED : LII_CHECKPOINT_FOUND;
-    r->status = LI_OK;
+    c->len = lii_base64_read(text.ptr + 1, text.len - 2, c->position);
+    c->is_found = c->len <= LII_POSITION_MOST;
+    c->is_end = lii_json_get(row, "ended", LI_Z).type == LII_JSON_TRUE;
+    if (c->is_found && restore)
+        lii_window_restore(restore, row);
 }
 
-li_status lii_checkpoint_read(const lii_poller *p, li_slice partition, char *out, size_t *len, int *found, lii_partition *state)
+li_status lii_checkpoint_read(const li_mapping *m, li_slice id, lii_checkpoint *c, lii_partition *restore)
 {
-    reading r = { out, len, found, state, LI_OK, 0u };
+    reading r = { c, restore };
     char key[KEY_SIZE];
     li_status status;
 
-    *found = LII_CHECKPOINT_NONE;
-    *len = 0;
-    if (p->mapping->ops.caps & LI_SOURCE_OWN_POSITION)
+    c->is_found = c->is_end = 0;
+    c->len = 0;
+    if (id.len > LII_PARTITION_ID_MOST)
+        return LI_E_TOO_LARGE;
+    if (m->ops.traits && (m->ops.caps & LI_SOURCE_OWN_POSITION))
         return LI_OK;
-    status = lii_store_get(p->engine, LII_S(table), key_of(p, partition, key), read_row, &r);
-    return status == LI_OK ? r.status : status == LI_E_NOT_FOUND ? LI_OK : status;
+    status = lii_store_get(m->engine, LII_S(table), key_of(m, id, key), read_row, &r);
+    return status == LI_E_NOT_FOUND ? LI_OK : status == LI_OK && !c->is_found ? LI_E_CORRUPT : status;
+}
+
+li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len)
+{
+    const li_mapping *m = host;
+    lii_checkpoint c;
+    li_status status = m->ops.traits ? LI_E_NOT_FOUND : lii_checkpoint_read(m, lii_slice(lane, lane_len), &c, NULL);
+
+    if (status != LI_OK)
+        return status;
+    *len = c.len;
+    if (c.len > 0 && c.len <= out_size)
+        memcpy(out, c.position, c.len);
+    return !c.is_found ? LI_E_NOT_FOUND : c.len > out_size ? LI_E_TOO_LARGE : LI_OK;
 }
 
 /* ---- saving */
 
-typedef struct row {
-    char key[KEY_SIZE];
-    size_t at, len;                    /* its value in the text of all */
-    lii_partition *partition;             /* NULL: the mapping has begun */
-    lii_plan_record *passed;
-} row;
-
 li_slice lii_checkpoint_of(const lii_plan_record *record)
 {
-    const lii_polled_record *r = (const void *)record;
+    const lii_polled_record *r = lii_record_of(record);
 
-    return r->item ? r->item->sequence : r->taken->fetch.position;
+    return r->item ? r->item->sequence : r->fetched->fetch.position;
 }
 
-static void write_value(lii_buf *text, row *r, li_slice position, int is_end)
+/* Appends the value of a row to text, and returns its length. partition is NULL if the row has no tumbling window. */
+static size_t write_value(lii_buf *text, li_slice position, int is_end, const lii_partition *partition)
 {
-    r->at = text->len;
+    size_t at = text->len;
+
     lii_buf_add_z(text, "{\"position\":\"");
     lii_base64(text, position.ptr, position.len);
     lii_buf_add_z(text, is_end ? "\",\"ended\":true" : "\"");
-    if (r->partition)
-        lii_window_save(r->partition, text);
+    if (partition)
+        lii_window_save(partition, text);
     lii_buf_add_byte(text, '}');
-    r->len = text->len - r->at;
+    return text->len - at;
 }
 
-static int is_there(const li_mapping *m)
+/* A mapping that was replaced must not overwrite the position of its successor. */
+li_status lii_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len)
 {
-    const li_mapping *other = m->registry->first;
+    li_store_change change = { .table = LII_S(table) };
+    li_slice id = lii_slice(lane, lane_len);
+    const li_mapping *m = host;
+    char key[KEY_SIZE];
+    li_status status;
+    lii_buf text;
 
-    while (other && strcmp(other->info.uuid, m->info.uuid) != 0)
-        other = other->next;
-    return other != NULL;
-}
-
-/* Not when the mapping is removed: its rows would stay for ever. One that was replaced ends its batches for who came in its place. */
-static li_status write_rows(const lii_poller *p, const li_store_change *changes, size_t n)
-{
-    li_mapping *m = p->mapping;
-    li_status status = LI_E_NOT_FOUND;
-
-    pthread_mutex_lock(&m->registry->changing);
-    if (is_there(m))
-        status = lii_store_write(p->engine, changes, n, NULL);
-    pthread_mutex_unlock(&m->registry->changing);
+    pthread_mutex_lock(&m->registry->lock);
+    status = m->ops.traits || !m->locked.is_live || m->locked.is_removed ? LI_E_NOT_FOUND : LI_OK;
+    pthread_mutex_unlock(&m->registry->lock);
+    if (len > LII_POSITION_MOST || id.len > LII_PARTITION_ID_MOST)
+        return LI_E_TOO_LARGE;
+    if (status != LI_OK)
+        return status;
+    lii_buf_init(&text, m->registry->allocator);
+    change.key = key_of(m, id, key);
+    change.value.len = write_value(&text, lii_piece(data, len), 0, NULL);
+    change.value.ptr = text.data;
+    status = text.status == LI_OK ? lii_checkpoint_write(m->engine, m->info.uuid, &change, 1, NULL) : text.status;
+    lii_buf_fini(&text);
     return status;
 }
 
-static size_t fill_rows(lii_poller *p, row *rows, li_store_change *changes, lii_buf *text)
+typedef struct row {
+    lii_partition *partition;          /* NULL: the row says that the mapping has begun */
+    lii_plan_record *passed;
+    char key[KEY_SIZE];
+} row;
+
+/* Writes the checkpoints of all partitions together. A mapping that was replaced still saves them, for its successor. */
+static li_status write_rows(const lii_poller *p, row *rows, li_store_change *changes, size_t n)
 {
-    lii_plan_partition *l;
-    size_t n = 0, i;
+    size_t i, at = 0;
+    li_status status;
+    lii_buf text;
 
-    for (l = p->plan.first; l; l = l->next) {
-        row *r = &rows[n];
-
-        if (!l->is_passing)
-            continue;
-        r->partition = (lii_partition *)(void *)l;
-        r->passed = lii_plan_passed(l);
-        changes[n].key = key_of(p, r->partition->lane.id, r->key);
-        write_value(text, r, lii_checkpoint_of(r->passed), r->passed->is_end);
-        n++;
-    }
-    if (!p->has_begun) {
-        changes[n].key = key_of(p, lii_slice(NULL, 0), rows[n].key);
-        write_value(text, &rows[n], lii_slice(NULL, 0), 0);
-        n++;
-    }
+    lii_buf_init(&text, p->allocator);
     for (i = 0; i < n; i++) {
-        changes[i].table = LII_S(table);
-        changes[i].value = lii_slice(text->data + rows[i].at, rows[i].len);
+        const lii_partition *partition = rows[i].partition;
+        li_slice none = { NULL, 0 };
+
+        changes[i] = (li_store_change){ .table = LII_S(table), .key = key_of(p->mapping, partition ? partition->lane.id : none, rows[i].key) };
+        changes[i].value.len = write_value(&text, partition ? lii_checkpoint_of(rows[i].passed) : none, partition && rows[i].passed->is_end, partition);
     }
-    return n;
+    for (i = 0; text.status == LI_OK && i < n; at += changes[i++].value.len)
+        changes[i].value.ptr = text.data + at;
+    status = text.status == LI_OK ? lii_checkpoint_write(p->engine, p->mapping->info.uuid, changes, n, NULL) : text.status;
+    lii_buf_fini(&text);
+    return status;
 }
 
 static li_status save(lii_poller *p)
 {
-    row *rows = lii_calloc(p->allocator, p->plan.n_passing + 1, sizeof *rows);
-    li_store_change *changes = lii_calloc(p->allocator, p->plan.n_passing + 1, sizeof *changes);
-    li_status status = rows && changes ? LI_OK : LI_E_NOMEM;
-    lii_buf text;
-    size_t i, n = 0;
+    size_t i, n = 0, most = p->plan.n_passing + 1;
+    row *rows = lii_alloc(p->allocator, most * (sizeof *rows + sizeof(li_store_change)));
+    lii_plan_partition *each;
+    li_status status;
 
-    lii_buf_init(&text, p->allocator);
-    if (status == LI_OK) {
-        n = fill_rows(p, rows, changes, &text);
-        status = text.status == LI_OK ? write_rows(p, changes, n) : text.status;
-    }
-    for (i = 0; status == LI_OK && i < n && rows[i].partition; i++) {
+    if (!rows)
+        return LI_E_NOMEM;
+    for (each = p->plan.first; each; each = each->next)
+        if (each->is_passing) {
+            rows[n].partition = lii_partition_of(each);
+            rows[n++].passed = lii_plan_passed(each);
+        }
+    rows[n].partition = NULL;
+    status = write_rows(p, rows, (li_store_change *)(void *)(rows + most), n + !p->has_begun);
+    for (i = 0; status == LI_OK && i < n; i++) {
         if (p->mapping->source.ops == lii_kind_stream.ops)      /* a full local stream deletes only finished records */
             lii_reader_finished(p->mapping->source.self, &rows[i].partition->lane, lii_checkpoint_of(rows[i].passed));
         lii_records_release(p, lii_plan_saved(&p->plan, &rows[i].partition->plan, rows[i].passed));
     }
     p->has_begun |= status == LI_OK;
-    lii_buf_fini(&text);
     lii_free(p->allocator, rows);
-    lii_free(p->allocator, changes);
     return status;
 }
 
-/* A commit that fails later is made good by the next one, which says again how far all is finished. */
+/* If a commit fails later, the next one makes up for it. */
 static void committed(void *user, li_status status, size_t n_done)
 {
     (void)user, (void)status, (void)n_done;
 }
 
-static li_status commit_checkpoint(const li_mapping *m, const lii_partition *partition, li_slice checkpoint)
+static li_status commit(const li_mapping *m, const lii_partition *partition, li_slice position)
 {
-    li_source_change change;
+    li_source_change change = { .size = sizeof change, .lane = &partition->lane, .position = position, .kind = LI_SETTLE_COMMIT, .done = committed };
 
-    if (checkpoint.len == 0 || (!m->ops.change && !m->ops.commit))
+    if (position.len == 0 || (!m->ops.change && !m->ops.commit))
         return LI_OK;
-    if (!m->ops.change)
-        return m->ops.commit(m->source.self, &partition->lane, checkpoint.ptr, checkpoint.len);
-    memset(&change, 0, sizeof change);
-    change.size = sizeof change;
-    change.lane = &partition->lane;
-    change.position = checkpoint;
-    change.kind = LI_SETTLE_COMMIT;
-    change.done = committed;
-    return m->ops.change(m->source.self, &change);
+    return m->ops.change ? m->ops.change(m->source.self, &change) : m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
 }
 
-/* A source that keeps positions of its own is told how far each lane has come. What it refuses it is told again. */
-static li_status commit(lii_poller *p)
+/* A source with LI_SOURCE_OWN_POSITION keeps the checkpoints itself. An ordered queue has none, because its messages have been settled. */
+li_status lii_checkpoints_save(lii_poller *p)
 {
-    const li_mapping *m = p->mapping;
-    li_status status, first = LI_OK;
-    lii_plan_record *passed;
-    lii_plan_partition *l;
+    li_status first = LI_OK;
+    lii_plan_partition *each;
 
-    for (l = p->plan.first; l; l = l->next) {
-        lii_partition *partition = (lii_partition *)(void *)l;
+    if (!p->options.is_queue && !(p->mapping->ops.caps & LI_SOURCE_OWN_POSITION))
+        return save(p);
+    for (each = p->plan.first; each; each = each->next) {
+        lii_plan_record *passed = each->is_passing ? lii_plan_passed(each) : NULL;
+        li_status status = passed && !p->options.is_queue ? commit(p->mapping, lii_partition_of(each), lii_checkpoint_of(passed)) : LI_OK;
 
-        if (!l->is_passing)
-            continue;
-        passed = lii_plan_passed(l);
-        status = commit_checkpoint(m, partition, lii_checkpoint_of(passed));
-        if (status == LI_OK)
-            lii_records_release(p, lii_plan_saved(&p->plan, l, passed));
+        if (passed && status == LI_OK)
+            lii_records_release(p, lii_plan_saved(&p->plan, each, passed));
         first = first == LI_OK ? status : first;
     }
     return first;
-}
-
-li_status lii_checkpoints_save(lii_poller *p)
-{
-    lii_plan_partition *l;
-
-    if (p->options.is_queue) {             /* its records were settled one by one */
-        for (l = p->plan.first; l; l = l->next)
-            if (l->is_passing)
-                lii_records_release(p, lii_plan_saved(&p->plan, l, lii_plan_passed(l)));
-        return LI_OK;
-    }
-    return (p->mapping->ops.caps & LI_SOURCE_OWN_POSITION) ? commit(p) : save(p);
 }

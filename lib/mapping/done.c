@@ -7,7 +7,7 @@ enum { DONE_MOST = 1048576 };          /* bytes that a lane may need; beyond it 
 /* Of one lane: their sequence numbers, in order, each behind its length. */
 struct lii_done {
     lii_done *next;
-    char partition[LII_LANE_MOST + 1];
+    char partition[LII_PARTITION_ID_MOST + 1];
     size_t at;                         /* of the next one that is to come */
     lii_buf sequences;
 };
@@ -28,17 +28,18 @@ void lii_done_free(lii_poller *p)
     }
 }
 
-void lii_done_keep(lii_partition *partition, const lii_plan_record *records)
+void lii_done_keep(const lii_partition *partition)
 {
+    const lii_plan_record *records = partition->plan.first;
     lii_poller *p = partition->poller;
-    lii_done *d = p->options.n_slots > 1 && !p->options.is_queue && !partition->plan.is_finished ? lii_calloc(p->allocator, 1, sizeof *d) : NULL;
+    lii_done *d = p->options.n_slots > 1 && !partition->plan.is_finished ? lii_calloc(p->allocator, 1, sizeof *d) : NULL;
 
     if (!d)
         return;
     lii_buf_init(&d->sequences, p->allocator);
     memcpy(d->partition, partition->id, sizeof d->partition);
     for (; records && d->sequences.len < DONE_MOST; records = records->next) {
-        const li_item *item = ((const lii_polled_record *)(const void *)records)->item;
+        const li_item *item = lii_record_of(records)->item;
 
         if (!records->is_finished || !item || item->sequence.len > UINT8_MAX)
             continue;
@@ -53,12 +54,12 @@ void lii_done_keep(lii_partition *partition, const lii_plan_record *records)
     p->done = d;
 }
 
-int lii_done_has(lii_poller *p, li_slice partition, li_slice sequence)
+int lii_done_has(lii_poller *p, li_slice id, li_slice sequence)
 {
     lii_done **link = &p->done, *d;
     size_t len;
 
-    while (*link && !lii_slice_is(partition, (*link)->partition))
+    while (*link && !lii_slice_is(id, (*link)->partition))
         link = &(*link)->next;
     d = *link;
     if (!d)

@@ -13,7 +13,7 @@ typedef struct awaited {
 struct lii_delivery_state {
     const li_allocator *allocator;
     pthread_mutex_t lock;              /* for what follows */
-    lii_batch *batch;                      /* NULL: it is gone, and what the records were made of is here */
+    lii_polled_batch *batch;                      /* NULL: it is gone, and what the records were made of is here */
     size_t n_left;                     /* answers */
     lii_buf text;
     char target[LII_ON_FAILURE_MOST + 1];
@@ -29,9 +29,9 @@ static void delivery_free(lii_delivery_state *delivery)
     lii_free(delivery->allocator, delivery);
 }
 
-static lii_delivery_state *delivery_new(lii_batch *batch, size_t n)
+static lii_delivery_state *delivery_new(lii_polled_batch *batch, size_t n)
 {
-    const lii_poller *p = batch->partition->poller;
+    const lii_poller *p = batch->poller;
     lii_delivery_state *delivery = lii_calloc(p->allocator, 1, sizeof *delivery + n * sizeof delivery->answers[0]);
 
     if (!delivery)
@@ -41,7 +41,7 @@ static lii_delivery_state *delivery_new(lii_batch *batch, size_t n)
     delivery->n_left = n;
     pthread_mutex_init(&delivery->lock, NULL);
     lii_buf_init(&delivery->text, p->allocator);
-    snprintf(delivery->target, sizeof delivery->target, "%s", p->on_failure);
+    snprintf(delivery->target, sizeof delivery->target, "%s", p->mapping->options.on_failure);
     snprintf(delivery->function, sizeof delivery->function, "%s", p->mapping->info.function);
     return delivery;
 }
@@ -59,7 +59,7 @@ static void answered(void *user, li_status status)
 {
     const awaited *a = user;
     lii_delivery_state *delivery = a->delivery;
-    lii_batch *batch;
+    lii_polled_batch *batch;
     int is_last;
 
     pthread_mutex_lock(&delivery->lock);
@@ -69,7 +69,7 @@ static void answered(void *user, li_status status)
         batch->failure_records[a->i].is_sent = status == LI_OK;
         batch->status = status == LI_OK ? batch->status : status;
         if (status != LI_OK && a == delivery->answers && delivery->error[0])
-            show_error(batch->partition->poller->mapping, delivery->error);
+            show_error(batch->poller->mapping, delivery->error);
         if (is_last)
             lii_batch_post(batch);
     }
@@ -78,7 +78,7 @@ static void answered(void *user, li_status status)
         delivery_free(delivery);
 }
 
-void lii_failure_records_detach(lii_batch *batch)
+void lii_failure_records_detach(lii_polled_batch *batch)
 {
     lii_delivery_state *delivery = batch->delivery;
     int is_answered;
@@ -98,10 +98,10 @@ void lii_failure_records_detach(lii_batch *batch)
         delivery_free(delivery);
 }
 
-static void send_record(const lii_batch *batch, awaited *a)
+static void send_record(const lii_polled_batch *batch, awaited *a)
 {
     const lii_failure_record *failure_record = &batch->failure_records[a->i];
-    const lii_poller *p = batch->partition->poller;
+    const lii_poller *p = batch->poller;
     li_slice more = lii_slice(batch->text.data + failure_record->at + failure_record->len, failure_record->more);
     li_status status = batch->status;
     li_record record;
@@ -135,7 +135,7 @@ static void send_record(const lii_batch *batch, awaited *a)
 }
 
 /* Behind the last answer the run is somebody else's. */
-void lii_failure_records_send(lii_batch *batch)
+void lii_failure_records_send(lii_polled_batch *batch)
 {
     size_t i, n = 0, k = 0;
     lii_delivery_state *delivery;
@@ -151,7 +151,7 @@ void lii_failure_records_send(lii_batch *batch)
         return;
     }
     if (!batch->target)
-        batch->target = lii_destination_find(batch->partition->poller->engine, batch->partition->poller->on_failure, &batch->status);
+        batch->target = lii_destination_find(batch->poller->engine, batch->poller->mapping->options.on_failure, &batch->status);
     for (i = 0; k < n; i++) {
         awaited *a = &delivery->answers[k];
 

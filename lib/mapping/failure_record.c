@@ -6,11 +6,6 @@
 #include "base/time.h"
 #include "json/write.h"
 
-static li_status write_text(void *self, const char *data, size_t len)
-{
-    return lii_buf_add(self, data, len);
-}
-
 /* What goes into a bucket has the event with it, and a folder of its own, which stands behind the record (ESM-203). */
 static int is_bucket(const char *target)
 {
@@ -45,17 +40,17 @@ static void write_offset(const lii_buf *described, const li_item *item, lii_buf 
     lii_json_close(&w, '}');
 }
 
-static li_status describe(const lii_batch *batch, const li_item *const *items, size_t n, lii_buf *out)
+static li_status describe(const lii_polled_batch *batch, const li_item *const *items, size_t n, lii_buf *out)
 {
-    const li_mapping *m = batch->partition->poller->mapping;
-    int is_one = is_topic(batch->partition->poller->on_failure);
+    const li_mapping *m = batch->poller->mapping;
+    int is_one = is_topic(batch->poller->mapping->options.on_failure);
     lii_buf all;
-    li_writer writer = { write_text, is_one ? &all : out };
+    li_writer writer = { lii_write_to_buf, is_one ? &all : out };
     li_status status;
 
-    lii_buf_init(&all, batch->partition->poller->allocator);
+    lii_buf_init(&all, batch->poller->allocator);
     lii_buf_add_byte(&all, '{');
-    status = m->ops.describe(m->source.self, &batch->partition->lane, items, n, &writer);
+    status = m->ops.describe(m->source.self, &lii_partition_of(batch->slot.partition)->lane, items, n, &writer);
     lii_buf_add_byte(&all, '}');
     if (status == LI_OK && is_one && all.status == LI_OK)
         write_offset(&all, items[0], out);
@@ -64,66 +59,99 @@ static li_status describe(const lii_batch *batch, const li_item *const *items, s
     return status;
 }
 
-static li_status write_record(lii_batch *batch, const li_item *const *items, size_t n)
+static void write_request_context(lii_json_writer *w, const lii_polled_batch *batch, size_t at)
 {
-    const lii_poller *p = batch->partition->poller;
-    const li_mapping *m = p->mapping;
+    const li_mapping *m = batch->poller->mapping;
+    const char *condition = batch->reason == LII_DISCARD_AGE ? "RecordAgeExceeded" : "RetryAttemptsExhausted";
     char id[LI_ID_TEXT_SIZE], arn[400];
-    lii_buf described, event, window;
-    li_writer out = { write_text, &event };
-    li_status status = LI_OK;
-    lii_failure f;
 
-    memset(&f, 0, sizeof f);
-    lii_buf_init(&described, p->allocator);
-    lii_buf_init(&event, p->allocator);
-    lii_buf_init(&window, p->allocator);
-    if (m->ops.describe && m->ops.traits->batch_info) {
-        status = describe(batch, items, n, &described);
-        f.batch_info = m->ops.traits->batch_info;
-        f.described = lii_slice(described.data, described.len);
-    }
+    if (lii_batch_is_undeliverable(batch))
+        condition = "MaximumPayloadSizeExceeded";
+    else if (batch->reason == LII_DISCARD_UNDELIVERABLE)
+        condition = lii_schema_why(batch->decoded ? batch->decoded[at] : NULL);
     li_id_format(&batch->id, id);
     snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(m->engine), li_engine_get_region(m->engine),
              li_engine_get_account(m->engine), m->name);
-    f.request_id = id;
-    f.function_arn = arn;
-    f.version = batch->version;
-    f.time_ms = li_engine_now_ms(m->engine);
-    f.attempts = batch->attempts;
-    f.reason = batch->reason;
-    f.is_uncalled = lii_batch_is_undeliverable(batch);
-    if (f.is_uncalled)
-        f.condition = "MaximumPayloadSizeExceeded";
-    else if (batch->reason == LII_DISCARD_UNDELIVERABLE)
-        f.condition = lii_schema_why(batch->decoded ? batch->decoded[items - batch->items] : NULL);
-    f.status_code = batch->status_code;
-    f.function_error = batch->function_error;
-    f.is_object = is_topic(p->on_failure);
-    if (status == LI_OK && (f.is_object || is_bucket(p->on_failure)))
-        status = m->ops.encode(m->source.self, items, n, &out);
-    if (status == LI_OK && event.len > 0 && batch->decoded)
-        status = lii_schema_write(p, batch->decoded + (items - batch->items), n, &event);
-    if (p->options.tumbling_ms) {
-        if (status == LI_OK && event.len > 0)
-            status = lii_window_write(batch, &event);
-        lii_window_describe(batch, &window);
+    lii_json_key(w, "requestContext");
+    lii_json_open(w, '{');
+    lii_json_member_string(w, "requestId", id, LI_Z);
+    lii_json_member_string(w, "functionArn", arn, LI_Z);
+    lii_json_member_string(w, "condition", condition, LI_Z);
+    lii_json_member_u64(w, "approximateInvokeCount", batch->attempts ? batch->attempts : 1);
+    lii_json_close(w, '}');
+}
+
+static void write_response_context(lii_json_writer *w, const lii_polled_batch *batch)
+{
+    if (lii_batch_is_undeliverable(batch)) {
+        lii_json_key(w, "responseContext");
+        lii_json_null(w);
+    } else if (batch->reason == LII_DISCARD_RETRIES && batch->status_code != 0) {
+        lii_json_key(w, "responseContext");
+        lii_json_open(w, '{');
+        lii_json_member_u64(w, "statusCode", (uint64_t)batch->status_code);
+        lii_json_member_string(w, "executedVersion", batch->version, LI_Z);
+        lii_json_key(w, "functionError");
+        if (batch->function_error == LI_FUNCTION_ERROR_NONE)
+            lii_json_null(w);
+        else
+            lii_json_string(w, batch->function_error == LI_FUNCTION_ERROR_HANDLED ? "Handled" : "Unhandled", LI_Z);
+        lii_json_close(w, '}');
     }
-    f.window = lii_slice(window.data, window.len);
-    f.payload = lii_slice(event.data, event.len);
-    if (status == LI_OK)
-        lii_failure_write(&batch->text, &f);
-    status = status != LI_OK ? status : described.status != LI_OK ? described.status : event.status != LI_OK ? event.status : window.status;
-    lii_buf_fini(&described);
+}
+
+/* A Kafka topic gets the event as an object, and a bucket gets it as a string. */
+static li_status write_payload(lii_json_writer *w, const lii_polled_batch *batch, size_t at, size_t n)
+{
+    li_status status;
+    lii_buf event;
+
+    lii_buf_init(&event, batch->poller->allocator);
+    status = lii_batch_encode(batch, at, n, &event);
+    if (status == LI_OK) {
+        lii_json_key(w, "payload");
+        if (is_topic(batch->poller->mapping->options.on_failure))
+            lii_json_raw(w, event.data, event.len);
+        else
+            lii_json_string(w, event.data, event.len);
+    }
     lii_buf_fini(&event);
-    lii_buf_fini(&window);
     return status;
 }
 
-li_status lii_failure_records_write(lii_batch *batch)
+/* Appends the failure record for n items of the batch, from index at. */
+static li_status write_record(lii_polled_batch *batch, size_t at, size_t n)
 {
-    const lii_poller *p = batch->partition->poller;
-    int is_each = is_topic(p->on_failure);
+    const li_mapping *m = batch->poller->mapping;
+    li_status status = LI_OK;
+    char time[LII_TIME_SIZE];
+    lii_json_writer w;
+
+    lii_json_begin(&w, &batch->text);
+    lii_json_open(&w, '{');
+    write_request_context(&w, batch, at);
+    write_response_context(&w, batch);
+    lii_json_member_string(&w, "version", "1.0", LI_Z);
+    lii_time_ms(li_engine_now_ms(m->engine), time);
+    lii_json_member_string(&w, "timestamp", time, LI_Z);
+    if (m->ops.describe && m->ops.traits->batch_info) {
+        lii_json_key(&w, m->ops.traits->batch_info);
+        lii_json_open(&w, '{');
+        status = describe(batch, batch->items + at, n, &batch->text);
+        lii_json_close(&w, '}');
+    }
+    if (m->options.tumbling_ms)
+        lii_window_describe(batch, &w);
+    if (status == LI_OK && (is_topic(m->options.on_failure) || is_bucket(m->options.on_failure)))
+        status = write_payload(&w, batch, at, n);
+    lii_json_close(&w, '}');
+    return status;
+}
+
+li_status lii_failure_records_write(lii_polled_batch *batch)
+{
+    const lii_poller *p = batch->poller;
+    int is_each = is_topic(p->mapping->options.on_failure);
     li_status status = LI_OK;
     size_t i;
 
@@ -135,13 +163,13 @@ li_status lii_failure_records_write(lii_batch *batch)
         lii_failure_record *failure_record = &batch->failure_records[i];
 
         failure_record->at = batch->text.len;
-        status = write_record(batch, batch->items + i, is_each ? 1 : batch->n);
+        status = write_record(batch, i, is_each ? 1 : batch->n);
         failure_record->len = batch->text.len - failure_record->at;
         if (is_each && batch->items[i]->group.ptr) {
             failure_record->has_key = 1;
             lii_buf_add(&batch->text, batch->items[i]->group.ptr, batch->items[i]->group.len);
         } else if (!is_each) {
-            lii_buf_addf(&batch->text, "aws/lambda/%s/%s", p->mapping->info.uuid, batch->partition->id);
+            lii_buf_addf(&batch->text, "aws/lambda/%s/%s", p->mapping->info.uuid, lii_partition_of(batch->slot.partition)->id);
         }
         failure_record->more = batch->text.len - failure_record->at - failure_record->len;
     }

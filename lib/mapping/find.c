@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include <lambdainvoke/local_queue.h>
-#include <lambdainvoke/pattern.h>
 
 #include "backend/queue/local_queue.h"
 #include "mapping/local/local_queue.h"
@@ -115,70 +114,42 @@ static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_
     return name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))) ? make_queue(m, name, queue, err) : not_found(m, err);
 }
 
-/* ---- filters of a mapping of the store */
-
-li_status lii_filter_again(li_mapping *m)
-{
-    int64_t most = 0;
-
-    if (m->filters.len == 0 || m->filter)
-        return LI_OK;
-    if (!m->ops.view || !m->ops.data)
-        return LI_E_NOTSUP;
-    m->filtering = *li_pattern_filter_ops();
-    li_config_get(m->engine, "limits.mapping_filters", &most);
-    return m->filtering.compile(m->registry->allocator, m->ops.data, m->filters.data, m->filters.len, (size_t)most, &m->filter, NULL);
-}
-
 /* ---- both */
 
-static li_status ask_finders(li_mapping *m, const li_mapping_spec *s, li_error *err)
+static li_status ask_finders(li_mapping *m, li_error *err)
 {
     char arn[sizeof m->info.source_arn];
-    li_source_wanted wanted;
+    li_source_wanted wanted = { .size = sizeof wanted, .arn = arn };
 
     snprintf(arn, sizeof arn, "%.*s", (int)strcspn(m->info.source_arn, "#"), m->info.source_arn);
-    memset(&wanted, 0, sizeof wanted);
-    wanted.size = sizeof wanted;
-    wanted.arn = arn;
-    wanted.properties = s ? lii_measured(s->properties) : lii_poller_properties(m);
+    if (m->options.properties)
+        wanted.properties = lii_slice(m->options.properties, LI_Z);
     return lii_finders_ask(m->engine, &wanted, &m->source, err);
 }
 
-li_status lii_local_find(li_mapping *m, const li_mapping_spec *s, li_error *err)
+li_status lii_source_find(li_mapping *m, int is_new, li_error *err)
 {
-    li_status status = ask_finders(m, s, err);
+    li_status status = ask_finders(m, err);
+    const char *name = own(m, "sqs", "");
     li_local_stream *stream = NULL;
     li_local_queue *queue = NULL;
-    const char *name;
     char arn[sizeof m->info.source_arn];
 
-    if (status != LI_E_NOT_FOUND) {
-        m->is_local = 0;
-        m->host.state = lii_source_state;
+    m->is_local = 0;
+    if (status != LI_E_NOT_FOUND)
         return status;
-    }
-    if (!s && !m->is_local && !m->more)
-        return LI_E_NOTSUP;            /* its program had a source of its own */
+    if (!is_new && m->options.has_kind && !m->options.has_traits)
+        return LI_E_NOTSUP;
     snprintf(arn, sizeof arn, "%.*s", (int)without_consumer(m->info.source_arn), m->info.source_arn);
-    stream = lii_stream_by_arn(m->engine, arn);
-    name = own(m, "sqs", "");
-    if (!stream && name && lii_local_is_fifo_name(lii_slice(name, LI_Z)))
+    if (name)
         li_local_queue_find(m->engine, name, LI_Z, &queue);
-    if (!stream && !queue) {
-        status = appear(m, s != NULL, &stream, &queue, err);
-        if (status != LI_OK)
-            return status;
-    }
+    else
+        stream = lii_stream_by_arn(m->engine, arn);
+    if (!stream && !queue && (status = appear(m, is_new, &stream, &queue, err)) != LI_OK)
+        return status;
     status = stream ? lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source)
                     : lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source);
-    if (status != LI_OK)
-        return lii_no_memory(err, "a source");
-    if (!m->source.ops->traits)
-        return LI_OK;
-    m->is_local = 0;                   /* it is polled here */
-    m->is_volatile = (stream && !stream->table[0]) || (queue && !lii_store_is_given(m->engine));
-    if (queue)
-        m->host.hides(m, li_local_queue_get_visibility_timeout_ms(queue));
-    return LI_OK;
+    m->is_local = !stream;
+    m->is_volatile = stream ? !stream->table[0] : !lii_store_is_given(m->engine);
+    return status == LI_OK ? LI_OK : lii_no_memory(err, "a source");
 }

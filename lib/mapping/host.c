@@ -1,30 +1,74 @@
-/* host.c - what a source is given, and what it says of itself (ESM-39). */
-#include "mapping/mapping.h"
+/* host.c - the li_source_host that a mapping gives to its source. Sources call these functions from any thread to post events, to report
+ * their health and their visibility timeout, and to record metrics (ESM-20, 39, 248). */
+#include "mapping/poller.h"
+
+#include <stdio.h>
+
+#include "base/log.h"
+
+static const char prefix[] = "PROBLEM: ";
+
+li_status lii_write_to_buf(void *buf, const char *data, size_t len)
+{
+    return lii_buf_add(buf, data, len);
+}
+
+void lii_mapping_measure(const li_mapping *m, const char *metric, uint64_t value)
+{
+    if (value > 0)
+        lii_engine_measure(m->engine, metric, m->info.function, m->info.uuid, value);
+}
+
+void lii_poller_count(const lii_poller *p, const char *metric, uint64_t n)
+{
+    if (p->is_counting)
+        lii_mapping_measure(p->mapping, metric, n);
+}
+
+static void host_measure(void *host, const char *metric, uint64_t value)
+{
+    lii_mapping_measure(host, metric, value);
+}
 
 static uint64_t host_now_ms(void *host)
 {
     return li_engine_now_ms(((li_mapping *)host)->engine);
 }
 
-/* This may come late, when the mapping has ended: then nobody is woken, or another that looks and finds nothing. */
+static void revoke_locked(li_mapping *m, li_slice id, uint64_t deadline_ms)
+{
+    lii_partition *partition = lii_table_get(&m->poller->partitions, id.ptr, id.len);
+
+    if (!partition)
+        return;
+    partition->is_revoked = m->locked.has_revoked = 1;
+    partition->revoked_ms = deadline_ms;
+}
+
+/* A local queue may post once more after its mapping has ended. Then nothing is woken, or another mapping polls in vain. */
 static void host_post_event(void *host, int32_t event, const li_source_lane *lane, uint64_t deadline_ms)
 {
     li_mapping *m = host;
 
-    (void)lane;
-    (void)deadline_ms;
     pthread_mutex_lock(&m->registry->lock);
-    if (m->locked.is_live) {
-        if (event == LI_SOURCE_FATAL && m->locked.is_enabled) {
-            m->locked.is_enabled = 0;
-            m->locked.is_ended = 1;
-        }
-        lii_mapping_wake_locked(m);
+    if (event == LI_SOURCE_FATAL) {
+        m->locked.is_ended |= m->locked.is_enabled && !m->locked.is_ended;
+        m->locked.is_enabled = 0;
+    } else if (event == LI_SOURCE_READY || !m->poller || !m->ops.traits) {
+        m->locked.is_ready = 1;
+    } else if (event == LI_SOURCE_LANES && deadline_ms > 0) {
+        m->locked.list_ms = deadline_ms;
+    } else if (event == LI_SOURCE_LANES) {
+        m->locked.has_partitions = 1;
+    } else if (event == LI_SOURCE_REVOKE && lane) {
+        revoke_locked(m, lii_measured(lane->id), deadline_ms);
     }
+    if (m->locked.is_live)
+        lii_mapping_wake_locked(m);
     pthread_mutex_unlock(&m->registry->lock);
 }
 
-/* What was right once is not refused. */
+/* A mapping that exists already stays, even if the function's timeout is longer. */
 static void host_hides(void *host, uint64_t hidden_ms)
 {
     li_mapping *m = host;
@@ -35,6 +79,41 @@ static void host_hides(void *host, uint64_t hidden_ms)
     if (m->locked.is_live)
         lii_mapping_hold_locked(m, NULL);
     pthread_mutex_unlock(&m->registry->lock);
+}
+
+/* The LastProcessingResult of a mapping whose source fails (ESM-148). */
+static const char *problem_of(li_status status, const char *text, int is_result)
+{
+    if (status != LI_OK && text && (is_result || status == LI_E_DENIED))
+        return text;
+    return status == LI_E_IO || status == LI_E_TIMEOUT || status == LI_E_NOT_FOUND
+               ? "PROBLEM: Connection error. Please check your event source connection configuration." : "";
+}
+
+/* source.h documents the rules, at li_source_host.state. A healthy source does not clear the error of a missing schema decoder. */
+static void host_state(void *host, li_status status, const char *reason, const char *text)
+{
+    li_mapping *m = host;
+    int is_result, is_new;
+
+    pthread_mutex_lock(&m->registry->lock);
+    if (status == LI_OK && m->locked.lacks_decoder) {
+        status = LI_E_NOTSUP;
+        reason = "ESM_CONFIG_NOT_VALID";
+        text = "the mapping has a SchemaRegistryConfig, but no schema decoder is set";
+    }
+    is_result = text && strncmp(text, prefix, sizeof prefix - 1) == 0;
+    is_new = !m->locked.why || !reason || strcmp(m->locked.why, reason) != 0 || (is_result && strcmp(m->locked.problem, text) != 0);
+    m->locked.trouble = status;
+    m->locked.why = status != LI_OK ? reason : NULL;
+    snprintf(m->locked.problem, sizeof m->locked.problem, "%s", problem_of(status, text, is_result));
+    pthread_mutex_unlock(&m->registry->lock);
+    if (status == LI_OK || !reason)
+        return;
+    lii_engine_journal(m->engine, LI_STEP_BATCH, NULL, m->name, 0, reason);
+    if (is_new)
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s: %s%s%s", m->name, m->info.uuid, reason, text ? ": " : "",
+                is_result ? text + sizeof prefix - 1 : text ? text : "");
 }
 
 void lii_mapping_host(li_mapping *m)
@@ -52,5 +131,8 @@ void lii_mapping_host(li_mapping *m)
     h->source_arn = m->info.source_arn;
     h->md5 = codec ? codec->md5 : NULL;
     h->host = m;
+    h->state = host_state;
+    h->uuid = m->info.uuid;
+    h->measure = host_measure;
     h->hides = host_hides;
 }

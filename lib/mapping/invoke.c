@@ -1,393 +1,310 @@
-/* invoke.c - a batch is invoked, or reported when it was given up; what came of it is told to the plan by the next turn. */
+/* invoke.c - the life of a batch. For an INVOKE action it encodes the event and invokes the function on a timer of its own, so that batches
+ * run concurrently on the workers. For a DISCARD action it sends failure records instead. The result is posted to the mapping, and its
+ * next turn reports it to the plan. The turn in poller.c calls it. */
 #include "mapping/poller.h"
 
-#include <stdio.h>
-
 #include "base/log.h"
-#include "json/scan.h"
-#include "json/write.h"
 
 enum { TRIES_MOST = 3, BACKOFF_MS = 1000 };
 
-void lii_batch_post(lii_batch *batch)
+/* ---- on the batch's timer */
+
+void lii_batch_post(lii_polled_batch *b)
 {
-    lii_poller *p = batch->partition->poller;
+    lii_poller *p = b->poller;
     li_mapping *m = p->mapping;
     li_status status;
 
     pthread_mutex_lock(&m->registry->lock);
-    batch->next = NULL;
-    *p->posted.last = batch;
-    p->posted.last = &batch->next;
+    b->next_answered = NULL;
+    *(p->last_answered ? &p->last_answered->next_answered : &p->answered) = b;
+    p->last_answered = b;
     status = lii_mapping_wake_locked(m);
     pthread_mutex_unlock(&m->registry->lock);
     if (status != LI_OK)
-        lii_mapping_wake(m);           /* without memory it polls here */
-}
-
-lii_partition *lii_batch_joined(const lii_batch *batch, const lii_partition *partition)
-{
-    return (lii_partition *)(void *)partition->plan.slots[batch->slot].joined;
-}
-
-/* ---- an invocation */
-
-/* Another try of the same event would be refused in the same way: it counts as one that failed (ESM-52, 171). */
-static int is_final(li_status status)
-{
-    return status == LI_E_TOO_LARGE || status == LI_E_JSON || status == LI_E_DEPTH || status == LI_E_RECURSION;
-}
-
-static const char call_failed[] = "PROBLEM: Function call failed";
-
-/* Nobody else hears of it. Once, until a batch succeeds. */
-static void note_failure(const lii_batch *batch, const li_invoke_result *result)
-{
-    const li_mapping *m = batch->partition->poller->mapping;
-    int is_known;
-
-    pthread_mutex_lock(&m->registry->lock);
-    is_known = m->locked.result == call_failed;
-    pthread_mutex_unlock(&m->registry->lock);
-    if (!is_known)
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %.*s", m->name, m->info.uuid,
-                (int)(result->payload_len < 300 ? result->payload_len : 300), result->payload ? result->payload : "");
-}
-
-int lii_batch_is_undeliverable(const lii_batch *batch)
-{
-    return batch->is_too_large && batch->n == 1 && (batch->partition->poller->mapping->ops.traits->features & LI_TRAIT_DROPS) != 0;
-}
-
-/* A record whose event nobody can be given. */
-static void drop(lii_batch *batch)
-{
-    const li_mapping *m = batch->partition->poller->mapping;
-    li_slice checkpoint = batch->items[0]->sequence.len > 0 ? batch->items[0]->sequence : batch->items[0]->identifier;
-
-    batch->n_done = batch->n_all_done = 1;
-    lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s drops record %.*s of %s, which is too large for an event", m->name, m->info.uuid,
-            LII_TEXT(checkpoint), batch->partition->id);
+        lii_mapping_wake(m);
 }
 
 static void answered(void *user, li_status status, const li_invoke_result *result, const li_error *err)
 {
-    lii_batch *batch = user;
-    const li_mapping *m = batch->partition->poller->mapping;
-
     (void)err;
-    batch->n_done = batch->n_all_done = 0;
-    batch->function_error = LI_FUNCTION_ERROR_NONE;
-    batch->status_code = 0;
-    batch->is_refused = status != LI_OK && !is_final(status);
-    batch->is_too_large = status == LI_E_TOO_LARGE;
-    if (status == LI_OK) {
-        batch->function_error = result->function_error;
-        batch->status_code = result->status_code;
-        memcpy(batch->version, result->executed_version, sizeof batch->version);
-        lii_response_read(batch, result);
-        if (batch->n_all_done == 0 && batch->n > 0)
-            note_failure(batch, result);
-    }
-    if (lii_batch_is_undeliverable(batch) && !batch->partition->poller->on_failure)
-        drop(batch);
-    lii_engine_journal(m->engine, LI_STEP_BATCH, &batch->id, m->name, batch->attempts,
-                       status != LI_OK ? li_status_name(status) : batch->n_all_done >= batch->n ? "done" : "failed");
-    lii_batch_post(batch);
+    lii_response_read(user, status, result);
+    lii_batch_post(user);
 }
 
-/* The batch goes on with the trace of its first record that has one (INV-261). */
-static li_slice trace_of(const lii_batch *batch)
+/* The invocation continues the trace of the first record that has one (INV-261). A batch may have waited for a worker for so long that its
+ * receipt handles have expired (ESM-79). */
+static void invoke(lii_polled_batch *b)
 {
+    const li_mapping *m = b->poller->mapping;
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     size_t i;
 
-    for (i = 0; i < batch->n; i++)
-        if (batch->items[i]->trace.len > 0)
-            return batch->items[i]->trace;
-    return lii_slice(NULL, 0);
-}
-
-static void invoke(lii_batch *batch)
-{
-    const li_mapping *m = batch->partition->poller->mapping;
-    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
-
     options.flags = LI_INVOKE_TRUSTED | LI_INVOKE_WITH_ID;
-    options.request_id = batch->id;
-    options.trace = trace_of(batch);
-    if (lii_invoke_give(m->engine, m->info.function, &batch->text, &options, answered, batch) != LI_OK)
-        answered(batch, LI_E_NOMEM, NULL, NULL);
+    options.request_id = b->id;
+    for (i = 0; i < b->n && options.trace.len == 0; i++)
+        options.trace = b->items[i]->trace;
+    b->started_ms = b->poller->options.is_scaled ? li_engine_now_ms(m->engine) : 0;
+    if (b->poller->options.is_scaled && b->until_ms <= b->started_ms)
+        answered(b, LI_E_TIMEOUT, NULL, NULL);
+    else if (lii_invoke_give(m->engine, m->info.function, &b->text, &options, answered, b) != LI_OK)
+        answered(b, LI_E_NOMEM, NULL, NULL);
 }
 
-/* ---- both */
-
-static li_status write_text(void *self, const char *data, size_t len)
+static void run(lii_timer *timer)
 {
-    return lii_buf_add(self, data, len);
-}
+    lii_polled_batch *b = timer->user;
 
-static void batch_timer(lii_timer *timer)
-{
-    lii_batch *batch = timer->user;
-
-    if (batch->is_report)
-        lii_failure_records_send(batch);
+    if (b->reason)
+        lii_failure_records_send(b);
     else
-        invoke(batch);
+        invoke(b);
 }
 
-static void start(lii_batch *batch, uint64_t due_ns)
+static void start(lii_polled_batch *b, uint64_t due_ns)
 {
-    batch->timer.run = batch_timer;
-    batch->timer.user = batch;
-    if (lii_timer_set(batch->partition->poller->engine, &batch->timer, due_ns) != LI_OK)
-        batch_timer(&batch->timer);
+    if (lii_timer_set(b->poller->engine, &b->timer, due_ns) != LI_OK)
+        run(&b->timer);
 }
 
-static li_status take_items(lii_batch *batch, size_t n, size_t *bytes)
+/* ---- memory */
+
+lii_plan_slot *lii_batch_new(lii_partition *partition)
 {
-    const lii_partition *partition;
+    lii_poller *p = partition->poller;
+    lii_polled_batch *b = lii_zalloc(p->allocator, sizeof *b);
+
+    if (!b)
+        return NULL;
+    b->poller = p;
+    b->timer.run = run;
+    b->timer.user = b;
+    b->timer.is_once = 1;              /* the slot is reused as soon as it has posted, even if a handler that timed out still runs */
+    lii_buf_init(&b->text, p->allocator);
+    lii_buf_init(&b->state, p->allocator);
+    pthread_mutex_lock(&p->mapping->registry->lock);
+    b->next = partition->batches;
+    partition->batches = b;
+    pthread_mutex_unlock(&p->mapping->registry->lock);
+    return &b->slot;
+}
+
+static void reset(lii_buf *buf, const li_allocator *allocator)
+{
+    lii_buf_fini(buf);
+    lii_buf_init(buf, allocator);
+}
+
+/* A stream with a backlog keeps the memory of the event for its next batch. */
+static void clear(lii_polled_batch *b)
+{
+    const lii_poller *p = b->poller;
+    int has_more = b->slot.n > b->slot.n_joined || (b->n >= p->options.batch_size && b->slot.partition->ready_ms == 0);
+
+    if (b->reason) {
+        lii_failure_records_detach(b);
+        lii_free(p->allocator, b->failure_records);
+        if (b->target)
+            lii_destination_release(p->engine, b->target);
+        b->failure_records = NULL;
+        b->target = NULL;
+    }
+    lii_free(p->allocator, b->items);
+    b->items = NULL;
+    b->text.len = 0;
+    if (!has_more || p->options.is_scaled || b->text.status != LI_OK)
+        reset(&b->text, p->allocator);
+    if (p->options.tumbling_ms)
+        reset(&b->state, p->allocator);
+}
+
+/* The slots of a scaled queue own their records. */
+void lii_batch_free(lii_polled_batch *b)
+{
+    lii_plan_record *r;
+
+    lii_timer_cancel(b->poller->engine, &b->timer);
+    for (r = b->slot.first; r && b->poller->options.is_scaled; r = r->behind)
+        r->next = r->behind;
+    if (b->poller->options.is_scaled)
+        lii_records_release(b->poller, b->slot.first);
+    b->n = 0;
+    clear(b);
+    lii_buf_fini(&b->text);
+    lii_free(b->poller->allocator, b);
+}
+
+/* ---- beginning */
+
+/* items, decoded and failed share one allocation. *bytes grows by the size of the records. */
+static li_status take_items(lii_polled_batch *b, size_t *bytes)
+{
+    size_t i = 0, end = 0, n_decoded = b->poller->registry.len > 0 ? b->n : 0;
+    const lii_plan_slot *slot;
     const lii_plan_record *r;
-    size_t i = 0, end = 0;
 
-    batch->items = lii_alloc(batch->partition->poller->allocator, n * (sizeof(const li_item *) + 1) + 1);
-    if (batch->partition->poller->registry.len > 0)
-        batch->decoded = lii_calloc(batch->partition->poller->allocator, n + 1, sizeof(const lii_decoded *));
-    if (!batch->items || (batch->partition->poller->registry.len > 0 && !batch->decoded))
+    b->items = lii_alloc(b->poller->allocator, b->n * sizeof(const li_item *) + n_decoded * sizeof(const lii_decoded *) + b->n + 1);
+    if (!b->items)
         return LI_E_NOMEM;
-    for (partition = batch->first; partition; partition = lii_batch_joined(batch, partition)) {
-        end += partition->plan.slots[batch->slot].n_joined;
-        for (r = partition->plan.slots[batch->slot].first; i < end; i++, r = r->behind) {
-            batch->items[i] = ((const lii_polled_record *)(const void *)r)->item;
-            if (batch->decoded)
-                batch->decoded[i] = ((const lii_polled_record *)(const void *)r)->decoded;
+    b->decoded = n_decoded ? (const lii_decoded **)(void *)(b->items + b->n) : NULL;
+    b->failed = (unsigned char *)(void *)(b->items + b->n + n_decoded);
+    b->until_ms = UINT64_MAX;
+    for (slot = b->first; slot; slot = slot->joined)
+        for (r = slot->first, end += slot->n_joined; i < end; i++, r = r->behind) {
+            b->items[i] = lii_record_of(r)->item;
+            if (n_decoded)
+                b->decoded[i] = lii_record_of(r)->decoded;
+            b->until_ms = r->until_ms < b->until_ms ? r->until_ms : b->until_ms;
             *bytes += r->size;
         }
-    }
-    batch->n = n;
     return LI_OK;
 }
 
-/* Whichever of its lanes begins the batch again, or reports it, knows of it. */
-static void share(const lii_batch *batch)
+li_status lii_batch_encode(const lii_polled_batch *b, size_t at, size_t n, lii_buf *event)
 {
-    lii_partition *partition;
+    const lii_poller *p = b->poller;
+    li_writer writer = { lii_write_to_buf, event };
+    li_status status = p->mapping->ops.encode(p->mapping->source.self, b->items + at, n, &writer);
 
-    for (partition = batch->first; partition; partition = lii_batch_joined(batch, partition)) {
-        lii_batch *other = &partition->batches[batch->slot];
-
-        if (other == batch)
-            continue;
-        other->id = batch->id;
-        other->function_error = batch->function_error;
-        other->status_code = batch->status_code;
-        memcpy(other->version, batch->version, sizeof other->version);
-    }
+    if (status == LI_OK && b->decoded)
+        status = lii_schema_write(p, b->decoded + at, n, event);
+    return status == LI_OK && p->options.tumbling_ms ? lii_window_write(b, event) : status;
 }
 
-/* While more waits behind it, and after a full batch when there is more to fetch, the next event is written where this one was. */
-static void let_go(lii_batch *batch)
+static void set_in_flight(lii_polled_batch *b, int is_in_flight)
 {
-    const lii_plan_slot *slot = &batch->partition->plan.slots[batch->slot];
-    int has_more = slot->n > slot->n_joined || (batch->n >= batch->partition->poller->options.batch_size && batch->partition->plan.ready_ms == 0);
-    int is_kept = batch->text.status == LI_OK && has_more;
+    li_mapping *m = b->poller->mapping;
 
-    lii_failure_records_detach(batch);
-    lii_free(batch->partition->poller->allocator, batch->items);
-    lii_free(batch->partition->poller->allocator, batch->failure_records);
-    lii_free(batch->partition->poller->allocator, batch->decoded);
-    batch->items = NULL;
-    batch->decoded = NULL;
-    batch->failure_records = NULL;
-    batch->text.len = 0;
-    if (!is_kept)
-        lii_buf_fini(&batch->text);
-    lii_buf_fini(&batch->state);
-    if (!is_kept)
-        lii_buf_init(&batch->text, batch->partition->poller->allocator);  /* an error of theirs ends with them */
-    lii_buf_init(&batch->state, batch->partition->poller->allocator);
-    if (batch->target)
-        lii_destination_release(batch->partition->poller->engine, batch->target);
-    batch->target = NULL;
-}
-
-void lii_batch_drop(lii_batch *batch)
-{
-    lii_timer_cancel(batch->partition->poller->engine, &batch->timer);
-    let_go(batch);
-    lii_buf_fini(&batch->text);
-}
-
-static void count_in_flight(li_mapping *m, int more)
-{
     pthread_mutex_lock(&m->registry->lock);
-    m->locked.in_flight += (uint32_t)more;
+    b->is_in_flight = is_in_flight;
+    m->locked.in_flight += is_in_flight ? 1 : UINT32_MAX;
     pthread_mutex_unlock(&m->registry->lock);
 }
 
-static void reported(const lii_batch *batch, uint64_t now_ms)
+/* Reports the result to the plan, for each slot of the batch. Any of these slots may begin the retry, so all get the details. */
+static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
 {
-    lii_partition *partition, *next;
+    lii_plan *plan = &b->poller->plan;
+    lii_plan_slot *slot;
 
-    for (partition = batch->first; partition; partition = next) {
-        next = lii_batch_joined(batch, partition);
-        lii_plan_discarded(&partition->poller->plan, &partition->plan, batch->slot, now_ms);
+    clear(b);
+    for (slot = b->first; slot; slot = slot->joined) {
+        lii_polled_batch *other = lii_batch_of(slot);
+
+        if (other != b && !b->reason) {
+            other->id = b->id;
+            other->function_error = b->function_error;
+            other->status_code = b->status_code;
+            memcpy(other->version, b->version, sizeof other->version);
+        }
+        if (is_refused)
+            lii_plan_refused(plan, slot, now_ms);
+        else if (b->reason)
+            lii_plan_discarded(plan, slot);
+        else
+            lii_plan_answered(plan, slot, other->n_done, b->function_error != LI_FUNCTION_ERROR_NONE, now_ms);
     }
 }
 
-static void refused(const lii_batch *batch, uint64_t now_ms)
+/* Discarded records leave their partition only when the destination has taken their failure record, or has refused it for good (ESM-205).
+ * Without a destination they leave at once (ESM-206). */
+static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms)
 {
-    lii_partition *partition, *next;
-
-    for (partition = batch->first; partition; partition = next) {
-        next = lii_batch_joined(batch, partition);
-        lii_plan_refused(&partition->poller->plan, &partition->plan, batch->slot, now_ms);
-    }
-}
-
-/* What is given up leaves the lane only when its record has arrived, or cannot (ESM-205); with nowhere to go at once (ESM-206). */
-static void end_report(lii_batch *batch, int is_delivered, uint64_t now_ms)
-{
-    lii_poller *p = batch->partition->poller;
+    const lii_poller *p = b->poller;
     const li_mapping *m = p->mapping;
-    size_t i, n = is_delivered ? batch->n : 0;
+    size_t i, n = is_delivered ? b->n : 0;
 
-    for (i = 0; !is_delivered && batch->failure_records && i < batch->n_failure_records; i++)
-        n += (size_t)batch->failure_records[i].is_sent;
-    if (n > 0 || is_delivered)
-        lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", n);
-    if (!is_delivered)
-        lii_poller_count(p, "DroppedEventCount", batch->n - n);
-    if (!is_delivered && p->on_failure) {
-        lii_engine_measure(m->engine, "DestinationDeliveryFailures", m->info.function, m->info.uuid, 1);
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s gave up %zu records, and %s does not take the record of that: %s", m->name,
-                m->info.uuid, batch->n - n, p->on_failure, li_strerror(batch->status));
+    for (i = 0; !is_delivered && b->failure_records && i < b->n_failure_records; i++)
+        n += (size_t)b->failure_records[i].is_sent;
+    lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", n);
+    lii_poller_count(p, "DroppedEventCount", b->n - n);
+    if (!is_delivered && m->options.on_failure) {
+        lii_mapping_measure(m, "DestinationDeliveryFailures", 1);
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s discarded %zu records, and could not send their failure record to %s: %s",
+                m->name, m->info.uuid, b->n - n, m->options.on_failure, li_strerror(b->status));
     }
-    if (batch->n == 0)                   /* the last call of a tumbling window */
-        lii_buf_clear(&batch->partition->state);
-    batch->is_too_large = 0;
-    let_go(batch);
-    reported(batch, now_ms);
+    if (b->n == 0)                     /* the final invocation of a tumbling window */
+        lii_buf_clear(&lii_partition_of(b->slot.partition)->state);
+    b->is_too_large = 0;
+    conclude(b, 0, now_ms);
 }
 
-void lii_batch_begin(lii_partition *partition, const lii_action *action, uint64_t now_ms)
+void lii_batch_begin(const lii_action *a, uint64_t now_ms)
 {
-    lii_batch *batch = &partition->batches[action->slot];
-    lii_poller *p = partition->poller;
-    li_mapping *m = p->mapping;
-    li_writer writer = { write_text, &batch->text };
+    lii_polled_batch *b = lii_batch_of(a->slot);
+    const lii_poller *p = b->poller;
     size_t bytes = p->options.envelope;
     li_status status;
 
-    batch->first = (lii_partition *)(void *)action->first;
-    status = take_items(batch, action->n, &bytes);
-    batch->is_report = action->kind == LII_ACTION_DISCARD;
-    batch->attempts = action->attempts;
-    batch->reason = action->reason;
-    batch->last_call = action->n == 0 ? partition->plan.slots[action->slot].last_call : LII_LAST_NONE;
-    batch->tries = 0;
-    if (action->attempts <= (batch->is_report ? 0 : 1))
-        lii_engine_new_id(p->engine, &batch->id);
-    if (batch->is_report && p->options.is_queue) {           /* their lease is over: they are the source's again */
-        let_go(batch);
-        reported(batch, now_ms);
+    b->first = a->first;
+    b->n = a->n;
+    b->attempts = a->attempts;
+    b->reason = a->reason;
+    b->last_call = a->n == 0 ? b->slot.last_call : LII_LAST_NONE;
+    b->tries = 0;
+    if (b->reason && p->options.is_queue) {    /* expired messages are the queue's again anyway */
+        if (b->reason == LII_DISCARD_UNWANTED)
+            lii_settle_give_back(b);
+        conclude(b, 0, now_ms);
         return;
     }
-    if (batch->is_report && !p->on_failure) {
-        batch->n = action->n;
-        end_report(batch, 0, now_ms);
+    if (a->attempts <= (b->reason ? 0 : 1))
+        lii_engine_new_id(p->engine, &b->id);
+    if (b->reason && !p->mapping->options.on_failure) {
+        end_discarded(b, 0, now_ms);
         return;
     }
-    if (status == LI_OK && !batch->is_report)
-        status = lii_buf_reserve(&batch->text, bytes);
+    status = take_items(b, &bytes);
+    if (status == LI_OK && !b->reason)
+        status = lii_buf_reserve(&b->text, bytes);
     if (status == LI_OK)
-        status = batch->is_report ? lii_failure_records_write(batch) : m->ops.encode(m->source.self, batch->items, batch->n, &writer);
-    if (status == LI_OK && !batch->is_report && batch->decoded)
-        status = lii_schema_write(p, batch->decoded, batch->n, &batch->text);
-    if (status == LI_OK && !batch->is_report && p->options.tumbling_ms)
-        status = lii_window_write(batch, &batch->text);
-    if (status == LI_OK) {
-        if (p->options.is_queue)
-            lii_batch_extend(batch, now_ms);
-        count_in_flight(m, 1);
-        start(batch, lii_engine_now_ns(p->engine));
+        status = b->reason ? lii_failure_records_write(b) : lii_batch_encode(b, 0, b->n, &b->text);
+    if (status != LI_OK) {
+        conclude(b, 1, now_ms);
         return;
     }
-    let_go(batch);
-    refused(batch, now_ms);
+    if (p->options.is_queue)
+        lii_settle_extend_batch(b, now_ms);
+    set_in_flight(b, 1);
+    start(b, lii_engine_now_ns(p->engine));
 }
 
-static void note_refusal(li_mapping *m)
+/* ---- ending */
+
+/* Function errors do not slow down a mapping that uses partial batch responses (ESM-80). */
+static void scale(const lii_polled_batch *b, uint64_t now_ms)
 {
-    pthread_mutex_lock(&m->registry->lock);
-    m->locked.result = call_failed;
-    pthread_mutex_unlock(&m->registry->lock);
+    if (b->n_done > 0)
+        lii_scale_succeeded(&b->poller->plan, b->is_late, now_ms);
+    else if (b->poller->mapping->info.response_types == 0)
+        lii_scale_failed(&b->poller->plan);
 }
 
-static void count_answer(const lii_batch *batch, uint64_t now_ms)
+void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
 {
-    li_mapping *m = batch->partition->poller->mapping;
-    uint64_t oldest_ms = UINT64_MAX;
-    const lii_partition *partition;
-    size_t at = 0;
-    size_t done = batch->n_all_done < batch->n ? batch->n_all_done : batch->n;
+    const lii_poller *p = b->poller;
 
-    pthread_mutex_lock(&m->registry->lock);
-    m->info.invoked++;
-    m->info.failed += done == 0 && batch->n_all_done == 0;
-    m->locked.result = batch->n_all_done > 0 ? "OK" : call_failed;
-    m->info.deleted += done;
-    pthread_mutex_unlock(&m->registry->lock);
-    lii_poller_count(m->poller, "InvokedEventCount", batch->n);
-    lii_poller_count(m->poller, "FailedInvokeEventCount", batch->n - done);
-    for (partition = batch->first; partition && !batch->partition->poller->options.is_queue; partition = lii_batch_joined(batch, partition)) {
-        done = partition->batches[batch->slot].n_done;
-        if (done > 0 && at < batch->n && batch->items[at + done - 1]->arrival_ms < oldest_ms)
-            oldest_ms = batch->items[at + done - 1]->arrival_ms;
-        at += partition->plan.slots[batch->slot].n_joined;
-    }
-    if (oldest_ms < now_ms)
-        lii_engine_measure(m->engine, "IteratorAge", m->info.function, m->info.uuid, now_ms - oldest_ms);
-}
-
-static void answer(const lii_batch *batch, uint64_t now_ms)
-{
-    int is_error = batch->function_error != LI_FUNCTION_ERROR_NONE;
-    lii_partition *partition, *next;
-
-    for (partition = batch->first; partition; partition = next) {
-        next = lii_batch_joined(batch, partition);
-        lii_plan_answered(&partition->poller->plan, &partition->plan, batch->slot, partition->batches[batch->slot].n_done, is_error, now_ms);
-    }
-}
-
-void lii_batch_end(lii_batch *batch, uint64_t now_ms)
-{
-    lii_poller *p = batch->partition->poller;
-
-    if (batch->is_report && batch->status != LI_OK && ++batch->tries < TRIES_MOST) {
-        start(batch, lii_engine_ns_of_ms(p->engine, now_ms + batch->tries * BACKOFF_MS));
+    if (b->reason && b->status != LI_OK && ++b->tries < TRIES_MOST) {
+        start(b, lii_engine_ns_of_ms(p->engine, now_ms + b->tries * BACKOFF_MS));
         return;
     }
-    count_in_flight(p->mapping, -1);
-    if (batch->is_report) {
-        end_report(batch, batch->status == LI_OK, now_ms);
+    set_in_flight(b, 0);
+    if (b->reason) {
+        end_discarded(b, b->status == LI_OK, now_ms);
         return;
     }
-    if (batch->is_refused)
-        note_refusal(p->mapping);
-    else
-        count_answer(batch, now_ms);
-    if (!batch->is_refused && batch->n_done > 0 && p->options.tumbling_ms)
-        lii_window_answered(batch);
-    if (!batch->is_refused && p->options.is_queue)
-        lii_batch_settle(batch);
-    if (lii_batch_is_undeliverable(batch) && batch->n_done == 0)       /* it is given up by itself */
-        batch->first->plan.slots[batch->slot].first->until_ms = 0;
-    let_go(batch);
-    share(batch);
-    if (batch->is_refused)
-        refused(batch, now_ms);
-    else
-        answer(batch, now_ms);
+    lii_response_count(b, now_ms);
+    if (lii_batch_is_refused(b)) {
+        conclude(b, 1, now_ms);
+        return;
+    }
+    if (b->n_done > 0 && p->options.tumbling_ms)
+        lii_window_answered(b);
+    if (p->options.is_queue)
+        lii_settle_batch(b);
+    if (p->options.is_scaled)
+        scale(b, now_ms);
+    if (b->n_done == 0 && lii_batch_is_undeliverable(b))
+        b->first->first->until_ms = 0;
+    conclude(b, 0, now_ms);
 }

@@ -1,8 +1,11 @@
 /* mapping.c - the registry of event source mappings: kept, removed, enabled, described (ESM-16, ESM-24). */
 #include "mapping/mapping.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/format/names.h"
 #include "base/options.h"
-#include "mapping/local/local_queue.h"
 
 /* ---- the registry */
 
@@ -12,7 +15,7 @@ static uint64_t registry_count(void *registry)
     uint64_t n;
 
     pthread_mutex_lock(&r->lock);
-    n = r->count;
+    n = r->by_uuid.count;
     pthread_mutex_unlock(&r->lock);
     return n;
 }
@@ -30,31 +33,63 @@ static void *registry_make(li_engine *engine)
         pthread_mutex_init(&r->changing, NULL);
         r->engine = engine;
         r->allocator = allocator;
-        lii_intern_init(&r->names, allocator);
+        lii_table_init(&r->by_uuid, allocator);
+        lii_table_init(&r->by_pair, allocator);
+        lii_table_init(&r->functions, allocator);
+        lii_table_init(&r->checkpoints, allocator);
+        lii_intern_init(&r->texts, allocator);
         lii_registry_counts(engine, LII_REGISTRY_MAPPINGS, registry_count);
         lii_registry_stopped(engine, LII_REGISTRY_MAPPINGS, lii_mappings_stopped);
     }
     return r;
 }
 
+/* Its table may be of an older caller, and end before the members that came later. */
+void lii_source_free(li_source *source)
+{
+    const li_source_ops *ops = source->ops;
+
+    if (ops && ops->size >= offsetof(li_source_ops, free) + sizeof ops->free && ops->free)
+        ops->free(source->self);
+    source->ops = NULL;
+}
+
+static void close_source(li_mapping *m)
+{
+    if (m->poller)
+        lii_poller_close(m);
+    if (m->filter)
+        m->filtering.free(m->filter);
+    m->filter = NULL;
+    lii_buf_fini(&m->filters);
+    lii_source_free(&m->source);
+}
+
 static void registry_free(void *registry)
 {
     lii_mappings *r = registry;
+    const lii_table_slot *each;
     li_mapping *m, *next;
+    size_t i;
 
     for (m = r->made; m; m = m->next_made) {
         lii_timer_cancel(m->engine, &m->timer);
-        if (m->locked.is_live) {
-            lii_mapping_drop(m);
-            lii_mapping_close(m);
-        }
+        close_source(m);
     }
     for (m = r->made; m; m = next) {
         next = m->next_made;
         lii_timer_cancel(m->engine, &m->timer);        /* what was settled, or its source before it was closed, has woken it */
         lii_free(r->allocator, m);
     }
-    lii_intern_fini(&r->names);
+    for (i = 0; (each = lii_table_next(&r->functions, &i)) != NULL; i++) {
+        lii_heap_fini(&((lii_mapped_function *)each->value)->visibility);
+        lii_free(r->allocator, each->value);
+    }
+    lii_checkpoints_fini(r);
+    lii_table_fini(&r->by_uuid);
+    lii_table_fini(&r->by_pair);
+    lii_table_fini(&r->functions);
+    lii_intern_fini(&r->texts);
     pthread_mutex_destroy(&r->changing);
     pthread_mutex_destroy(&r->lock);
     lii_free(r->allocator, r);
@@ -91,71 +126,35 @@ li_status lii_mappings_live(li_engine *engine)
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&r->lock);
-    for (m = r->first; m; m = m->next)
-        if (lii_mapping_wake_locked(m) != LI_OK)
+    for (m = r->made; m; m = m->next_made)
+        if (m->locked.is_live && lii_mapping_wake_locked(m) != LI_OK)
             status = LI_E_NOMEM;
     pthread_mutex_unlock(&r->lock);
     return status;
 }
 
-const char *lii_mapping_intern(lii_mappings *r, li_slice text)
+void lii_wake_waiting_mappings(li_engine *engine)
 {
-    const char *kept;
+    lii_mappings *r = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
+    li_mapping *m;
 
+    if (!r)
+        return;
     pthread_mutex_lock(&r->lock);
-    kept = lii_intern_text(&r->names, text.ptr, text.len);
+    while ((m = r->waiting) != NULL && (!m->locked.is_live || m->locked.is_open || lii_mapping_wake_locked(m) == LI_OK)) {
+        r->waiting = m->next_waiting;
+        m->is_waiting = 0;
+    }
     pthread_mutex_unlock(&r->lock);
-    return kept;
 }
 
-/* Its table may be of an older caller, and end before the members that came later. */
-void lii_source_free(const li_source *source)
+li_status lii_mapping_intern(lii_mappings *r, li_slice text, const char **out)
 {
-    const li_source_ops *ops = source->ops;
-
-    if (ops && ops->size >= offsetof(li_source_ops, free) + sizeof ops->free && ops->free)
-        ops->free(source->self);
-}
-
-static void forget(li_mapping *m)
-{
-    if (m->filter)
-        m->filtering.free(m->filter);
-    m->filter = NULL;
-    lii_buf_fini(&m->filters);
-    lii_buf_fini(&m->view);
-    lii_source_free(&m->source);
-    m->source.ops = NULL;
-}
-
-void lii_mapping_end_source(li_mapping *m)
-{
-    if (m->poller)
-        lii_poller_close(m);
-    else if (m->source.ops)
-        m->ops.close(m->source.self);
-}
-
-void lii_mapping_close(li_mapping *m)
-{
-    lii_mapping_end_source(m);
-    forget(m);
-}
-
-void lii_mapping_unused_locked(li_mapping *m)
-{
-    memset(&m->locked, 0, sizeof m->locked);
-    memset(&m->info, 0, sizeof m->info);
-    m->next = m->registry->unused;
-    m->registry->unused = m;
-}
-
-void lii_mapping_put_back(li_mapping *m)
-{
-    forget(m);
-    pthread_mutex_lock(&m->registry->lock);
-    lii_mapping_unused_locked(m);
-    pthread_mutex_unlock(&m->registry->lock);
+    text = lii_measured(text);
+    pthread_mutex_lock(&r->lock);
+    *out = text.len > 0 ? lii_intern_text(&r->texts, text.ptr, text.len) : NULL;
+    pthread_mutex_unlock(&r->lock);
+    return *out || text.len == 0 ? LI_OK : LI_E_NOMEM;
 }
 
 /* Take a mapping that is nobody's: one that was used before, or a new one. Its host stays the same for ever. */
@@ -165,43 +164,101 @@ li_mapping *lii_mapping_take(lii_mappings *r)
 
     pthread_mutex_lock(&r->lock);
     m = r->unused;
-    if (m)
-        r->unused = m->next;
-    pthread_mutex_unlock(&r->lock);
     if (m) {
-        m->more = m->properties = NULL;
-        m->is_volatile = 0;
-        m->locked.hidden_ms = UINT64_MAX;
-        lii_buf_clear(&m->filters);
-        return m;
+        r->unused = m->next_unused;
+    } else if ((m = lii_zalloc(r->allocator, sizeof *m)) != NULL) {
+        m->registry = r;
+        m->engine = r->engine;
+        m->timer.run = lii_mapping_poll;
+        m->timer.user = m;
+        lii_mapping_host(m);
+        m->next_made = r->made;
+        r->made = m;
     }
-    m = lii_zalloc(r->allocator, sizeof *m);
-    if (!m)
-        return NULL;
-    m->registry = r;
-    m->engine = r->engine;
-    lii_buf_init(&m->filters, r->allocator);
-    lii_buf_init(&m->view, r->allocator);
-    m->timer.run = lii_mapping_poll;
-    m->timer.user = m;
-    lii_mapping_host(m);
-    m->locked.hidden_ms = UINT64_MAX;
-    pthread_mutex_lock(&r->lock);
-    m->next_made = r->made;
-    r->made = m;
+    if (m) {
+        m->locked.hidden_ms = UINT64_MAX;
+        lii_buf_init(&m->filters, r->allocator);
+    }
     pthread_mutex_unlock(&r->lock);
     return m;
+}
+
+/* A mapping that replaced this one no longer waits for it. */
+void lii_mapping_put_back(li_mapping *m)
+{
+    lii_mappings *r = m->registry;
+    li_mapping *next, **link;
+
+    close_source(m);
+    pthread_mutex_lock(&r->lock);
+    next = m->locked.is_removed ? lii_mapping_find(r, lii_slice(m->info.uuid, LI_Z)) : NULL;
+    if (next) {
+        for (link = &next->locked.before; *link && *link != m;)
+            link = &(*link)->locked.before;
+        if (*link)
+            *link = m->locked.before;
+        lii_mapping_hand_on_locked(m, next);
+        lii_mapping_wake_locked(next);
+    }
+    if (m->function)
+        lii_heap_remove(&m->function->visibility, &m->locked.visibility);
+    memset(&m->locked, 0, sizeof m->locked);
+    memset(&m->info, 0, sizeof m->info);
+    memset(&m->options, 0, sizeof m->options);
+    m->function = NULL;
+    m->sequence = 0;
+    m->is_local = m->is_volatile = m->is_replacing = 0;
+    m->next_unused = r->unused;
+    r->unused = m;
+    pthread_mutex_unlock(&r->lock);
+}
+
+static lii_mapped_function *function_locked(lii_mappings *r, const char *name, size_t len)
+{
+    lii_mapped_function *f = lii_table_get(&r->functions, name, len);
+
+    if (!f && lii_table_reserve(&r->functions, 1) == LI_OK && (f = lii_zalloc(r->allocator, sizeof *f + len + 1)) != NULL) {
+        lii_heap_init(&f->visibility, r->allocator, 0);
+        lii_table_put(&r->functions, memcpy(f->name, name, len), len, f, NULL);
+    }
+    return f;
+}
+
+/* The name is NAME or NAME:QUALIFIER, and journal lines say it. Two mappings of one source with the same name are the same;
+ * $LATEST is what NAME alone is. */
+li_status lii_mapping_name(li_mapping *m)
+{
+    li_slice none = { NULL, 0 };
+    char text[sizeof m->info.function + 2];
+    size_t len = strlen(m->info.source_arn);
+    li_status status;
+    lii_name name;
+    int n;
+
+    memset(&name, 0, sizeof name);
+    if (lii_name_parse(m->info.function, LI_Z, none, &name, NULL) != LI_OK)
+        name.function = lii_slice(m->info.function, LI_Z);
+    if (lii_slice_is(name.qualifier, "$LATEST"))
+        name.qualifier.len = 0;
+    n = snprintf(text, sizeof text, "%.*s%s%.*s", (int)name.function.len, name.function.ptr,
+                 name.qualifier.len > 0 ? ":" : "", (int)name.qualifier.len,
+                 name.qualifier.len > 0 ? name.qualifier.ptr : "");
+    pthread_mutex_lock(&m->registry->lock);
+    m->function = function_locked(m->registry, text, (size_t)n);
+    status = m->function ? lii_heap_set(&m->function->visibility, &m->locked.visibility, UINT64_MAX, 0) : LI_E_NOMEM;
+    pthread_mutex_unlock(&m->registry->lock);
+    m->name = m->function ? m->function->name : "";
+    memcpy(m->pair, &m->name, sizeof m->name);
+    memcpy(m->pair + sizeof m->name, m->info.source_arn, len);
+    m->pair_len = sizeof m->name + len;
+    return status;
 }
 
 /* ---- removing, enabling */
 
 li_mapping *lii_mapping_find(const lii_mappings *r, li_slice uuid)
 {
-    li_mapping *m = r->first;
-
-    while (m && !lii_slice_is(uuid, m->info.uuid))
-        m = m->next;
-    return m;
+    return lii_table_get(&r->by_uuid, uuid.ptr, uuid.len);
 }
 
 li_status lii_mapping_none(li_slice uuid, li_error *err)
@@ -210,31 +267,31 @@ li_status lii_mapping_none(li_slice uuid, li_error *err)
                     "The resource you requested does not exist.");
 }
 
+li_status lii_mappings_reserve_locked(lii_mappings *r)
+{
+    return lii_table_reserve(&r->by_uuid, 1) == LI_OK ? lii_table_reserve(&r->by_pair, 1) : LI_E_NOMEM;
+}
+
 void lii_mapping_link_locked(li_mapping *m)
 {
     lii_mappings *r = m->registry;
-    li_mapping **link = &r->first;
 
     m->locked.is_live = 1;
-    m->locked.last_finished = &m->locked.finished;
-    lii_scale_begin_locked(m);
-    while (*link && (*link)->sequence < m->sequence)
-        link = &(*link)->next;
-    m->next = *link;
-    *link = m;
-    r->count++;
+    lii_table_put(&r->by_uuid, m->info.uuid, strlen(m->info.uuid), m, NULL);
+    lii_table_put(&r->by_pair, m->pair, m->pair_len, m, NULL);
     if (r->sequence < m->sequence)
         r->sequence = m->sequence;
 }
 
+/* A mapping that replaces it has taken over its keys already. */
 void lii_mapping_end_locked(li_mapping *m)
 {
-    li_mapping **link = &m->registry->first;
+    lii_mappings *r = m->registry;
 
-    while (*link != m)
-        link = &(*link)->next;
-    *link = m->next;
-    m->registry->count--;
+    if (lii_mapping_find(r, lii_slice(m->info.uuid, LI_Z)) == m)
+        lii_table_remove(&r->by_uuid, m->info.uuid, strlen(m->info.uuid));
+    if (lii_table_get(&r->by_pair, m->pair, m->pair_len) == m)
+        lii_table_remove(&r->by_pair, m->pair, m->pair_len);
     m->locked.is_removed = 1;
     m->locked.hidden_ms = UINT64_MAX;
     lii_mapping_hold_locked(m, NULL);
@@ -253,17 +310,12 @@ void lii_mapping_hand_on_locked(li_mapping *m, li_mapping *next)
     from->polled = from->invoked = from->failed = from->deleted = from->filtered = 0;
 }
 
-/* Say to the function for how long the local queues that it reads hide messages, by this mapping and those in the list.
- * LI_E_INVALID: it may run for longer (ESM-39). */
-li_status lii_mapping_hold_locked(const li_mapping *m, li_error *err)
+/* Tells the function the shortest visibility timeout of its queues, now including this mapping's.
+ * LI_E_INVALID: the function's timeout is longer (ESM-39). */
+li_status lii_mapping_hold_locked(li_mapping *m, li_error *err)
 {
-    uint64_t least_ms = m->locked.hidden_ms;
-    const li_mapping *other;
-
-    for (other = m->registry->first; other; other = other->next)
-        if (other->name == m->name && other->locked.hidden_ms < least_ms)
-            least_ms = other->locked.hidden_ms;
-    return lii_function_set_hidden(m->engine, m->name, least_ms, err);
+    lii_heap_set(&m->function->visibility, &m->locked.visibility, m->locked.hidden_ms, 0);
+    return lii_function_set_hidden(m->engine, m->name, lii_heap_first(&m->function->visibility)->due, err);
 }
 
 /* Find one and change it; the poller does the rest. change: 0 disable, 1 enable, -1 remove. */
@@ -351,21 +403,30 @@ li_status li_mapping_describe(li_engine *engine, const char *uuid, size_t uuid_l
     return m ? lii_options_write(info, &found, sizeof found) : LI_E_NOT_FOUND;
 }
 
+static int by_sequence(const void *a, const void *b)
+{
+    uint64_t x = ((const li_mapping_info *)a)->sequence, y = ((const li_mapping_info *)b)->sequence;
+
+    return (x > y) - (x < y);
+}
+
 size_t li_mapping_each(li_engine *engine, void (*each)(void *user, const li_mapping_info *info), void *user)
 {
     lii_mappings *r;
     li_mapping_info *list = NULL;
+    const lii_table_slot *slot;
     size_t i, n = 0;
-    li_mapping *m;
 
     if (!each || lii_mappings_get(engine, &r, NULL) != LI_OK)
         return 0;
     pthread_mutex_lock(&r->lock);
-    if (r->count > 0)
-        list = lii_alloc(r->allocator, r->count * sizeof *list);
-    for (m = r->first; list && m; m = m->next)
-        describe_locked(m, &list[n++]);
+    if (r->by_uuid.count > 0)
+        list = lii_alloc(r->allocator, r->by_uuid.count * sizeof *list);
+    for (i = 0; list && (slot = lii_table_next(&r->by_uuid, &i)) != NULL; i++)
+        describe_locked(slot->value, &list[n++]);
     pthread_mutex_unlock(&r->lock);
+    if (n > 1)
+        qsort(list, n, sizeof *list, by_sequence);
     for (i = 0; i < n; i++)
         each(user, &list[i]);
     lii_free(r->allocator, list);

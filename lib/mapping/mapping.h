@@ -1,23 +1,15 @@
-/* mapping.h - what the registry of mappings and their poller share.
+/* mapping.h - the registry of an engine's event source mappings. The public functions of mappings use it from any thread, and so do the
+ * poller (poller.h) and the sources that report news.
  *
- * This room polls queues for functions: it owns the event source mappings of an engine, the records that wait for their
- * batch, and the batches that are under way. A source knows one service's queue (local_queue.c) and its events
- * (event_sqs.c); all else is here.
+ * A removed mapping finishes its batches, and its memory is then reused for another mapping. The memory is freed only with the registry,
+ * so a late wake-up from a source always finds a mapping. An update creates a new mapping with the same UUID, and removes the old one.
  *
- * A mapping is enabled or disabled. One that is removed ends its batches first, is nobody's then, and is used again for
- * the next: it is freed with the registry only, so that a wake-up that comes too late finds a mapping, if another one.
+ * Stored mappings are loaded on first use, at the latest in the engine's first step (store.c). Such a mapping opens its source when it
+ * first polls. If only the application has the source, the mapping waits until the application creates it again.
  *
- * What the store has is read when somebody asks for mappings, at the latest at the engine's first step (store.c). Such a
- * mapping opens its source when it polls; if only the program has what it needs, it waits until that makes it again.
- *
- * A mapping is an actor: its timer's run is the only one that calls its source, one run at a time. Whoever has
- * something for it (a batch that ended, a queue that got a message, a change of settings) puts it down under the
- * registry's lock and wakes the timer. The lock is taken before any of the engine's and never held while source or
- * function are called; only timers are set under it. Before it comes `changing`, for one change of the list or of a row,
- * with its write to the store; sources are not called under it.
- *
- * Callers are the public functions of mappings, from any thread, the engine's timers, and sources that have something
- * new. */
+ * A mapping is an actor: only its timer calls its source and its plan, one turn at a time. Other threads leave their news in `locked`,
+ * under the registry's lock, and wake the timer. That lock is taken before the engine's locks, and is never held while a source or a
+ * function is called. `changing` is taken before it, and covers one change of a mapping together with its write to the store. */
 #ifndef LII_MAPPING_MAPPING_H
 #define LII_MAPPING_MAPPING_H
 
@@ -31,197 +23,147 @@
 #include "base/intern.h"
 #include "base/slice.h"
 #include "engine/extend.h"
-#include "mapping/batch.h"
+#include "json/scan.h"
 
-enum { LII_FETCH_MAX = 10, LII_LANE_MOST = 512, LII_POSITION_MOST = 4096 };
+enum { LII_FETCH_MAX = 10, LII_PARTITION_ID_MOST = 512, LII_POSITION_MOST = 4096, LII_ON_FAILURE_MOST = 1024, LII_PROBLEM = 800 };
 
 typedef struct lii_mappings lii_mappings;
+typedef struct lii_poller lii_poller;
 
-/* One fetch of the source, until all its items are settled or let go. */
-typedef struct lii_fetched {
-    li_fetch fetch;
-    size_t refs;
-    li_item items[];
-} lii_fetched;
+/* A function that has mappings. It lives as long as the registry, because journal lines point to its name. */
+typedef struct lii_mapped_function {
+    lii_heap visibility;               /* registry lock: its mappings, by the visibility timeouts of their queues */
+    char name[];
+} lii_mapped_function;
 
-enum { LII_BATCH_DONE = 1, LII_BATCH_FAILED = 2, LII_BATCH_EXPIRED = 3, LII_BATCH_GIVEN_BACK = 4, LII_BATCH_WAITS = 5 };
-
-/* Records of one invocation, from its start until the poller has settled them. */
-typedef struct lii_source_batch {
-    struct lii_source_batch *next, *prev; /* registry lock: all of the mapping */
-    struct lii_source_batch *next_finished; /* registry lock; of one that waits it is the poller's own */
-    li_mapping *mapping;
-    lii_timer timer;                   /* it starts */
-    uint64_t due_ms;                   /* one that waits is tried again; one that runs has begun */
-    const li_item **items;
-    lii_fetched **fetches;
-    size_t n;
-    uint64_t lease_until_ms;           /* the earliest */
-    li_slice trace;                    /* the batch goes on with that of its first record that has one (INV-261) */
-    lii_buf event;
-    uint32_t attempts;
-    int32_t outcome;
-    unsigned char failed[];
-} lii_source_batch;
-
-enum { LII_PROBLEM = 800 };
+/* The members of li_mapping_spec that li_mapping_info does not have. The texts are interned. */
+typedef struct lii_mapping_options {
+    const char *properties;            /* a JSON object, or NULL */
+    const char *on_failure;            /* or NULL */
+    uint64_t position_ms, max_age_ms, tumbling_ms;
+    uint32_t max_attempts, parallel;
+    int32_t position, is_bisecting;
+    int32_t has_traits, has_kind;      /* the form of its row: its source has traits, and is not a local standard queue */
+} lii_mapping_options;
 
 struct li_mapping {
-    li_mapping *next;                  /* registry lock: live ones in order of creation, or free ones */
-    li_mapping *next_made;             /* registry lock */
+    li_mapping *next_made, *next_unused, *next_waiting;    /* registry lock: the registry's lists */
+    int32_t is_waiting;                /* registry lock: it is in the list of those that wait for a source */
     lii_mappings *registry;
     li_engine *engine;
-    struct {                           /* registry lock */
-        int32_t is_live;               /* 0: not in use */
+    struct {                           /* registry lock; cleared when the mapping is reused */
+        int32_t is_live;               /* it has been created or loaded, and has not ended */
         int32_t is_enabled;
         int32_t is_removed;
-        int32_t is_busy;               /* the poller runs */
-        int32_t is_again;              /* and shall run again */
-        uint32_t in_flight;            /* batches, waiting ones included */
-        uint32_t limit;                /* of them, at present; throttles lower it (ESM-210) */
-        uint32_t least, most;          /* it begins at the one, and grows to the other while more messages wait (ESM-75, 241) */
-        int32_t has_before;            /* batches of the mapping that it replaces may run: they count (ESM-76) */
-        uint32_t n_waiting;            /* of them those that were refused */
-        uint32_t refusals;             /* in a row */
-        uint64_t blocked_until_ms;
-        uint64_t busy_since_ms;        /* since then as many run as may, less the time for each that was added; 0: they do not */
-        uint64_t full_ms;              /* and then they did last */
-        lii_source_batch *batches;
-        lii_source_batch *finished, **last_finished;
-        li_status trouble;             /* the last error of the source, until it gives records again */
-        const char *why;               /* and in its own words; static; NULL: it has none */
-        const char *result;            /* how the last batch ended, as LastProcessingResult says it; static, or undelivered; NULL: there was none */
+        int32_t is_restored;           /* it was loaded from the store, and has not been created again since */
+        int32_t is_open;               /* its source is */
+        int32_t is_ended;              /* its source has failed for good; 2: and the journal has that */
+        int32_t is_busy;               /* a turn is running */
+        int32_t is_again;              /* and another turn must follow */
+        int32_t is_ready, has_partitions, has_revoked;     /* events that the source has posted */
+        int32_t lacks_decoder;         /* it has a schema registry, but the engine has no decoder */
+        uint64_t list_ms;              /* when the source wants its partitions to be listed again; 0: it does not */
+        uint32_t in_flight;            /* invocations and deliveries of failure records */
+        li_mapping *before;            /* the mappings that it replaced and that have not ended, as a list */
+        li_status trouble;             /* the last error of the source, until it delivers records again */
+        const char *why;               /* the StateTransitionReason that the source gave for it; static, or NULL */
+        const char *result;            /* LastProcessingResult; static, or undelivered, or NULL before the first batch */
         char problem[LII_PROBLEM];     /* shown instead of result while the source fails; otherwise empty */
         char undelivered[LII_PROBLEM]; /* why the on-failure destination rejected the last failure record */
-        int32_t is_ended;              /* by its source; 2: and the journal has it */
-        int32_t is_restored;           /* of the store, and not made again since */
-        int32_t is_open;               /* its source */
-        int32_t reserved;
-        uint64_t hidden_ms;            /* so long its queue hides messages; UINT64_MAX: it has none, or has not said it */
+        uint64_t hidden_ms;            /* the visibility timeout of its queue; UINT64_MAX: there is none, or it is unknown */
+        lii_heap_node visibility;      /* in function->visibility */
     } locked;
     lii_timer timer;
     li_source_host host;
     li_source_ops ops;
-    li_source source;                  /* the poller's own once it is live; ops NULL: not open */
-    li_source_lane lane;
+    li_source source;                  /* ops is NULL until the source has been found */
+    lii_poller *poller;                /* NULL while the source is not open; changed under the registry's lock */
     li_filter_ops filtering;
-    void *filter;                      /* NULL: all records are wanted */
-    lii_buf filters;                   /* their text; empty: none */
-    const char *more;                  /* JSON, interned: what the part that polls it keeps in its row; NULL: it is polled here */
-    const char *properties;            /* JSON, interned: of one that is polled here, what AWS alone reads; NULL: none */
-    void *poller;                      /* the part's */
-    lii_buf view;                      /* the poller's own: of the record that is looked at */
-    const char *name;                  /* NAME or NAME:QUALIFIER, interned */
+    void *filter;                      /* NULL: all records pass */
+    lii_buf filters;                   /* their JSON text, or empty */
+    lii_mapping_options options;
+    lii_mapped_function *function;
+    const char *name;                  /* NAME or NAME:QUALIFIER; it is function->name */
     uint64_t sequence;                 /* of creation */
-    int32_t is_local;
-    int32_t is_volatile;               /* its source is a local stream or FIFO queue that is in memory only */
-    int32_t is_stopped;                /* the poller's own: the engine shuts down, so this turn starts no batch */
-    int32_t is_replacing;              /* it was made in the place of another */
-    li_mapping_info info;              /* what li_mapping_describe gives, but for state and reason; registry lock: its counters */
-    lii_source_batch *waiting;         /* the poller's own: batches that were refused */
-    struct {                           /* the poller's own: records that wait for their batch to close */
-        const li_item **items;
-        lii_fetched **fetches;
-        size_t n;
-        size_t cap;
-        lii_cut cut;
-        uint64_t start_ms;             /* the window's */
-        uint64_t hold_ms;              /* li_fetch.hold_ms */
-        uint64_t lease_until_ms;       /* the earliest of the batch */
-        li_slice trace;                /* the first that one of them came with */
-        lii_buf event;                 /* of a local queue: all of them as an event has them, without its end */
-    } gather;
+    int32_t is_local;                  /* its source is a local queue */
+    int32_t is_volatile;               /* its source is local, and in memory only */
+    int32_t is_replacing;              /* it was created with li_mapping_spec.replaces */
+    li_mapping_info info;              /* without state and reason; its counters are under the registry's lock */
+    size_t pair_len;
+    char pair[sizeof(void *) + sizeof ((li_mapping_info *)0)->source_arn]; /* its key in by_pair: function, then the source's ARN */
 };
 
 struct lii_mappings {
-    pthread_mutex_t lock;
+    pthread_mutex_t lock, changing;
     li_engine *engine;
     const li_allocator *allocator;
-    pthread_mutex_t changing;
-    atomic_int is_loaded;              /* what the store has is in the list */
-    int32_t reserved;
-    lii_intern names;
-    li_mapping *first;                 /* in order of creation; changed under both locks */
-    uint64_t sequence;                 /* the last one */
-    li_mapping *unused;
-    li_mapping *made;
-    size_t count;
+    atomic_int is_loaded;              /* the stored mappings are in the tables */
+    lii_table by_uuid, by_pair;        /* the mappings that are not removed; changed under both locks */
+    lii_table functions;               /* lock: lii_mapped_function by name */
+    lii_intern texts;                  /* lock */
+    lii_table checkpoints;             /* changing: the keys of each mapping's checkpoints, by its UUID (checkpoint.c) */
+    int32_t has_checkpoints;           /* changing: that table is complete */
+    uint64_t sequence;                 /* the highest so far */
+    li_mapping *made, *unused, *waiting;
 };
 
-/* ---- lanes/find.c */
-/* Finds the source of an ARN that is not a local queue's. spec is NULL for a stored mapping. LI_E_NOTSUP: only its program has the source. */
-li_status lii_local_find(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
-li_status lii_filter_again(li_mapping *mapping);        /* compiles the filters of a stored mapping whose source was found */
+/* ---- mapping.c */
+/* Also loads the stored mappings, and fails if they cannot be read. */
+li_status lii_mappings_get(li_engine *engine, lii_mappings **mappings, li_error *err);
+li_status lii_mappings_live(li_engine *engine);         /* the stored mappings poll from now on */
+void lii_wake_waiting_mappings(li_engine *engine);      /* wakes the stored mappings that have not found their source */
+li_mapping *lii_mapping_take(lii_mappings *mappings);   /* an unused one; NULL: out of memory */
+void lii_mapping_put_back(li_mapping *mapping);         /* closes its source and makes it unused */
+li_status lii_mapping_name(li_mapping *mapping);        /* sets function, name and pair from info */
+li_status lii_mappings_reserve_locked(lii_mappings *mappings);              /* so that the next link cannot fail */
+void lii_mapping_link_locked(li_mapping *mapping);      /* makes it live */
+void lii_mapping_end_locked(li_mapping *mapping);       /* removes it; the caller wakes it */
+void lii_mapping_hand_on_locked(li_mapping *mapping, li_mapping *next);
+li_status lii_mapping_hold_locked(li_mapping *mapping, li_error *err);
+const char *lii_mapping_reason_locked(const li_mapping *mapping);           /* its StateTransitionReason */
+li_mapping *lii_mapping_find(const lii_mappings *mappings, li_slice uuid);  /* under either lock */
+li_status lii_mapping_none(li_slice uuid, li_error *err);                   /* LI_E_NOT_FOUND */
+li_status lii_mapping_intern(lii_mappings *mappings, li_slice text, const char **out);     /* an empty text becomes NULL */
+void lii_source_free(li_source *source);
 
-/* ---- lanes/poller.c: the poller of sources that have traits */
-li_status lii_poller_open(li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
-uint64_t lii_poller_turn(li_mapping *mapping, int is_wanted);   /* returns when to poll again */
-void lii_poller_close(li_mapping *mapping);             /* also closes the source */
+/* ---- validate.c */
+li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *spec, li_error *err);       /* the rules for all sources */
+li_status lii_mapping_check_source(li_mapping *mapping, li_error *err);                                /* also fills in ops */
+li_status lii_mapping_check_options(const li_mapping *mapping, li_error *err);                         /* the rules for its source */
+lii_json_value lii_mapping_property(const li_mapping *mapping, const char *name);                      /* a member of its properties */
+
+/* ---- create.c */
+li_status lii_mapping_open(li_mapping *mapping);        /* a stored one. LI_E_NOTSUP: only the application has its source */
+
+/* ---- find.c */
+/* Finds the source by its ARN. is_new is 0 for a stored mapping. LI_E_NOTSUP: only the application has the source. */
+li_status lii_source_find(li_mapping *mapping, int is_new, li_error *err);
 
 /* ---- host.c */
-void lii_mapping_host(li_mapping *mapping);             /* its host, for all its lives */
+void lii_mapping_host(li_mapping *mapping);             /* fills in host, once for all uses of the memory */
+
+/* ---- open.c */
+li_status lii_poller_open(li_mapping *mapping, li_error *err);              /* opens the source, too */
+void lii_poller_close(li_mapping *mapping);             /* closes the source, too */
 
 /* ---- poller.c */
 void lii_mapping_poll(lii_timer *timer);
-li_status lii_mapping_wake_locked(li_mapping *mapping); /* LI_E_NOMEM: it does not know */
-void lii_mapping_wake(li_mapping *mapping);             /* without memory it polls here; with no lock */
-void lii_mappings_stopped(void *registry);     /* for lii_registry_stopped */
-void lii_mapping_drop(li_mapping *mapping);             /* what it holds is let go, at the engine's end */
+li_status lii_mapping_wake_locked(li_mapping *mapping); /* LI_E_NOMEM: it was not woken */
+void lii_mapping_wake(li_mapping *mapping);             /* with no lock held, because it polls right here when out of memory */
 
-/* ---- wanted.c */
-li_status lii_mapping_wants(li_mapping *mapping, const li_item *item, int32_t *is_wanted);    /* LI_E_NOMEM: unknown */
-
-/* ---- gather.c: the poller's own */
-void lii_mapping_let_go(li_mapping *mapping, lii_fetched *fetched);  /* one item less of it */
-void lii_gather_end(li_mapping *mapping, int give_back);
-void lii_gather_cut(li_mapping *mapping);
-void lii_gather_expire(li_mapping *mapping, uint64_t now_ms);
-li_status lii_gather_take_event(li_mapping *mapping, lii_buf *event);      /* of the batch; an error: it can be taken again */
-li_status lii_gather_fetch(li_mapping *mapping, uint64_t now_ms, size_t room, size_t *n_last);   /* room: batches that may start */
-
-/* ---- sending.c */
-uint64_t lii_backoff_ms(uint32_t times);                /* 1 s that doubles up to 60 s */
-li_status lii_source_batch_start(li_mapping *mapping, uint64_t now_ms);
-void lii_source_batch_end(li_mapping *mapping, lii_source_batch *batch); /* settles it, or lets it wait */
-uint64_t lii_source_batches_again(li_mapping *mapping, int is_wanted);  /* those that wait; when to look again */
-size_t lii_settle_done(li_mapping *mapping, const li_item *const *items, size_t n); /* how many were */
-void lii_source_batch_free(lii_source_batch *batch);
-
-/* ---- scale.c */
-void lii_scale_begin_locked(li_mapping *mapping);
-uint32_t lii_scale_room_locked(li_mapping *mapping, uint64_t now_ms);      /* so many batches may start */
-/* took_ms: from the call to its answer; ran_ms: of it the function itself */
-void lii_scale_answered_locked(li_mapping *mapping, int is_error, uint64_t took_ms, uint64_t ran_ms);
-
-/* ---- mapping.c */
-void lii_source_free(const li_source *source);
-void lii_mapping_end_source(li_mapping *mapping);       /* it is closed, by whoever polls it */
-void lii_mapping_close(li_mapping *mapping);            /* the same, and all of it is freed */
-void lii_mapping_put_back(li_mapping *mapping);         /* one that was not made */
-void lii_mapping_unused_locked(li_mapping *mapping);
-li_status lii_mapping_hold_locked(const li_mapping *mapping, li_error *err);
-const char *lii_mapping_reason_locked(const li_mapping *mapping); /* of its state */
-/* With what the store has; an error if that cannot be read. */
-li_status lii_mappings_get(li_engine *engine, lii_mappings **mappings, li_error *err);
-li_status lii_mappings_live(li_engine *engine);         /* what the store has polls from now on */
-li_mapping *lii_mapping_take(lii_mappings *mappings);   /* one that is nobody's; NULL: no memory */
-li_mapping *lii_mapping_find(const lii_mappings *mappings, li_slice uuid);  /* under either lock */
-void lii_mapping_link_locked(li_mapping *mapping);      /* live from now on; in its place by sequence */
-void lii_mapping_end_locked(li_mapping *mapping);       /* out of the list; to be woken */
-void lii_mapping_hand_on_locked(li_mapping *mapping, li_mapping *next);
-const char *lii_mapping_intern(lii_mappings *mappings, li_slice text);      /* NULL: no memory */
-li_status lii_mapping_none(li_slice uuid, li_error *err);                   /* LI_E_NOT_FOUND */
-
-/* ---- create.c */
-li_status lii_mapping_name(li_mapping *mapping);        /* by its function */
-li_status lii_mapping_open(li_mapping *mapping);        /* of the store. LI_E_NOTSUP: only its program can */
+/* ---- settle.c */
+void lii_mappings_stopped(void *registry);              /* for lii_registry_stopped */
 
 /* ---- store.c */
-/* The row, or its removal with all positions. Under `changing` alone. Nothing is written to a store that nobody gave. */
+/* Writes its row, under `changing` alone. Nothing is written to the engine's default store, which is in memory. */
 li_status lii_mapping_store(const li_mapping *mapping, int is_enabled, uint64_t changed_ms, li_error *err);
-li_status lii_mapping_unstore(const li_mapping *mapping, li_error *err);
-li_status lii_mappings_load(lii_mappings *mappings);    /* LI_E_NOMEM: not all; again later */
-li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len);
-li_status lii_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len);
+li_status lii_mappings_load(lii_mappings *mappings);    /* LI_E_NOMEM: some are missing, and it must be called again */
+
+/* ---- checkpoint.c */
+/* Writes rows of the table "checkpoint" whose keys begin with a mapping's UUID and a slash, so that they are removed with the mapping.
+ * If uuid is not NULL and that mapping has been removed, it writes nothing and returns LI_E_NOT_FOUND. */
+li_status lii_checkpoint_write(li_engine *engine, const char *uuid, const li_store_change *changes, size_t n, li_error *err);
+li_status lii_mapping_unstore(const li_mapping *mapping, li_error *err);    /* its row and its checkpoints; under `changing` alone */
+void lii_checkpoints_fini(lii_mappings *mappings);
 
 #endif

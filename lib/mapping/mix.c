@@ -1,31 +1,34 @@
-/* mix.c - pure: a batch with records of several lanes (ESM-142).
+/* mix.c - the part of the plan that puts records of several Kafka partitions into one batch (ESM-142). plan.c calls it for every batch.
  *
- * The lane whose batch is due takes along what waits in others, as far as there is room. Each lane keeps its own place and its own count of
- * attempts: what failed together is due together, and makes the same batch again. */
+ * The partition whose batch is due takes along the waiting records of others, as far as they fit. Each partition keeps its own checkpoint
+ * and its own count of attempts. Records that failed together become due together, and so make the same batch again. */
 #include "mapping/slot.h"
 
 static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
 {
-    const lii_plan_slot *slot = &partition->slots[0];
+    const lii_plan_slot *slot = partition->slots[0];
 
-    return partition->state == LII_PARTITION_OPEN && partition->has_position && partition->lost_ms == UINT64_MAX && !partition->is_passing && slot->state == LII_SLOT_IDLE &&
-           slot->first && slot->not_before_ms <= now_ms;
+    return partition->state == LII_PARTITION_OPEN && partition->has_position && partition->lost_ms == UINT64_MAX && !partition->is_passing &&
+           slot->state == LII_SLOT_IDLE && slot->first && slot->not_before_ms <= now_ms;
 }
 
-int lii_mix_is_full(const lii_plan *p)
+int lii_mix_is_full(lii_plan *p)
 {
-    size_t n = 0, bytes = 0;
     const lii_plan_partition *partition;
+    size_t n = 0, bytes = 0;
 
+    if (!p->options.is_mixing || p->is_full >= 0)
+        return p->is_full > 0;
     for (partition = p->first; partition; partition = partition->next)
-        if (may_join(partition, UINT64_MAX) && partition->slots[0].n_parts == 0) {
-            n += partition->slots[0].cut.n;
-            bytes += partition->slots[0].cut.bytes;
+        if (may_join(partition, UINT64_MAX) && partition->slots[0]->n_parts == 0) {
+            n += partition->slots[0]->cut.n;
+            bytes += partition->slots[0]->cut.bytes;
         }
-    return n >= p->options.batch_size || bytes >= p->options.max_bytes;
+    p->is_full = n >= p->options.batch_size || bytes >= p->options.max_bytes;
+    return p->is_full;
 }
 
-/* How many records of a lane fit; those of a batch that has failed all, or none. */
+/* How many records of the slot fit into a batch that has n. A batch that failed before fits as a whole or not at all. */
 static size_t count_fitting(const lii_plan *p, const lii_plan_slot *slot, size_t n, size_t *bytes, uint64_t now_ms)
 {
     const lii_plan_record *r = slot->first;
@@ -41,60 +44,61 @@ static size_t count_fitting(const lii_plan *p, const lii_plan_slot *slot, size_t
     return k;
 }
 
-/* 0: nothing of the lane can go with it. */
-static size_t join(const lii_plan *p, lii_plan_slot *slot, const lii_action *with, size_t n, size_t *bytes, uint64_t now_ms)
+/* Returns how many records of the slot join the batch. */
+static size_t join(const lii_plan *p, lii_plan_slot *slot, const lii_action *with, size_t *bytes, uint64_t now_ms)
 {
     lii_plan_part *part = slot->n_parts ? &slot->parts[slot->n_parts - 1] : NULL;
     uint32_t attempts = part ? part->attempts : 0;
     int is_spent = part && p->options.max_attempts && attempts >= p->options.max_attempts;
+    size_t n;
 
     if (with->kind == LII_ACTION_DISCARD) {
-        if (!is_spent || with->reason != LII_DISCARD_RETRIES || attempts != with->attempts || n + part->n > p->options.batch_size)
+        if (!is_spent || with->reason != LII_DISCARD_RETRIES || attempts != with->attempts || with->n + part->n > p->options.batch_size)
             return 0;
-        slot->state = LII_SLOT_DISCARDS;
         slot->n_discarded = part->n;
         return part->n;
     }
-    if (is_spent || attempts + 1 != with->attempts || (part && p->options.is_halving))
+    if (is_spent || attempts + 1 != with->attempts || (part && p->options.is_bisecting))
         return 0;
-    n = count_fitting(p, slot, n, bytes, now_ms);
+    n = count_fitting(p, slot, with->n, bytes, now_ms);
     if (n > 0 && !part) {
-        part = &slot->parts[slot->n_parts++];
-        part->n = (uint32_t)n;
-        part->attempts = 0;
+        slot->parts[slot->n_parts++] = (lii_plan_part){ (uint32_t)n, 0 };
         slot->n_parted = n;
     }
-    if (n > 0)
-        slot->state = LII_SLOT_JOINS;
     return n;
 }
 
-void lii_mix(lii_plan *p, lii_action *o, uint64_t now_ms)
+void lii_mix(lii_plan *p, lii_action *a, uint64_t now_ms)
 {
-    lii_plan_slot *own = &o->partition->slots[o->slot];
-    lii_plan_partition *partition, **link = &o->first;
-    size_t bytes = p->options.envelope, n, i;
+    int is_discard = a->kind == LII_ACTION_DISCARD;
+    lii_plan_slot *own = a->slot, **link = &a->first;
     const lii_plan_record *r = own->first;
+    size_t bytes = p->options.envelope, n;
+    lii_plan_partition *partition;
 
-    o->first = o->partition;
+    a->first = own;
     own->joined = NULL;
-    own->n_joined = o->n;
+    own->n_joined = a->n;
     own->is_mixed = 0;
-    if (!p->options.is_mixing || o->is_alone || o->n >= p->options.batch_size)
+    if (!p->options.is_mixing || a->is_alone || a->n >= p->options.batch_size)
         return;
-    for (i = 0; i < o->n; i++, r = r->behind)
+    for (n = 0; n < a->n; n++, r = r->behind)
         bytes += r->size;
     for (partition = p->first; partition; partition = partition->next) {
-        if (partition != o->partition) {
-            n = may_join(partition, o->kind == LII_ACTION_DISCARD ? UINT64_MAX : now_ms) ? join(p, &partition->slots[0], o, o->n, &bytes, now_ms) : 0;
+        lii_plan_slot *slot = partition->slots[0];
+
+        if (slot != own) {
+            n = may_join(partition, is_discard ? UINT64_MAX : now_ms) ? join(p, slot, a, &bytes, now_ms) : 0;
             if (n == 0)
                 continue;
-            partition->slots[0].n_joined = n;
-            partition->slots[0].is_mixed = own->is_mixed = 1;
-            o->n += n;
+            slot->state = is_discard ? LII_SLOT_DISCARDS : LII_SLOT_JOINS;
+            slot->n_joined = n;
+            slot->is_mixed = own->is_mixed = 1;
+            partition->n_busy++;
+            a->n += n;
         }
-        *link = partition;
-        link = &partition->slots[0].joined;
+        *link = slot;
+        link = &slot->joined;
         *link = NULL;
     }
 }

@@ -1,15 +1,17 @@
-/* plan.h - pure: what the poller of a mapping does next (ESM-363).
+/* plan.h - the state machine that decides what the poller of a mapping does next (ESM-363).
  *
- * Facts go in: lanes, records, answers, revocations, the time. Orders come out, one at a time. An order counts as carried out when it
- * was given; what went wrong with it is a fact like others. Nothing here reads a clock, takes a lock, has memory of its own or calls
- * anybody: lanes and records are structs of the caller, who gets them back when they are finished.
+ * The poller reports facts (partitions, records, results, revocations and the time) and asks for one action at a time. An action counts
+ * as done once it has been returned, and its failure is reported as another fact. The plan is pure: it reads no clock, takes no lock,
+ * allocates nothing and calls nobody. The caller owns the partitions, slots and records, and gets records back when they are finished.
  *
- * The records of a lane (shard, partition) are kept in order, and dealt out to its ways by what orders them: to one way, or to as many
- * as the parallelization factor says. A way has one batch under way at a time, and the next one begins where it ended. So order holds
- * inside a way, and a batch that fails holds up its way alone.
+ * A partition is a shard, a Kafka partition or a queue. A slot holds records in order and runs one batch of them at a time.
  *
- * A lane has passed a record when that and all before it are finished. What was passed is saved before the next batch of the lane
- * begins (ESM-104, 364), and only then are its records the caller's again. */
+ * A stream deals the records of a partition out by their key, to as many slots as its parallelization factor says. So order holds within
+ * a slot, and a failing batch blocks only its own slot. A partition has passed a record when that record and all earlier ones are
+ * finished. The checkpoint is saved before the partition starts its next batch (ESM-104, 364). An ordered queue (RabbitMQ, ActiveMQ) is
+ * like a stream with one slot, except that failed messages go back to the broker.
+ *
+ * Any other queue is "scaled": it gathers messages in its first slot, and moves each batch to a slot of its own (plan_queue.c). */
 #ifndef LII_MAPPING_PLAN_H
 #define LII_MAPPING_PLAN_H
 
@@ -17,165 +19,183 @@
 
 enum { LII_SLOTS_MOST = 10, LII_PARTS_MOST = 16 };
 
+typedef struct lii_plan_partition lii_plan_partition;
+
 typedef struct lii_plan_record {
-    struct lii_plan_record *next;    /* of its lane */
-    struct lii_plan_record *behind;  /* of its way */
-    uint64_t tumbling_ms;            /* the tumbling window that it is in begins then */
-    uint64_t until_ms;               /* then it is given up; UINT64_MAX: never (ESM-79, 172); 0: it is spoiled, and given up by itself */
+    struct lii_plan_record *next;    /* in its partition, or in a list that is handed over */
+    struct lii_plan_record *behind;  /* the next one in its slot */
+    uint64_t tumbling_ms;            /* the start of its tumbling window */
+    uint64_t until_ms;               /* when it expires; UINT64_MAX: never (ESM-79, 172); 0: it is undeliverable, and is discarded alone */
     size_t size;                     /* in an event */
-    uint32_t key;                    /* a hash of what orders it inside the lane */
-    int16_t is_finished;             /* 1 from the start: nobody wants it, or it is but a place in the lane */
-    int16_t is_end;                  /* behind it the lane has no more */
+    uint32_t key;                    /* a hash of its partition key */
+    int16_t is_finished;             /* is 1 from the start if it was filtered out, or only marks a position */
+    int16_t is_end;                  /* the partition has no more records after it */
 } lii_plan_record;
 
-/* Records that were cut off as a batch: the first of their way. */
+/* The first records of a slot, once they have been cut off as a batch. Bisecting a batch makes two parts of one. */
 typedef struct lii_plan_part {
     uint32_t n;
-    uint32_t attempts;               /* that the function had, or could have had; throttles do not count (ESM-171) */
+    uint32_t attempts;               /* throttles do not count (ESM-171) */
 } lii_plan_part;
 
-enum { LII_LAST_NONE = 0, LII_LAST_DUE = 1, LII_LAST_EARLY = 2 };  /* EARLY: its state is too large, and begins anew (ESM-194) */
+enum { LII_LAST_NONE = 0, LII_LAST_DUE = 1, LII_LAST_EARLY = 2 };  /* EARLY: the window's state is too large, and is reset (ESM-194) */
 
-enum { LII_SLOT_IDLE = 0, LII_SLOT_RUNS = 1, LII_SLOT_DISCARDS = 2, LII_SLOT_JOINS = 3 };  /* JOINS: the batch of another lane */
+enum { LII_SLOT_IDLE = 0, LII_SLOT_RUNS = 1, LII_SLOT_DISCARDS = 2, LII_SLOT_JOINS = 3 };  /* JOINS: the batch of another partition */
 
+/* Must be zeroed before it is given to the plan. */
 typedef struct lii_plan_slot {
+    lii_plan_partition *partition;
+    struct lii_plan_slot *next;      /* in the waiting or the spare list of a scaled queue */
     lii_plan_record *first, *last;
     size_t n;                        /* records */
-    size_t n_parted;                 /* of them those in parts */
+    size_t n_parted;                 /* records that are in parts */
     lii_cut cut;                     /* the next batch, while there are no parts */
-    lii_plan_part parts[LII_PARTS_MOST]; /* the last one is next: halves lie on the rest of their batch */
+    lii_plan_part parts[LII_PARTS_MOST]; /* a stack: the last one runs next */
     uint32_t n_parts;
     int32_t state;                   /* LII_SLOT_* */
-    uint32_t refusals;               /* in a row */
-    uint32_t n_discarded;             /* LII_SLOT_DISCARDS: so many of its first records */
-    struct lii_plan_partition *joined;    /* the next lane of the batch that is under way; NULL: this is the last */
-    size_t n_joined;                 /* records of this one in it */
-    int32_t is_mixed;                /* and others */
-    int32_t is_unreported;           /* its report was refused, and waits until not_before_ms */
+    uint32_t refusals;               /* consecutive invocations that the engine refused */
+    uint32_t n_discarded;            /* with LII_SLOT_DISCARDS: how many of its first records */
+    struct lii_plan_slot *joined;    /* the next slot that has records in the same batch, or NULL */
+    size_t n_joined;                 /* how many records this slot has in that batch */
+    int32_t is_mixed;                /* that batch also has records of other partitions */
+    int32_t is_unreported;           /* its failure record could not be written, and is retried at not_before_ms */
     uint64_t not_before_ms;
-    uint64_t since_ms;               /* its window began */
-    uint64_t tumbling_ms;            /* the tumbling window that is open began then */
-    uint64_t looked_ms;              /* behind its end, the source was asked whether there is more of it */
-    int32_t has_tumbling;            /* there is one */
-    int32_t last_call;               /* LII_LAST_*: the next batch is empty, and says that the window ends */
+    uint64_t since_ms;               /* the start of its batching window */
+    uint64_t tumbling_ms;            /* the start of the open tumbling window */
+    uint64_t looked_ms;              /* when the source was last asked for late records of that window */
+    int32_t has_tumbling;            /* a tumbling window is open */
+    int32_t last_call;               /* LII_LAST_*: the next batch is the empty one that ends the window */
 } lii_plan_slot;
 
 enum { LII_PARTITION_NEW = 0, LII_PARTITION_OPEN = 1, LII_PARTITION_STOPPED = 2 };
 
-/* To be filled with zeros, but for ways, and for parents: those that are still to be finished before it (ESM-106). */
-typedef struct lii_plan_partition {
-    struct lii_plan_partition *next;
-    struct lii_plan_partition *parents[2];
-    lii_plan_record *first, *last;   /* all that are not saved */
-    size_t n, bytes;                 /* of them */
-    uint64_t ready_ms;               /* fetch not before; UINT64_MAX: when its source says so */
-    uint64_t seen_ms;                /* all records that arrived before have been fetched; 0: not known */
-    uint64_t lost_ms;                /* to be stopped by then; UINT64_MAX: it is ours */
-    uint32_t troubles;               /* in a row */
+/* The caller zeroes it and then sets slots, parents and is_finished. */
+struct lii_plan_partition {
+    lii_plan_partition *next;
+    lii_plan_partition *parents[2];  /* these must be finished before it is read (ESM-106) */
+    lii_plan_slot *slots[LII_SLOTS_MOST];  /* options.n_slots of them */
+    lii_plan_slot *waiting, *spare;  /* of a scaled queue: batches that wait for a retry, and empty slots */
+    lii_plan_record *first, *last;   /* the records after its checkpoint; a scaled queue has none */
+    size_t n, bytes;                 /* of these records */
+    uint64_t ready_ms;               /* no fetch before this time; UINT64_MAX: not before lii_plan_ready */
+    uint64_t seen_ms;                /* all records that arrived earlier have been fetched; 0: unknown */
+    uint64_t lost_ms;                /* it was revoked, and must be stopped by then; UINT64_MAX: it was not */
+    uint32_t troubles;               /* consecutive errors of the source */
+    uint32_t n_busy;                 /* slots that are not idle */
+    uint32_t n_fetches;              /* of a scaled queue: fetches since its last batch began */
     int32_t state;                   /* LII_PARTITION_* */
-    int32_t has_position;               /* its place is known: it was fetched once */
-    int32_t is_passing;              /* it has passed something that is to be saved */
-    int32_t is_ended;                /* its source has no more of it */
-    int32_t is_finished;             /* and that is saved; a lane that was so before begins as 1 */
-    uint32_t n_slots;                 /* the plan's */
-    uint32_t reserved;
-    lii_plan_slot *slots;              /* n_slots of them, zeros at first */
-} lii_plan_partition;
+    int32_t has_position;            /* the source has told where it starts */
+    int32_t is_passing;              /* it has passed a record, so a checkpoint is due */
+    int32_t is_ended;                /* its last record has been fetched */
+    int32_t is_finished;             /* and checkpointed, possibly in a previous run */
+    int32_t is_removed;              /* set by the caller for lii_plan_remove */
+};
 
 typedef struct lii_plan_options {
     size_t batch_size;
     size_t max_bytes;                /* of an event */
     size_t envelope;                 /* bytes of an event without records */
-    size_t fetch_max;                /* records that a fetch may ask for */
-    size_t ahead;                    /* records that a lane may hold: so far it runs ahead of the oldest unfinished one */
-    size_t ahead_bytes;
+    size_t fetch_max;                /* records that one fetch may ask for */
+    size_t ahead, ahead_bytes;       /* how much a partition may hold after its checkpoint */
     uint64_t window_ms;
-    uint64_t tumbling_ms;            /* 0: there are no tumbling windows; else n_slots is 1 */
+    uint64_t tumbling_ms;            /* 0: there are no tumbling windows; otherwise n_slots is 1 */
     uint32_t max_attempts;           /* of a batch; 0: no limit (ESM-170) */
-    uint32_t n_slots;                 /* 1 or more; of a stream LII_SLOTS_MOST at most */
-    uint32_t most_running;           /* batches of all lanes; 0: no limit */
-    int32_t is_halving;              /* a batch whose function failed is halved (ESM-176) */
-    int32_t is_queue;                /* records that fail are the source's again, and it gives none of a group while one of it is out: what
-                                        a fetch gives is a batch of its own, and asked for when it can begin; with a window several
-                                        fetches are one (ESM-76, 90, 91) */
-    int32_t is_ordered;              /* such a queue has one way, and a batch is gathered as a stream's is */
-    int32_t is_window_of_record;     /* a window begins with its first record, not with the last answer (ESM-53) */
-    int32_t is_mixing;               /* a batch may have records of several lanes (ESM-142); there is one way then */
-    int32_t reserved;
-    int32_t needs_positions;              /* the first save waits until all lanes know their place: they begin at the latest record (ESM-105) */
+    uint32_t n_slots;                /* 1 to LII_SLOTS_MOST; 1 for a queue */
+    uint32_t least_running;          /* of a scaled queue: how many batches may run at first */
+    uint32_t most_running;           /* batches of all partitions together; 0: no limit */
+    int32_t is_bisecting;            /* a batch is bisected after a function error (ESM-176) */
+    int32_t is_queue;                /* failed records go back to the source, and are not retried here */
+    int32_t is_scaled;               /* a queue whose batches run concurrently */
+    int32_t is_fifo;                 /* a scaled queue with message groups: what was fetched together stays in one slot (ESM-91) */
+    int32_t is_window_of_record;     /* the batching window starts with its first record, not with the last result (ESM-53) */
+    int32_t is_mixing;               /* a batch may have records of several partitions (ESM-142); n_slots is 1 then */
+    int32_t needs_positions;         /* the first checkpoint waits until all partitions have a position (ESM-105) */
 } lii_plan_options;
 
 typedef struct lii_plan {
     lii_plan_options options;
     lii_plan_partition *first, *last;
-    lii_plan_partition *at;               /* whose turn it is */
+    lii_plan_partition *at;          /* the next one in the round robin */
+    lii_plan_partition *starting;    /* where the search for one without a position goes on */
+    lii_plan_record *finished;       /* records of a scaled queue that are the caller's again; the caller empties the list */
     size_t n_partitions;
-    size_t n_starting;               /* lanes that are new, or whose place is not known */
+    size_t n_starting;               /* partitions without a position */
     size_t n_passing;
-    uint64_t save_ms;                /* not before: the store has failed */
+    uint64_t save_ms;                /* no checkpoint before this time, because the store has failed */
+    uint64_t busy_since_ms;          /* scale.c: the limit has been reached since then, less the time that growing has used up; 0: it is not */
+    uint64_t full_ms;                /* scale.c: when it was last reached */
+    uint32_t limit;                  /* how many batches may run at present */
     uint32_t n_running;
-    uint32_t n_unsaved;              /* failures of the store in a row */
-    int32_t is_wanted;               /* 0: what runs ends, then the lanes are stopped (ESM-24) */
-    int32_t is_held;                 /* there is nobody to call: nothing is fetched or begun (ESM-211) */
-    int32_t is_full;                 /* what waits in all lanes closes a batch */
-    int32_t reserved;
+    uint32_t n_batches;              /* of a scaled queue: those that run, and those that wait for a retry */
+    uint32_t n_before;               /* set by the caller: running batches of the mapping that this one replaced (ESM-76) */
+    uint32_t n_unsaved;              /* consecutive errors of the store */
+    int32_t is_wanted;               /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
+    int32_t is_held;                 /* set by the caller: nothing is fetched or invoked, and a scaled queue gets its messages back (ESM-211) */
+    int32_t is_full;                 /* the records of all partitions together fill a batch; -1: not computed yet */
 } lii_plan;
 
 enum {
-    LII_ACTION_WAIT = 0,      /* until at_ms, or something happens */
-    LII_ACTION_START = 1,     /* tell the source of the lane, and where to begin */
-    LII_ACTION_FETCH = 2,     /* at most n records of the lane; n 0: only learn its place */
-    LII_ACTION_SAVE = 3,      /* how far each lane that is_passing has come */
-    LII_ACTION_INVOKE = 4,    /* the function, with the first n records of the way */
-    LII_ACTION_DISCARD = 5,    /* the first n records of the way were given up */
-    LII_ACTION_STOP = 6       /* tell the source that nobody reads the lane any more */
+    LII_ACTION_WAIT = 0,      /* until at_ms, or until something happens */
+    LII_ACTION_START = 1,     /* start the partition at the source */
+    LII_ACTION_FETCH = 2,     /* at most n records of the partition; with n 0, only its position */
+    LII_ACTION_SAVE = 3,      /* the checkpoint of each partition that is_passing */
+    LII_ACTION_INVOKE = 4,    /* the function, with the first n records of the slot */
+    LII_ACTION_DISCARD = 5,   /* the first n records of the slot */
+    LII_ACTION_STOP = 6,      /* stop the partition at the source */
+    LII_ACTION_ADD_SLOT = 7   /* allocate a slot for the partition, and call lii_plan_add_slot */
 };
 
-enum { LII_DISCARD_RETRIES = 1, LII_DISCARD_AGE = 2, LII_DISCARD_UNDELIVERABLE = 3 }; /* reason */
+/* Why records are discarded. UNWANTED: a scaled queue gets its messages back, because no batch may start. */
+enum { LII_DISCARD_RETRIES = 1, LII_DISCARD_AGE = 2, LII_DISCARD_UNDELIVERABLE = 3, LII_DISCARD_UNWANTED = 4 };
 
 typedef struct lii_action {
     lii_plan_partition *partition;
-    lii_plan_partition *first;    /* INVOKE, REPORT: the lanes whose records it is about, a list by joined of their way; lane is one of them */
+    lii_plan_slot *slot;     /* INVOKE, DISCARD */
+    lii_plan_slot *first;    /* INVOKE, DISCARD: all slots that have records in the batch, linked by joined */
     size_t n;
-    size_t wanted;           /* FETCH: records for which batches could begin, n included */
-    uint64_t at_ms;          /* WAIT; UINT64_MAX: only something that happens makes more to do */
+    size_t wanted;           /* FETCH: the number of records for which batches could start now, including n */
+    uint64_t at_ms;          /* WAIT; UINT64_MAX: there is no deadline */
     int32_t kind;            /* LII_ACTION_* */
-    uint32_t slot;
-    uint32_t attempts;       /* INVOKE: this one included; REPORT: all there were */
-    int32_t reason;          /* REPORT: LII_GIVEN_UP_* */
+    uint32_t attempts;       /* INVOKE: including this one; DISCARD: in total */
+    int32_t reason;          /* DISCARD: LII_DISCARD_* */
     int32_t last_call;       /* INVOKE: LII_LAST_*; n is 0 then */
-    int32_t is_alone;        /* it is part of a batch that was divided, and no other lane joins */
+    int32_t is_alone;        /* the batch was bisected, so no other partition joins it */
 } lii_action;
 
 void lii_plan_begin(lii_plan *plan, const lii_plan_options *options);
-/* The next order, by the time now. It returns its kind. */
+/* Fills in the next action and returns its kind. */
 int32_t lii_plan_next(lii_plan *plan, uint64_t now_ms, lii_action *action);
+uint64_t lii_plan_backoff_ms(uint32_t times);                                        /* 1 s, doubling up to 60 s (ESM-174) */
 
-/* ---- facts about lanes */
+/* ---- facts about partitions */
 void lii_plan_add(lii_plan *plan, lii_plan_partition *partition, uint64_t now_ms);
-/* What a fetch gave: a list by next, NULL for nothing. is_all: the lane has no more at present, until lii_plan_ready. */
+void lii_plan_add_slot(lii_plan_partition *partition, lii_plan_slot *slot);
+/* records is a list by next, or NULL. is_all: the partition has no more until lii_plan_ready. */
 void lii_plan_fetched(lii_plan *plan, lii_plan_partition *partition, lii_plan_record *records, int is_all, uint64_t now_ms);
-void lii_plan_ready(lii_plan *plan);                                                 /* sources have more */
-void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t now_ms);        /* START failed; is_started: FETCH did */
-/* The lane is taken away: until deadline_ms may be saved what it has passed; 0: it is lost already (ESM-358). */
+void lii_plan_ready(lii_plan *plan);                                                 /* the source has more records */
+void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t now_ms);  /* START failed, or with is_started a later action */
+/* The partition is revoked. Its checkpoint may be saved until deadline_ms; 0 means that it is lost already (ESM-358). */
 void lii_plan_revoked(lii_plan *plan, lii_plan_partition *partition, uint64_t deadline_ms);
-/* A lane that is stopped, and of whose batches none is under way: out of the plan. Its records are the caller's: a list by next.
- * Lanes that have parents go all together, unless they are finished: a child would not wait any more. */
-int lii_plan_is_over(const lii_plan_partition *partition);
-lii_plan_record *lii_plan_remove(lii_plan *plan, lii_plan_partition *partition);
+int lii_plan_is_over(const lii_plan_partition *partition);                           /* it is stopped, and all its slots are idle */
+/* Takes out all partitions that have is_removed, and returns them as a list by next. Their records are the caller's again.
+ * An unfinished parent must be removed together with its children, because they would no longer wait for it. */
+lii_plan_partition *lii_plan_remove(lii_plan *plan);
 
-/* ---- facts about a way */
-/* n_done of the batch's first records succeeded: all, or those before the first that failed. is_error: the function itself failed. Of a
- * queue all records of the batch are finished then, and if one failed all others of the way, too. */
-void lii_plan_answered(lii_plan *plan, lii_plan_partition *partition, uint32_t slot, size_t n_done, int is_error, uint64_t now_ms);
-void lii_plan_early(lii_plan *plan, lii_plan_partition *partition);     /* the state of its tumbling window is too large: it ends now */
-void lii_plan_refused(lii_plan *plan, lii_plan_partition *partition, uint32_t slot, uint64_t now_ms);    /* the function was not called, or no report written */
-void lii_plan_discarded(lii_plan *plan, lii_plan_partition *partition, uint32_t slot, uint64_t now_ms);
+/* ---- facts about a slot */
+/* The first n_done records of the batch succeeded. is_error: the function itself failed. For a queue, the whole batch is finished in any
+ * case, and after a failure so are the other records of the slot. */
+void lii_plan_answered(lii_plan *plan, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms);
+void lii_plan_refused(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);   /* the function was not invoked, or no failure record written */
+void lii_plan_discarded(lii_plan *plan, lii_plan_slot *slot);
+void lii_plan_early(lii_plan_slot *slot);                                      /* the state of its tumbling window is too large */
+
+/* ---- facts for scale.c, to be reported before lii_plan_answered. is_late: the batch had to wait for a thread. */
+void lii_scale_succeeded(lii_plan *plan, int is_late, uint64_t now_ms);
+void lii_scale_failed(lii_plan *plan);
 
 /* ---- facts about the store */
-/* The last record that the lane has passed; there is one when it is_passing. */
-lii_plan_record *lii_plan_passed(const lii_plan_partition *partition);
-/* That one was saved: it and those before it are the caller's, a list by next. */
+lii_plan_record *lii_plan_passed(const lii_plan_partition *partition);         /* the last record that an is_passing partition has passed */
+/* The checkpoint after passed was saved. Returns the records up to it as a list by next; they are the caller's again. */
 lii_plan_record *lii_plan_saved(lii_plan *plan, lii_plan_partition *partition, lii_plan_record *passed);
 void lii_plan_unsaved(lii_plan *plan, uint64_t now_ms);
 

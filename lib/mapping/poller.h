@@ -1,99 +1,96 @@
-/* poller.h - mappings whose source has traits: streams and logs.
+/* poller.h - the poller of a mapping, which carries out the actions of its plan (plan.h) against the source and the function.
  *
- * plan.h decides what happens; this room carries it out. It owns the poller of each such mapping, its lanes, and what was fetched of
- * them. The registry of mappings is the core's (source/mapping.h), and so is the actor: its turn is the only one that calls the source
- * and the plan. Whoever has something for a poller (an answer, a source with news) puts it down in `posted` under the registry's lock
- * and wakes the mapping. */
+ * It owns the partitions, their batches and the fetched records. Each of these embeds its counterpart of the plan as its first member.
+ * All functions here are called in the mapping's turn (mapping.h), unless their comment says otherwise. */
 #ifndef LII_MAPPING_POLLER_H
 #define LII_MAPPING_POLLER_H
 
-#include <lambdainvoke/sources.h>
-
-#include "json/scan.h"
+#include "json/write.h"
 #include "mapping/mapping.h"
 #include "mapping/plan.h"
 
-enum { LII_PARTITIONS_MOST = 10000, LII_ON_FAILURE_MOST = 1024 };
+enum { LII_PARTITIONS_MOST = 10000 };
 
-enum { LII_LISTED_AGAIN = 2 };         /* is_listed of a lane that is still being stopped */
+enum { LII_LISTED_AGAIN = 2 };         /* is_listed of a partition that was reassigned to us while it is still being stopped */
 
-typedef struct lii_poller lii_poller;
-typedef struct lii_partition lii_partition;
-
-/* One fetch of the source, until its last record is done with. */
-typedef struct lii_taken lii_taken;
+typedef struct lii_fetched lii_fetched;
 typedef struct lii_delivery_state lii_delivery_state;
 typedef struct lii_decoded lii_decoded;
 typedef struct lii_done lii_done;
 
-/* A failure record in a run's text, and behind it its folder in a bucket, or its key in a topic. */
+typedef struct lii_polled_record {
+    lii_plan_record plan;
+    const li_item *item;               /* NULL: it only marks a position, which is fetched->fetch.position */
+    lii_fetched *fetched;
+    lii_decoded *decoded;              /* schema.c; NULL: it is delivered unmodified */
+} lii_polled_record;
+
+/* One fetch from the source. It lives until its last record is finished. */
+struct lii_fetched {
+    li_fetch fetch;
+    size_t refs;
+    size_t capacity;                   /* of items */
+    lii_polled_record *records;        /* after the items; there is one more, for a position */
+    li_item items[];
+};
+
+/* A failure record in the text of a batch. Its S3 key prefix or its Kafka key follows it there. */
 typedef struct lii_failure_record {
     size_t at, len, more;
     int32_t has_key;
     int32_t is_sent;
 } lii_failure_record;
 
-typedef struct lii_polled_record {
-    lii_plan_record plan;              /* first: plan.c links it */
-    const li_item *item;               /* NULL: a place in the lane, taken->fetch.position */
-    lii_taken *taken;
-    lii_decoded *decoded;              /* schema.c; NULL: it goes over as it came */
-} lii_polled_record;
-
-struct lii_taken {
-    li_fetch fetch;
-    size_t refs;
-    size_t n_scratch;                  /* its items are the poller's scratch, with that room; 0: they stand behind the records */
-    lii_polled_record records[];
-};
-
-/* What a way of a lane does: an invocation, or a failure record on its way. There is one at a time. */
-typedef struct lii_batch {
-    struct lii_batch *next;              /* registry lock: answered */
-    lii_partition *partition;
-    lii_partition *first;            /* the lanes of the batch, this one among them: a list by lii_batch_joined */
-    uint32_t slot;
-    uint32_t attempts;
-    lii_timer timer;                   /* it begins on it */
-    li_id id;                          /* of the invocation; the same when the same batch is tried again (ESM-175) */
-    const li_item **items;             /* n of them, and a byte for each behind them: it failed */
-    const lii_decoded **decoded;       /* of each; NULL: the mapping has no registry */
-    size_t n;
-    lii_buf text;                      /* the event, or the failure records */
-    lii_failure_record *failure_records;               /* n_failure_records of them: the failure records */
-    size_t n_failure_records;
-    lii_buf state;                     /* of a tumbling window, as it was answered */
-    lii_target_entry *target;          /* failure records go there */
-    lii_delivery_state *delivery;                /* they are on their way; NULL: none is */
-    int32_t is_refused;                /* the function was not called */
-    int32_t is_too_large;              /* because the event is */
-    int32_t is_report;
-    int32_t last_call;                 /* LII_LAST_*: of a tumbling window */
-    int32_t reason;                    /* LII_GIVEN_UP_* */
-    int32_t function_error;            /* of the last answer */
-    int32_t status_code;               /* 0: there was no answer */
-    char version[24];
-    size_t n_done;                     /* of its lane's records */
-    size_t n_all_done;                 /* of all in the batch */
-    li_status status;                  /* of the delivery of a report */
-    uint32_t tries;
-} lii_batch;
-
-struct lii_partition {
-    lii_plan_partition plan;                /* first */
+/* A slot, and the invocation or the delivery of failure records that it is busy with. */
+typedef struct lii_polled_batch {
+    lii_plan_slot slot;
     lii_poller *poller;
-    li_source_lane lane;
-    char id[LII_LANE_MOST + 1];
-    int32_t is_late;                   /* it appeared when the mapping had begun: it is read from its first record on (ESM-274) */
+    struct lii_polled_batch *next;            /* registry lock: of the same partition */
+    struct lii_polled_batch *next_answered;   /* registry lock */
+    int32_t is_in_flight;              /* registry lock */
+    lii_plan_slot *first;              /* the slots that have records in the batch, including its own, linked by joined */
+    lii_timer timer;                   /* starts it on a worker */
+    li_id id;                          /* of the invocation; a retry keeps it (ESM-175) */
+    const li_item **items;
+    unsigned char *failed;             /* for each item, whether a partial batch response has reported it */
+    const lii_decoded **decoded;       /* for each item; NULL if the mapping has no schema registry */
+    size_t n;
+    uint64_t until_ms;                 /* of a scaled queue: when the first visibility timeout ends */
+    uint64_t started_ms;
+    lii_buf text;                      /* the event, or the failure records */
+    lii_buf state;                     /* the state of the tumbling window in the response */
+    lii_failure_record *failure_records;
+    size_t n_failure_records;
+    lii_target_entry *target;          /* the on-failure destination */
+    lii_delivery_state *delivery;      /* NULL: no failure records are being delivered */
+    uint32_t attempts;
+    uint32_t tries;                    /* to deliver the failure records */
+    int32_t reason;                    /* LII_DISCARD_*; 0: it is an invocation */
+    int32_t last_call;                 /* LII_LAST_* */
+    li_status status;                  /* of the invocation or the delivery */
+    int32_t is_too_large;              /* the event was refused for its size */
+    int32_t is_late;                   /* the invocation took much longer than the function ran */
+    int32_t function_error;            /* of the last response */
+    int32_t status_code;               /* 0: there was no response */
+    char version[24];
+    size_t n_done;                     /* records of this slot that succeeded */
+    size_t n_all_done;                 /* records of the whole batch that succeeded */
+} lii_polled_batch;
+
+typedef struct lii_partition {
+    lii_plan_partition plan;
+    lii_poller *poller;
+    lii_polled_batch *batches;                /* changed under the registry's lock */
+    li_source_lane lane;               /* how the source knows it */
+    char id[LII_PARTITION_ID_MOST + 1];
+    int32_t is_late;                   /* it appeared after the mapping had begun, so it is read from its first record (ESM-274) */
     int32_t is_listed;
-    int32_t is_astray;                 /* its source gave records that were not taken: it begins again behind the last one */
-    int32_t is_revoked;                /* registry lock: until this, with the next turn */
-    uint32_t failures;                 /* batches of a queue, in a row */
-    uint32_t reserved;
+    int32_t is_astray;                 /* fetched records were lost, so it must be started again after the last one that it has */
+    int32_t is_revoked;                /* registry lock: until revoked_ms; the next turn tells the plan */
     uint64_t revoked_ms;
-    lii_buf state;                     /* of the tumbling window that is open, a JSON object; empty: {} */
-    lii_batch batches[];                    /* one a way */
-};
+    uint32_t failures;                 /* of a queue: consecutive batches with failed messages */
+    lii_buf state;                     /* of the open tumbling window: a JSON object, or empty for {} */
+} lii_partition;
 
 struct lii_poller {
     li_mapping *mapping;
@@ -101,121 +98,117 @@ struct lii_poller {
     const li_allocator *allocator;
     lii_plan plan;
     lii_plan_options options;
-    uint64_t max_age_ms;               /* 0: none */
-    li_source_host host;
+    lii_table partitions;              /* by ID; changed under the registry's lock */
+    lii_polled_batch *answered, *last_answered;   /* registry lock */
     li_source_position from;           /* where the mapping begins */
-    char *on_failure;                  /* NULL: none */
-    li_item *scratch;                  /* what a fetch fills: room for n_scratch; NULL: one that was filled has it */
-    size_t n_scratch;
-    lii_done *done;                    /* done.c; NULL: nothing */
-    int32_t has_begun;                 /* a place of it is in the store */
-    int32_t has_before;                /* batches of the mapping that it replaces may run */
-    li_slice registry;                 /* SchemaRegistryConfig; empty: none */
+    uint64_t timeout_ms;               /* of the function, as of this turn */
+    lii_fetched *spare;                /* memory for the next fetch, or NULL */
+    lii_buf view;                      /* the metadata of the record that is being filtered */
+    lii_done *done;                    /* done.c */
+    li_slice registry;                 /* SchemaRegistryConfig, or empty */
     int32_t is_decoding[2];            /* keys, values */
-    int32_t is_lacking;                /* nobody decodes them */
-    int32_t is_counting_errors;        /* as is_counting, for the group ErrorCount */
-    int32_t is_counting;               /* its events are measured */
-    int32_t is_listed;                 /* lanes are known, those at least that were there when it began */
-    int32_t has_partitions;                 /* there may be more */
-    uint64_t look_ms;                  /* posted.look_ms, as this turn found it */
-    struct {                           /* the registry's lock */
-        lii_batch *answered, **last;
-        int32_t is_ready, has_partitions, has_revoked, reserved;    /* posted by the source */
-        uint64_t look_ms;              /* the source wants to be asked for its lanes then; UINT64_MAX: it does not */
-        lii_partition **partitions;       /* by which a revoked one is found; changed by the poller alone */
-        size_t n_partitions;
-    } posted;
+    int32_t is_counting, is_counting_errors;   /* the metric groups EventCount and ErrorCount are on */
+    int32_t is_stopping;               /* the engine is shutting down, so this turn starts no batch */
+    int32_t has_begun;                 /* the store has a checkpoint of this mapping */
+    int32_t is_listed;                 /* the partitions have been listed at least once */
+    int32_t has_partitions;            /* they must be listed again */
 };
 
-/* ---- done.c */
-void lii_done_keep(lii_partition *partition, const lii_plan_record *records);      /* those that are left of a lane that ends */
-int lii_done_has(lii_poller *poller, li_slice partition, li_slice sequence);         /* asked once for each record, in order */
-void lii_done_free(lii_poller *poller);
+static inline lii_partition *lii_partition_of(lii_plan_partition *partition)
+{
+    return (lii_partition *)(void *)partition;
+}
 
-/* ---- locals.c */
-li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err);  /* LI_E_NOT_FOUND: nobody has it */
+static inline lii_polled_batch *lii_batch_of(lii_plan_slot *slot)
+{
+    return (lii_polled_batch *)(void *)slot;
+}
 
-/* ---- options.c: what a spec says beyond a queue's, checked, and as JSON in the mapping's row */
-li_status lii_poller_check(const li_mapping *mapping, const li_mapping_spec *spec, li_error *err);
-li_status lii_poller_write(li_mapping *mapping, const li_mapping_spec *spec);
-li_status lii_poller_read(lii_poller *poller);
-li_slice lii_poller_properties(const li_mapping *mapping);              /* of its row; empty: none */
+static inline const lii_polled_record *lii_record_of(const lii_plan_record *record)
+{
+    return (const lii_polled_record *)(const void *)record;
+}
+
+/* ---- host.c */
+li_status lii_write_to_buf(void *buf, const char *data, size_t len);            /* a li_writer.write */
+void lii_mapping_measure(const li_mapping *mapping, const char *metric, uint64_t value);
+void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);    /* a metric of the group EventCount (ESM-243) */
 
 /* ---- poller.c */
-void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);    /* of the group EventCount (ESM-243) */
+li_status lii_poller_act(lii_poller *poller, const lii_action *action, uint64_t now_ms);   /* an error has been reported to the plan */
+void lii_poller_take_posted(lii_poller *poller, uint64_t now_ms);
 
 /* ---- partition.c */
 li_status lii_partitions_list(lii_poller *poller);
+void lii_partitions_remove(lii_poller *poller, int is_all);     /* all, or those that have plan.is_removed */
 li_status lii_partition_start(lii_partition *partition);
+void lii_partition_stop(const lii_partition *partition);
+
+/* ---- fetch.c */
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms);
-void lii_partition_end(lii_partition *partition);              /* out of the plan, and freed */
-void lii_records_release(lii_poller *poller, lii_plan_record *records);
+void lii_records_release(lii_poller *poller, lii_plan_record *records);         /* a list by next */
 
 /* ---- invoke.c */
-void lii_batch_begin(lii_partition *partition, const lii_action *action, uint64_t now_ms); /* INVOKE or REPORT */
-void lii_batch_end(lii_batch *batch, uint64_t now_ms);
-void lii_batch_drop(lii_batch *batch);
-int lii_batch_is_undeliverable(const lii_batch *batch);            /* its one record is too large for an event, and is not tried again */
-void lii_batch_post(lii_batch *batch);                       /* its answer is there: the next turn takes it; any thread */
-lii_partition *lii_batch_joined(const lii_batch *batch, const lii_partition *partition);       /* the next one of its batch; NULL: there is none */
+lii_plan_slot *lii_batch_new(lii_partition *partition);         /* NULL: out of memory */
+void lii_batch_free(lii_polled_batch *batch);
+li_status lii_batch_encode(const lii_polled_batch *batch, size_t at, size_t n, lii_buf *event);   /* the event of n items, from index at */
+void lii_batch_begin(const lii_action *action, uint64_t now_ms);                /* INVOKE or DISCARD */
+void lii_batch_post(lii_polled_batch *batch);                          /* hands its result to the next turn; any thread */
+void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);          /* takes that result */
 
 /* ---- response.c */
-void lii_response_read(lii_batch *batch, const li_invoke_result *result);    /* n_done of each lane's run */
+/* Sets n_done and the other results of the batch. The thread that ran the function calls it. */
+void lii_response_read(lii_polled_batch *batch, li_status status, const li_invoke_result *result);
+int lii_batch_is_refused(const lii_polled_batch *batch);               /* the function was not invoked, and a retry may succeed */
+int lii_batch_is_undeliverable(const lii_polled_batch *batch);         /* its only record is too large for an event, and is not retried */
+void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms);               /* updates counters and metrics */
 
-/* ---- failure_record.c */
-li_status lii_failure_records_write(lii_batch *batch);              /* the letters of a batch that was given up */
+/* ---- settle.c: only for queues */
+void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms);
+void lii_settle_batch(const lii_polled_batch *batch);
+void lii_settle_give_back(const lii_polled_batch *batch);              /* all messages of its slot */
+void lii_settle_extend(const lii_partition *queue, lii_plan_record *record, uint64_t hold_ms, uint64_t now_ms);
+void lii_settle_extend_batch(lii_polled_batch *batch, uint64_t now_ms);
 
-/* ---- failure_delivery.c */
-void lii_failure_records_send(lii_batch *batch);                    /* its letters that are not sent; it is posted when all are answered */
-void lii_failure_records_detach(lii_batch *batch);                     /* whether they were or not */
+/* ---- checkpoint.c */
+typedef struct lii_checkpoint {
+    int32_t is_found;
+    int32_t is_end;                    /* the partition was read to its end */
+    size_t len;
+    char position[LII_POSITION_MOST / 3 * 4 + 4];      /* with room to decode its base64 */
+} lii_checkpoint;
+/* The empty ID has a checkpoint once the mapping has begun. restore is the partition that gets the stored tumbling window, or NULL. */
+li_status lii_checkpoint_read(const li_mapping *mapping, li_slice id, lii_checkpoint *checkpoint, lii_partition *restore);
+li_slice lii_checkpoint_of(const lii_plan_record *record);      /* the position after it */
+li_status lii_checkpoints_save(lii_poller *poller);
+li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len);
+li_status lii_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len);
 
-/* ---- settle.c: queues alone */
-void lii_partition_extend(const lii_partition *partition, lii_taken *taken, uint64_t now_ms);      /* for the mapping's window */
-void lii_partition_give_back(const lii_partition *partition);          /* it is not wanted any more */
-void lii_batch_extend(const lii_batch *batch, uint64_t now_ms);      /* it begins */
-void lii_batch_settle(const lii_batch *batch);                       /* it was answered */
+/* ---- done.c */
+void lii_done_keep(const lii_partition *partition);             /* it is being removed */
+int lii_done_has(lii_poller *poller, li_slice id, li_slice sequence);           /* must be asked once for each record, in order */
+void lii_done_free(lii_poller *poller);
 
-/* ---- window.c: what a tumbling window adds to the event, and its state */
-li_status lii_window_write(const lii_batch *batch, lii_buf *event);                 /* to the event */
-void lii_window_describe(const lii_batch *batch, lii_buf *out);                     /* timeWindowInfo of a failure record */
-int lii_window_take(lii_batch *batch, const li_invoke_result *result);              /* 0: the answer has no state, and has failed */
-void lii_window_answered(lii_batch *batch);                                         /* and it succeeded */
-void lii_window_save(const lii_partition *partition, lii_buf *row);                /* members of the lane's row */
+/* ---- failure_record.c, failure_delivery.c */
+li_status lii_failure_records_write(lii_polled_batch *batch);
+void lii_failure_records_send(lii_polled_batch *batch);                /* those that are unsent; the batch is posted when all have a result */
+void lii_failure_records_detach(lii_polled_batch *batch);              /* results that are still due no longer reach the batch */
+
+/* ---- window.c */
+li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event);             /* adds the members of the tumbling window */
+void lii_window_describe(const lii_polled_batch *batch, lii_json_writer *w);           /* adds timeWindowInfo to a failure record */
+int lii_window_take(lii_polled_batch *batch, const li_invoke_result *result);          /* 0: the response has no state, so the batch has failed */
+void lii_window_answered(lii_polled_batch *batch);                                     /* the batch has succeeded */
+void lii_window_save(const lii_partition *partition, lii_buf *row);             /* adds members to its checkpoint */
 void lii_window_restore(lii_partition *partition, lii_json_value row);
 
-/* ---- checkpoint.c: how far lanes have come, in the store */
-li_slice lii_checkpoint_of(const lii_plan_record *record);  /* where the lane goes on behind it */
-enum { LII_CHECKPOINT_NONE = 0, LII_CHECKPOINT_FOUND = 1, LII_CHECKPOINT_ENDED = 2 };
-/* state: whose tumbling window the row may have; NULL: it is not wanted */
-li_status lii_checkpoint_read(const lii_poller *poller, li_slice partition, char *out, size_t *len, int *found, lii_partition *state);
-li_status lii_checkpoints_save(lii_poller *poller);
-
-/* ---- state.c: li_source_host.state, whose host is the mapping */
-void lii_source_state(void *mapping, li_status status, const char *reason, const char *text);
-
-/* ---- schema.c: of mappings that have a registry */
-void lii_schema_options(lii_poller *poller, lii_json_value properties);
-int lii_schema_lacks(lii_poller *poller);              /* there is nobody who decodes */
-li_status lii_schema_read(lii_poller *poller, lii_polled_record *record, int32_t *is_wanted);        /* LI_E_BUSY: not yet */
+/* ---- schema.c */
+void lii_schema_options(lii_poller *poller);
+int lii_schema_lacks(lii_poller *poller);                       /* the mapping has a schema registry, but the engine has no decoder */
+li_status lii_schema_read(lii_poller *poller, lii_polled_record *record, int32_t *is_wanted);      /* LI_E_BUSY: try again later */
 void lii_schema_end(const lii_poller *poller, lii_polled_record *record);
-const char *lii_schema_why(const lii_decoded *decoded);         /* the condition of one that could not be decoded */
-/* An event of n records gets what was decoded of them. */
+const char *lii_schema_why(const lii_decoded *decoded);         /* the condition in the failure record of an undecodable record */
+/* Replaces the keys and values in an event of n records with the decoded ones. */
 li_status lii_schema_write(const lii_poller *poller, const lii_decoded *const *decoded, size_t n, lii_buf *event);
-
-/* ---- failure.c: pure */
-typedef struct lii_failure {
-    const char *request_id, *function_arn, *version;
-    const char *condition;             /* of one that was LII_DISCARD_UNDELIVERABLE */
-    const char *batch_info;            /* NULL: none */
-    li_slice described;                /* its members */
-    li_slice window;                   /* timeWindowInfo; empty: there is none */
-    li_slice payload;                  /* the event, for a bucket or a topic; empty: the record goes without */
-    uint64_t time_ms;
-    uint32_t attempts;
-    int32_t reason, status_code, function_error;
-    int32_t is_object;                 /* the payload is JSON, and no text */
-    int32_t is_uncalled;               /* nobody could be given it: there is no response, and the record says so */
-} lii_failure;
-void lii_failure_write(lii_buf *out, const lii_failure *failure);
 
 #endif

@@ -1,90 +1,198 @@
-/* response.c - how many records of each lane a batch's answer says are done (ESM-180..186). */
+/* response.c - interprets the result of a batch's invocation: which records succeeded (ESM-180..186), and what the log, the journal, the
+ * counters and the metrics say about it. invoke.c calls it. batch_response.c parses the partial batch response itself. */
 #include "mapping/poller.h"
 
+#include "base/log.h"
 #include "json/write.h"
 #include "mapping/batch_response.h"
 
-static int is_of_batch(const lii_batch *batch, lii_json_value name)
-{
-    const lii_partition *partition;
+enum { LATE_MS = 100, LOGGED_MOST = 300 };
 
-    for (partition = batch->first; partition; partition = lii_batch_joined(batch, partition))
-        if (lii_json_text_is(name, partition->lane.id.ptr, partition->lane.id.len))
-            return 1;
-    return 0;
+static const char call_failed[] = "PROBLEM: Function call failed";
+
+/* ---- partial batch responses */
+
+static int names(lii_json_value name, const lii_plan_slot *slot)
+{
+    li_slice id = lii_partition_of(slot->partition)->lane.id;
+
+    return lii_json_text_is(name, id.ptr, id.len);
 }
 
-/* A report by offsets is read as one by identifiers, which are the offsets. What another lane of the batch has failed at is nothing to this one;
- * those of other partitions are nobody's, and fail all (ESM-185). */
-static size_t read_offsets(const lii_batch *batch, const lii_partition *partition, lii_json_value list, const li_item *const *items, size_t n,
-                           unsigned char *failed)
+static int is_of_batch(const lii_polled_batch *b, lii_json_value name)
 {
-    lii_json_value entry, id, name;
+    const lii_plan_slot *slot = b->first;
+
+    while (slot && !names(name, slot))
+        slot = slot->joined;
+    return slot != NULL;
+}
+
+/* Rewrites a Kafka response, which names partitions and offsets, into one that names the offsets of one slot. Failures in other partitions
+ * of the batch are left out. A partition that is not in the batch fails all records (ESM-185). */
+static void write_offsets(const lii_polled_batch *b, const lii_plan_slot *slot, lii_json_value list, lii_buf *out)
+{
+    lii_json_value entry, offset, partition;
     size_t at = 0, len;
     lii_json_writer w;
-    lii_buf plain;
 
-    lii_buf_init(&plain, partition->poller->allocator);
-    lii_json_begin(&w, &plain);
-    lii_buf_add_z(&plain, "{\"batchItemFailures\":[");
+    lii_json_begin(&w, out);
+    lii_buf_add_z(out, "{\"batchItemFailures\":[");
     while (lii_json_next(list, &at, NULL, &entry)) {
-        id = lii_json_get(lii_json_get(entry, "itemIdentifier", LI_Z), "offset", LI_Z);
-        name = lii_json_get(lii_json_get(entry, "itemIdentifier", LI_Z), "partition", LI_Z);
-        len = id.type == LII_JSON_NUMBER && name.type == LII_JSON_STRING ? id.len : 0;
-        if (len > 0 && !lii_json_text_is(name, partition->lane.id.ptr, partition->lane.id.len)) {
-            if (is_of_batch(batch, name))
+        offset = lii_json_get(lii_json_get(entry, "itemIdentifier", LI_Z), "offset", LI_Z);
+        partition = lii_json_get(lii_json_get(entry, "itemIdentifier", LI_Z), "partition", LI_Z);
+        len = offset.type == LII_JSON_NUMBER && partition.type == LII_JSON_STRING ? offset.len : 0;
+        if (len > 0 && !names(partition, slot)) {
+            if (is_of_batch(b, partition))
                 continue;
             len = 0;
         }
         lii_json_open(&w, '{');
-        lii_json_member_string(&w, "itemIdentifier", len ? id.ptr : "", len);
+        lii_json_member_string(&w, "itemIdentifier", len ? offset.ptr : "", len);
         lii_json_close(&w, '}');
     }
-    lii_buf_add_z(&plain, "]}");
-    n = plain.status == LI_OK ? lii_report_read(plain.data, plain.len, items, n, failed) : (memset(failed, 1, n), n);
-    lii_buf_fini(&plain);
-    return n;
+    lii_buf_add_z(out, "]}");
 }
 
-static size_t read_report(const lii_batch *batch, const lii_partition *partition, const li_invoke_result *result, const li_item *const *items, size_t n,
-                          unsigned char *failed)
+/* Returns how many records of the slot succeeded; at is the index of its first one. In a stream, the records after a failed one are
+ * retried too (ESM-180). */
+static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, li_slice response, size_t at)
 {
+    const li_source_traits *traits = b->poller->mapping->ops.traits;
     lii_json_value list = { NULL, 0, LII_JSON_NONE };
+    size_t n = slot->n_joined, n_failed = n;
+    lii_buf offsets;
 
-    if (partition->poller->mapping->ops.traits->report == LI_REPORT_OFFSET && result->payload_len > 0 &&
-        lii_json_check(result->payload, result->payload_len, LII_JSON_DEPTH, NULL) == 0)
-        list = lii_json_get(lii_json_root(result->payload, result->payload_len), "batchItemFailures", LI_Z);
-    return list.type == LII_JSON_ARRAY ? read_offsets(batch, partition, list, items, n, failed)
-                                       : lii_report_read(result->payload, result->payload_len, items, n, failed);
-}
-
-/* A record that failed and all after it in its lane come again, whatever became of them (ESM-180). */
-static size_t count_reported(const lii_batch *batch, const lii_partition *partition, const li_invoke_result *result, size_t at)
-{
-    unsigned char *failed = (unsigned char *)(void *)(batch->items + batch->n) + at;
-    size_t n = partition->plan.slots[batch->slot].n_joined;
-    const unsigned char *first;
-
-    if (read_report(batch, partition, result, batch->items + at, n, failed) == 0)
-        return n;
-    first = memchr(failed, 1, n);
-    return first ? (size_t)(first - failed) : n;
-}
-
-void lii_response_read(lii_batch *batch, const li_invoke_result *result)
-{
-    const lii_poller *p = batch->partition->poller;
-    int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE || (p->options.tumbling_ms && !lii_window_take(batch, result));
-    int is_reporting = lii_report_counts(p->mapping->info.response_types, result->payload, result->payload_len);
-    lii_partition *partition;
-    size_t at = 0, n, done = 0;
-
-    for (partition = batch->first; partition; partition = lii_batch_joined(batch, partition), at += n) {
-        n = partition->plan.slots[batch->slot].n_joined;
-        partition->batches[batch->slot].n_done = is_failed ? 0 : is_reporting && n > 0 ? count_reported(batch, partition, result, at) : n;
-        done += partition->batches[batch->slot].n_done;
+    lii_buf_init(&offsets, b->poller->allocator);
+    if (traits && traits->report == LI_REPORT_OFFSET && response.len > 0 && lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) == 0)
+        list = lii_json_get(lii_json_root(response.ptr, response.len), "batchItemFailures", LI_Z);
+    if (list.type == LII_JSON_ARRAY) {
+        write_offsets(b, slot, list, &offsets);
+        response = lii_piece(offsets.data, offsets.len);
     }
-    batch->n_all_done = done;
-    if (batch->n == 0 && !is_failed)     /* the last call of a window */
-        batch->n_done = batch->n_all_done = 1;
+    if (offsets.status == LI_OK)
+        n_failed = lii_report_read(response.ptr, response.len, b->items + at, n, b->failed + at);
+    lii_buf_fini(&offsets);
+    if (n_failed == 0 || n_failed == n || b->poller->options.is_queue)
+        return n - n_failed;
+    return (size_t)((const unsigned char *)memchr(b->failed + at, 1, n) - (b->failed + at));
+}
+
+/* ---- on the thread that ran the function */
+
+/* A retry would be refused for the same reason, so such a refusal counts as a failed attempt (ESM-52, 171). */
+int lii_batch_is_refused(const lii_polled_batch *b)
+{
+    return b->status != LI_OK && b->status != LI_E_TOO_LARGE && b->status != LI_E_JSON && b->status != LI_E_DEPTH && b->status != LI_E_RECURSION;
+}
+
+int lii_batch_is_undeliverable(const lii_polled_batch *b)
+{
+    const li_source_traits *traits = b->poller->mapping->ops.traits;
+
+    return b->is_too_large && b->n == 1 && traits && (traits->features & LI_TRAIT_DROPS);
+}
+
+/* Only the first of consecutive failures is logged. */
+static void log_failure(li_mapping *m, const li_invoke_result *result)
+{
+    int is_known;
+
+    pthread_mutex_lock(&m->registry->lock);
+    is_known = m->locked.result == call_failed;
+    m->locked.result = call_failed;
+    pthread_mutex_unlock(&m->registry->lock);
+    if (!is_known)
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %.*s", m->name, m->info.uuid,
+                (int)(result->payload_len < LOGGED_MOST ? result->payload_len : LOGGED_MOST), result->payload ? result->payload : "");
+}
+
+static void read_result(lii_polled_batch *b, const li_invoke_result *result)
+{
+    const lii_poller *p = b->poller;
+    int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE || (p->options.tumbling_ms && !lii_window_take(b, result));
+    int is_reporting = lii_report_counts(p->mapping->info.response_types, result->payload, result->payload_len);
+    lii_plan_slot *slot;
+    size_t at = 0;
+
+    b->function_error = result->function_error;
+    b->status_code = result->status_code;
+    b->is_late = p->options.is_scaled && li_engine_now_ms(p->engine) - b->started_ms > 2 * (result->duration_ns / 1000000) + LATE_MS;
+    memcpy(b->version, result->executed_version, sizeof b->version);
+    for (slot = b->first; slot && !is_failed; at += slot->n_joined, slot = slot->joined) {
+        size_t n = is_reporting && b->n > 0 ? read_report(b, slot, lii_piece(result->payload, result->payload_len), at) : slot->n_joined;
+
+        lii_batch_of(slot)->n_done = n;
+        b->n_all_done += n;
+    }
+    if (b->n == 0 && !is_failed)       /* the final invocation of a tumbling window */
+        b->n_done = b->n_all_done = 1;
+    if (b->n_all_done == 0 && b->n > 0)
+        log_failure(p->mapping, result);
+}
+
+void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_result *result)
+{
+    const li_mapping *m = b->poller->mapping;
+    lii_plan_slot *slot;
+
+    for (slot = b->first; slot; slot = slot->joined)
+        lii_batch_of(slot)->n_done = 0;
+    b->n_all_done = 0;
+    b->function_error = LI_FUNCTION_ERROR_NONE;
+    b->status_code = 0;
+    b->status = status;
+    b->is_too_large = status == LI_E_TOO_LARGE;
+    if (status == LI_OK)
+        read_result(b, result);
+    if (lii_batch_is_undeliverable(b) && !m->options.on_failure) {
+        li_slice id = b->items[0]->sequence.len > 0 ? b->items[0]->sequence : b->items[0]->identifier;
+
+        b->n_done = b->n_all_done = 1;
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s drops record %.*s of %s, which is too large for an event", m->name,
+                m->info.uuid, LII_TEXT(id), lii_partition_of(b->slot.partition)->id);
+    }
+    lii_engine_journal(m->engine, LI_STEP_BATCH, &b->id, m->name, b->attempts,
+                       status != LI_OK ? li_status_name(status) : b->n_all_done >= (b->poller->options.is_scaled ? 1 : b->n) ? "done" : "failed");
+}
+
+/* ---- in the mapping's turn */
+
+/* IteratorAge is the age of the last record that succeeded, in the partition where that is oldest (ESM-244). */
+static void measure_age(const lii_polled_batch *b, uint64_t now_ms)
+{
+    uint64_t oldest_ms = now_ms;
+    lii_plan_slot *slot;
+    size_t at = 0;
+
+    for (slot = b->first; slot && at < b->n; at += slot->n_joined, slot = slot->joined) {
+        size_t n = lii_batch_of(slot)->n_done;
+
+        if (n > 0 && b->items[at + n - 1]->arrival_ms < oldest_ms)
+            oldest_ms = b->items[at + n - 1]->arrival_ms;
+    }
+    lii_mapping_measure(b->poller->mapping, "IteratorAge", now_ms - oldest_ms);
+}
+
+/* The deleted messages of a queue are counted in settle.c. */
+void lii_response_count(const lii_polled_batch *b, uint64_t now_ms)
+{
+    const lii_poller *p = b->poller;
+    li_mapping *m = p->mapping;
+    size_t n_done = b->n_all_done < b->n ? b->n_all_done : b->n;
+    int is_invoked = !lii_batch_is_refused(b);
+
+    pthread_mutex_lock(&m->registry->lock);
+    m->info.invoked += (uint64_t)is_invoked;
+    m->info.failed += is_invoked && b->n_all_done == 0;
+    m->info.deleted += p->options.is_queue ? 0 : n_done;
+    if (is_invoked || !p->options.is_scaled)
+        m->locked.result = b->n_all_done > 0 ? "OK" : call_failed;
+    pthread_mutex_unlock(&m->registry->lock);
+    if (!is_invoked)
+        return;
+    lii_poller_count(p, "InvokedEventCount", b->n);
+    lii_poller_count(p, "FailedInvokeEventCount", b->n - n_done);
+    if (!p->options.is_queue)
+        measure_age(b, now_ms);
 }

@@ -16,7 +16,7 @@ struct lii_decoded {
 
 /* ---- what the mapping wants */
 
-void lii_schema_options(lii_poller *p, lii_json_value properties)
+void lii_schema_options(lii_poller *p)
 {
     static const char *const configs[] = { "AmazonManagedKafkaEventSourceConfig", "SelfManagedKafkaEventSourceConfig" };
     const li_source_data *data = p->mapping->ops.data;
@@ -24,7 +24,7 @@ void lii_schema_options(lii_poller *p, lii_json_value properties)
     size_t i, at = 0;
 
     for (i = 0; i < 2; i++) {
-        registry = lii_json_get(lii_json_get(properties, configs[i], LI_Z), "SchemaRegistryConfig", LI_Z);
+        registry = lii_json_get(lii_mapping_property(p->mapping, configs[i]), "SchemaRegistryConfig", LI_Z);
         if (registry.type == LII_JSON_OBJECT && data && data->names[1] && strcmp(data->names[1], names[1]) == 0)
             p->registry = lii_slice(registry.ptr, registry.len);
     }
@@ -41,27 +41,26 @@ void lii_schema_options(lii_poller *p, lii_json_value properties)
 /* Nothing is fetched then: a function would get what it does not expect. */
 int lii_schema_lacks(lii_poller *p)
 {
-    int lacks = p->registry.len > 0 && !li_schema_decoder_get(p->engine), before = p->is_lacking;
+    li_mapping *m = p->mapping;
+    int lacks = p->registry.len > 0 && !li_schema_decoder_get(p->engine);
 
-    p->is_lacking = lacks;
-    if (lacks != before)
-        p->host.state(p, LI_OK, NULL, NULL);
+    if (lacks == m->locked.lacks_decoder)      /* only the turn writes it */
+        return lacks;
+    pthread_mutex_lock(&m->registry->lock);
+    m->locked.lacks_decoder = lacks;
+    pthread_mutex_unlock(&m->registry->lock);
+    m->host.state(m, LI_OK, NULL, NULL);
     return lacks;
 }
 
 /* ---- a record */
-
-static li_status write_text(void *self, const char *data, size_t len)
-{
-    return lii_buf_add(self, data, len);
-}
 
 /* An error: nobody can say yet. */
 static li_status decode(const lii_poller *p, lii_decoded *d, int i, li_slice data)
 {
     const li_schema_decoder *decoder = li_schema_decoder_get(p->engine);
     li_schema_data *part = &d->parts[i];
-    li_writer out = { write_text, &d->text };
+    li_writer out = { lii_write_to_buf, &d->text };
     li_status status;
 
     part->size = sizeof *part;
@@ -82,7 +81,7 @@ static void note(const lii_poller *p, const char *why)
 {
     lii_engine_journal(p->engine, LI_STEP_BATCH, NULL, p->mapping->name, 0, why);
     if (p->is_counting_errors)
-        lii_engine_measure(p->engine, "SchemaRegistryErrorCount", p->mapping->info.function, p->mapping->info.uuid, 1);
+        lii_mapping_measure(p->mapping, "SchemaRegistryErrorCount", 1);
 }
 
 static size_t digits_of(size_t len)
@@ -111,7 +110,7 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
 {
     li_mapping *m = p->mapping;
     li_slice data[2] = { { NULL, 0 }, { NULL, 0 } };
-    li_writer metadata = { write_text, &m->view };
+    li_writer metadata = { lii_write_to_buf, &p->view };
     lii_decoded *d = r->decoded = lii_calloc(p->allocator, 1, sizeof *d);
     li_status status = d ? LI_OK : LI_E_NOMEM;
     int i;
@@ -120,7 +119,7 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
     if (!d)
         return status;
     lii_buf_init(&d->text, p->allocator);
-    lii_buf_clear(&m->view);
+    lii_buf_clear(&p->view);
     status = m->ops.view(m->source.self, r->item, &metadata, data);
     for (i = 0; status == LI_OK && !d->why && i < 2; i++) {
         if (p->is_decoding[i] && data[i].ptr)
@@ -139,7 +138,7 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
         return LI_OK;
     }
     r->plan.size += point_at_parts(d, data);
-    return m->filter ? m->filtering.passes(m->filter, m->view.data, m->view.len, data, is_wanted) : LI_OK;
+    return m->filter ? m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted) : LI_OK;
 }
 
 void lii_schema_end(const lii_poller *p, lii_polled_record *r)

@@ -1,125 +1,171 @@
-/* settle.c - what a queue is told of the messages of a batch (ESM-52, 77, 82, 92). */
+/* settle.c - tells a queue what became of its messages: it deletes them, gives them back, or extends their visibility timeout
+ * (ESM-52, 77, 78, 82, 92). invoke.c and fetch.c call it. Streams have checkpoints instead. */
 #include "mapping/poller.h"
-#include "mapping/slot.h"
 
-enum { EXTENDED_MS = 30000 };
+#include "mapping/local/local_queue.h"
 
-static void changed(void *user, li_status status, size_t n_done)
+enum { EXTENDED_MS = 30000, DELETED_AT_ONCE = 10 };
+
+/* A source with a change method may call this later, from any thread. */
+static void count_deleted(void *mapping, li_status status, size_t n)
+{
+    li_mapping *m = mapping;
+
+    (void)status;
+    pthread_mutex_lock(&m->registry->lock);
+    m->info.deleted += n;
+    n = m->poller && m->poller->is_counting && m->poller->options.is_scaled ? n : 0;
+    pthread_mutex_unlock(&m->registry->lock);
+    lii_mapping_measure(m, "DeletedEventCount", n);
+}
+
+static void ignore(void *user, li_status status, size_t n_done)
 {
     (void)user, (void)status, (void)n_done;
 }
 
-/* What is not done comes again, and is no error (ESM-77). */
-static void change(const li_mapping *m, const li_source_lane *partition, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
+/* A message that could not be deleted comes again as a duplicate, which is not an error (ESM-77). A source without traits gets at most
+ * ten deletions or one retry in a call, as in release 0.1. */
+void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
 {
-    li_source_change c;
+    li_mapping *m = queue->poller->mapping;
+    size_t most = m->ops.traits ? n : kind == LI_SETTLE_DONE ? DELETED_AT_ONCE : 1, len, n_done = 0;
 
-    if (!m->ops.change) {
-        if (kind == LI_SETTLE_EXTEND && m->ops.extend)
-            m->ops.extend(m->source.self, items, n, delay_ms);
-        else if (kind != LI_SETTLE_EXTEND)
-            m->ops.settle(m->source.self, partition, items, n, kind, delay_ms);
-        return;
+    if (m->ops.change) {
+        li_source_change change = { .size = sizeof change, .lane = &queue->lane, .items = items, .n = n, .delay_ms = delay_ms, .kind = kind,
+                                    .done = kind == LI_SETTLE_DONE ? count_deleted : ignore, .user = m };
+
+        m->ops.change(m->source.self, &change);
+    } else if (kind == LI_SETTLE_EXTEND) {
+        m->ops.extend(m->source.self, items, n, delay_ms);
+    } else {
+        for (; n > 0; n -= len, items += len) {
+            len = n < most ? n : most;
+            n_done += m->ops.settle(m->source.self, &queue->lane, items, len, kind, delay_ms) == LI_OK ? len : 0;
+        }
+        if (kind == LI_SETTLE_DONE)
+            count_deleted(m, LI_OK, n_done);
     }
-    memset(&c, 0, sizeof c);
-    c.size = sizeof c;
-    c.lane = partition;
-    c.items = items;
-    c.n = n;
-    c.kind = kind;
-    c.delay_ms = delay_ms;
-    c.done = changed;
-    m->ops.change(m->source.self, &c);
 }
 
-/* What waits for its batch to close is hidden until then, and for as long as the function may run, and half a minute (ESM-82, 90). */
-void lii_partition_extend(const lii_partition *partition, lii_taken *t, uint64_t now_ms)
+/* ---- visibility timeouts. A source that cannot extend them chooses a long enough one by li_fetch.hold_ms. */
+
+static int can_extend(const li_mapping *m)
 {
-    const li_mapping *m = partition->poller->mapping;
-    uint64_t timeout_ms = 0, for_ms;
+    return m->ops.traits && (m->ops.change || m->ops.extend);
+}
+
+/* Keeps a message that waits for its batch invisible for hold_ms and half a minute (ESM-82, 90). */
+void lii_settle_extend(const lii_partition *queue, lii_plan_record *r, uint64_t hold_ms, uint64_t now_ms)
+{
+    if (!can_extend(queue->poller->mapping) || r->is_finished || r->until_ms >= now_ms + hold_ms + EXTENDED_MS)
+        return;
+    lii_settle(queue, &lii_record_of(r)->item, 1, LI_SETTLE_EXTEND, hold_ms + EXTENDED_MS);
+    r->until_ms = now_ms + hold_ms + EXTENDED_MS;
+}
+
+/* If the function may run beyond the visibility timeout, that becomes the function's timeout and half a minute (ESM-82). */
+void lii_settle_extend_batch(lii_polled_batch *b, uint64_t now_ms)
+{
+    uint64_t timeout_ms = b->poller->timeout_ms;
+    lii_plan_record *r = b->slot.first;
     size_t i;
 
-    if (!m->ops.change && !m->ops.extend)
-        return;                        /* it hides them for long enough by itself: li_fetch.hold_ms */
-    lii_function_timeout(m->engine, m->name, &timeout_ms);
-    for_ms = m->info.window_ms + timeout_ms + EXTENDED_MS;
-    for (i = 0; i < t->fetch.n; i++) {
-        const li_item *item = &t->fetch.items[i];
-
-        if (t->records[i].plan.is_finished || t->records[i].plan.until_ms >= now_ms + for_ms)
-            continue;
-        change(m, &partition->lane, &item, 1, LI_SETTLE_EXTEND, for_ms);
-        t->records[i].plan.until_ms = now_ms + for_ms;
-    }
+    if (!can_extend(b->poller->mapping) || b->until_ms >= now_ms + timeout_ms)
+        return;
+    lii_settle(lii_partition_of(b->slot.partition), b->items, b->n, LI_SETTLE_EXTEND, timeout_ms + EXTENDED_MS);
+    b->until_ms = now_ms + timeout_ms + EXTENDED_MS;
+    for (i = 0; i < b->n; i++, r = r->behind)
+        r->until_ms = b->until_ms;
 }
 
-/* What waits for its batch is the queue's again at once when nobody reads it any more (ESM-24). */
-void lii_partition_give_back(const lii_partition *partition)
+/* ---- results */
+
+static void give_back(const lii_partition *queue, const lii_plan_record *r)
+{
+    for (; r; r = r->behind)
+        lii_settle(queue, &lii_record_of(r)->item, 1, LI_SETTLE_RETRY, 0);
+}
+
+/* Returns how message i of the batch is settled, or 0 if it comes back when its visibility timeout ends (ESM-78). A broker's message that
+ * is too large for any event is dropped (ESM-52). */
+static int32_t fate(const lii_polled_batch *b, size_t i)
+{
+    const li_source_ops *ops = &b->poller->mapping->ops;
+    int is_leased = (ops->caps & LI_SOURCE_LEASED) != 0;
+
+    if (b->is_too_large && b->n == 1 && !is_leased && ops->traits)
+        return LI_SETTLE_DROP;
+    if (b->status == LI_OK && b->n_done > 0 && (b->n_done == b->n || !b->failed[i]))
+        return LI_SETTLE_DONE;
+    return is_leased ? 0 : LI_SETTLE_RETRY;
+}
+
+/* After a failure, the messages that wait behind the batch are given back at once, so that they do not overtake it (ESM-92, 93). */
+void lii_settle_batch(const lii_polled_batch *b)
+{
+    lii_partition *queue = lii_partition_of(b->slot.partition);
+    const lii_plan_record *r = b->slot.first;
+    size_t i, to;
+
+    queue->failures = b->n_done == b->n ? 0 : b->poller->mapping->ops.traits ? queue->failures + 1 : 1;
+    for (i = 0; i < b->n; i = to) {
+        int32_t kind = fate(b, i);
+
+        for (to = b->n_done == b->n ? b->n : i + 1; to < b->n && fate(b, to) == kind;)
+            to++;
+        if (kind != 0)
+            lii_settle(queue, b->items + i, to - i, kind, kind == LI_SETTLE_RETRY ? lii_plan_backoff_ms(queue->failures) : 0);
+    }
+    if (b->n_done == b->n)
+        return;
+    for (i = 0; i < b->n; i++)
+        r = r->behind;
+    give_back(queue, r);
+}
+
+/* ---- shutdown. Clean restarts must not move a healthy message of a local queue to its dead-letter queue, so the receives of messages
+ * that are unfinished at a shutdown are not counted. */
+
+static void list_slot(const lii_polled_batch *b, lii_buf *list)
 {
     const lii_plan_record *r;
-    uint32_t i;
 
-    for (i = 0; i < partition->plan.n_slots; i++) {
-        lii_plan_slot *slot = &partition->plan.slots[i];
-
-        if (slot->state != LII_SLOT_IDLE)
-            continue;
-        for (r = slot->first; r; r = r->behind)
-            change(partition->poller->mapping, &partition->lane, &((const lii_polled_record *)(const void *)r)->item, 1, LI_SETTLE_RETRY, 0);
-        slot->first = NULL;
-    }
+    for (r = b->slot.first; r; r = r->behind)
+        lii_source_local_list(&b->poller->mapping->source, &lii_record_of(r)->item, 1, list);
 }
 
-/* A batch that may run for longer than its messages are hidden keeps them for as long as it may, and half a minute (ESM-82). */
-void lii_batch_extend(const lii_batch *batch, uint64_t now_ms)
+void lii_settle_give_back(const lii_polled_batch *b)
 {
-    const li_mapping *m = batch->partition->poller->mapping;
-    lii_plan_record *r = batch->partition->plan.slots[batch->slot].first;
-    uint64_t timeout_ms = 0;
+    lii_buf list;
+
+    if (b->poller->is_stopping && b->poller->mapping->is_local) {
+        lii_buf_init(&list, b->poller->allocator);
+        list_slot(b, &list);
+        lii_source_local_uncount(&list);
+    }
+    give_back(lii_partition_of(b->slot.partition), b->slot.first);
+}
+
+/* The idle slots of a mapping that is in its turn cannot be read here. That turn gives their messages back. */
+void lii_mappings_stopped(void *registry)
+{
+    lii_mappings *r = registry;
+    const lii_table_slot *queue;
+    const li_mapping *m;
+    const lii_polled_batch *b;
+    lii_buf list;
     size_t i;
 
-    if ((!m->ops.change && !m->ops.extend) || lii_function_timeout(m->engine, m->name, &timeout_ms) != LI_OK ||
-        r->until_ms == UINT64_MAX || r->until_ms >= now_ms + timeout_ms)
-        return;
-    change(m, &batch->partition->lane, batch->items, batch->n, LI_SETTLE_EXTEND, timeout_ms + EXTENDED_MS);
-    for (i = 0; i < batch->n; i++, r = r->behind)
-        r->until_ms = now_ms + timeout_ms + EXTENDED_MS;
-}
-
-/* How the i-th message of the batch is settled; 0: its lease ends by itself. One too large for any event is dropped, unless its queue has a redrive
- * for it (ESM-52). */
-static int32_t fate(const lii_batch *batch, size_t i)
-{
-    const unsigned char *failed = (const unsigned char *)(const void *)(batch->items + batch->n);
-
-    if (batch->is_too_large && batch->n == 1 && !(batch->partition->poller->mapping->ops.caps & LI_SOURCE_LEASED))
-        return LI_SETTLE_DROP;
-    if (batch->function_error == LI_FUNCTION_ERROR_NONE && batch->status_code != 0 && (batch->n_done == batch->n || !failed[i]))
-        return LI_SETTLE_DONE;
-    return (batch->partition->poller->mapping->ops.caps & LI_SOURCE_LEASED) ? 0 : LI_SETTLE_RETRY;
-}
-
-/* What becomes of a queue's messages: those that succeeded are deleted, those that failed come back when their time is over, and what
- * was fetched with them and not tried goes back at once (ESM-92, 93). */
-void lii_batch_settle(const lii_batch *batch)
-{
-    uint32_t *failures = &batch->partition->failures;
-    const li_mapping *m = batch->partition->poller->mapping;
-    const lii_plan_record *r = batch->partition->plan.slots[batch->slot].first;
-    size_t i, to;
-    int32_t kind;
-
-    *failures = batch->n_done < batch->n ? *failures + 1 : 0;
-    for (i = 0; i < batch->n; i = to) {
-        kind = fate(batch, i);
-        for (to = i; to < batch->n && fate(batch, to) == kind; to++)
-            r = r->behind;
-        if (kind != 0)
-            change(m, &batch->partition->lane, batch->items + i, to - i, kind, kind == LI_SETTLE_RETRY ? lii_plan_backoff_ms(*failures) : 0);
-    }
-    for (; batch->n_done < batch->n && r; r = r->behind) {
-        const li_item *item = ((const lii_polled_record *)(const void *)r)->item;
-
-        change(m, &batch->partition->lane, &item, 1, LI_SETTLE_RETRY, 0);
-    }
+    lii_buf_init(&list, r->allocator);
+    pthread_mutex_lock(&r->lock);
+    for (m = r->made; m; m = m->next_made)
+        for (i = 0; m->locked.is_open && m->poller && m->is_local && (queue = lii_table_next(&m->poller->partitions, &i)) != NULL; i++)
+            for (b = ((const lii_partition *)queue->value)->batches; b; b = b->next)
+                if (!m->locked.is_busy)
+                    list_slot(b, &list);
+                else if (b->is_in_flight)
+                    lii_source_local_list(&m->source, b->items, b->n, &list);
+    pthread_mutex_unlock(&r->lock);
+    lii_source_local_uncount(&list);
 }

@@ -1,30 +1,57 @@
-/* slot.h - what plan.c has of the ways of a lane, which are decided upon in slot.c. Pure, too. */
+/* slot.h - the functions that the files of the plan share with each other. All of them are pure, and the poller calls none of them.
+ *
+ * A function that takes an action returns 1 if it has filled it in. Otherwise it may lower action->at_ms to the time at which its result
+ * would change. */
 #ifndef LII_MAPPING_SLOT_H
 #define LII_MAPPING_SLOT_H
 
 #include "mapping/plan.h"
 
-void lii_slot_begin(const lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);
-void lii_slot_add(const lii_plan *plan, lii_plan_slot *slot, lii_plan_record *record, uint64_t now_ms);
-lii_plan_slot *lii_slot_free(const lii_plan *plan, lii_plan_partition *partition);  /* for what a queue gives: one that waits for more, or has nothing; NULL: there is none */
-size_t lii_slots_lack(const lii_plan *plan, lii_plan_partition *partition);        /* records, to fill the next batch of each */
-/* 1: INVOKE or REPORT, but for lane and way. 0: nothing yet; order->at_ms is made earlier if time alone changes that. */
-int lii_slot_next(lii_plan *plan, lii_plan_partition *partition, uint32_t slot, uint64_t now_ms, lii_action *action);
+static inline int lii_action_set(lii_action *action, int32_t kind, lii_plan_partition *partition, size_t n)
+{
+    action->kind = kind;
+    action->partition = partition;
+    action->n = n;
+    return 1;
+}
 
-/* ---- tumble.c: tumbling windows. A batch is of one of them, and behind its last one the function is called once more (ESM-190..196) */
-int lii_tumble_may_join(const lii_plan *plan, const lii_plan_slot *slot, const lii_plan_record *record);  /* the batch that is being cut */
-void lii_tumble_open(const lii_plan *plan, lii_plan_slot *slot);         /* by the first record of a new batch */
-/* 1: the window ends, and the next batch is its last call. 0: not now; order->at_ms is made earlier. */
-int lii_tumble_ends(const lii_plan *plan, lii_plan_partition *partition, lii_plan_slot *slot, uint64_t now_ms, lii_action *action);
-void lii_tumble_ended(lii_plan_slot *slot);
-int lii_tumble_holds_end(const lii_plan_partition *partition, const lii_plan_record *record);    /* a lane does not end before its window */
-
-/* ---- mix.c: batches of several lanes */
-int lii_mix_is_full(const lii_plan *plan);
-void lii_mix(lii_plan *plan, lii_action *action, uint64_t now_ms);        /* INVOKE or REPORT: other lanes join */
+/* Whether at_ms has come. If not, the plan wants to be asked again by then. */
+static inline int lii_is_due(uint64_t at_ms, uint64_t now_ms, lii_action *action)
+{
+    if (at_ms > now_ms && at_ms < action->at_ms)
+        action->at_ms = at_ms;
+    return at_ms <= now_ms;
+}
 
 /* ---- plan.c */
-void lii_plan_update_passing(lii_plan *plan, lii_plan_partition *partition);                /* whether it has passed something now */
-uint64_t lii_plan_backoff_ms(uint32_t times);                           /* 1 s that doubles up to 60 s (ESM-174) */
+void lii_plan_update_passing(lii_plan *plan, lii_plan_partition *partition);
+
+/* ---- slot.c */
+void lii_slot_cut(const lii_plan *plan, lii_plan_slot *slot);           /* finds out anew which of its records make the next batch */
+void lii_slot_add(const lii_plan *plan, lii_plan_slot *slot, lii_plan_record *record, uint64_t now_ms);
+int lii_slot_next(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms, lii_action *action);    /* INVOKE or DISCARD */
+int lii_slot_expire(lii_plan_slot *slot, uint64_t now_ms, lii_action *action);
+int lii_slot_discard(lii_plan_slot *slot, size_t n, int32_t reason, lii_action *action);
+int lii_slot_invoke(lii_plan *plan, lii_plan_slot *slot, lii_action *action);
+
+/* ---- plan_queue.c */
+int lii_plan_queue_next(lii_plan *plan, lii_plan_partition *queue, uint64_t now_ms, lii_action *action);
+int lii_plan_queue_give_back(lii_plan_partition *queue, lii_action *action);
+void lii_plan_queue_park(lii_plan *plan, lii_plan_slot *slot);          /* the slot has become idle */
+
+/* ---- scale.c */
+uint32_t lii_scale_room(lii_plan *plan, uint64_t now_ms);               /* how many more batches may start */
+void lii_scale_refused(lii_plan *plan);
+
+/* ---- tumble.c */
+void lii_tumble_open(const lii_plan *plan, lii_plan_slot *slot);        /* opens the window of the slot's first record */
+/* Returns 1 if the window is over, so that the next batch is its final invocation. */
+int lii_tumble_ends(const lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms, lii_action *action);
+void lii_tumble_ended(lii_plan_slot *slot);
+int lii_tumble_holds_end(const lii_plan_partition *partition, const lii_plan_record *record);  /* a shard does not end before its window */
+
+/* ---- mix.c */
+int lii_mix_is_full(lii_plan *plan);
+void lii_mix(lii_plan *plan, lii_action *action, uint64_t now_ms);      /* lets other partitions join an INVOKE or a DISCARD */
 
 #endif

@@ -1,5 +1,5 @@
 /* tags.c - what is written on a mapping, beside its places in the store, with which it goes. */
-#include "mapping/poller.h"
+#include "mapping/mapping.h"
 
 #include <stdio.h>
 
@@ -18,7 +18,8 @@ static li_status key_of(li_engine *engine, const char *uuid, size_t uuid_len, ch
 li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_len, li_slice text, li_error *err)
 {
     char key[KEY_SIZE];
-    li_store_change change;
+    li_store_change change = { .table = LII_S("checkpoint") };
+    char id[KEY_SIZE];
     li_status status = key_of(engine, uuid, uuid_len, key, err);
 
     text = lii_measured(text);
@@ -26,11 +27,10 @@ li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_l
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "text", LI_Z, "annotations are JSON of up to 64 KiB");
     if (status != LI_OK)
         return status;
-    memset(&change, 0, sizeof change);
-    change.table = LII_S("checkpoint");
+    snprintf(id, sizeof id, "%.*s", (int)strcspn(key, "/"), key);
     change.key = lii_slice(key, LI_Z);
     change.value = text;
-    return lii_store_write(engine, &change, 1, err);
+    return lii_checkpoint_write(engine, id, &change, 1, err);
 }
 
 li_status li_mapping_get_annotations(li_engine *engine, const char *uuid, size_t uuid_len, void (*write)(void *user, const char *text, size_t len),

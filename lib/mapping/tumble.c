@@ -1,12 +1,8 @@
-/* tumble.c - pure: when a tumbling window begins and ends (ESM-190..196, 362). */
+/* tumble.c - the part of the plan that decides when a tumbling window opens and ends (ESM-190..196, 362). Each batch belongs to one
+ * window, and after its last batch the function is invoked once more without records. slot.c calls it; window.c writes the events. */
 #include "mapping/slot.h"
 
 enum { LOOK_MS = 1000, UNKNOWN_MS = 120000 };
-
-int lii_tumble_may_join(const lii_plan *p, const lii_plan_slot *slot, const lii_plan_record *r)
-{
-    return p->options.tumbling_ms == 0 || r->tumbling_ms == slot->first->tumbling_ms;
-}
 
 void lii_tumble_open(const lii_plan *p, lii_plan_slot *slot)
 {
@@ -17,34 +13,29 @@ void lii_tumble_open(const lii_plan *p, lii_plan_slot *slot)
     slot->looked_ms = 0;
 }
 
-/* Of a source that does not say what it has seen, nothing comes two minutes later. */
+/* If the source does not report seen_ms, records are assumed to be at most two minutes late. */
 static int is_over(const lii_plan_partition *partition, uint64_t end_ms, uint64_t now_ms)
 {
     return partition->is_ended || partition->seen_ms >= end_ms || (partition->seen_ms == 0 && now_ms >= end_ms + UNKNOWN_MS);
 }
 
-int lii_tumble_ends(const lii_plan *p, lii_plan_partition *partition, lii_plan_slot *slot, uint64_t now_ms, lii_action *o)
+int lii_tumble_ends(const lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
 {
-    uint64_t end_ms = slot->tumbling_ms + p->options.tumbling_ms, again_ms;
+    uint64_t end_ms = slot->tumbling_ms + p->options.tumbling_ms;
+    lii_plan_partition *partition = slot->partition;
 
-    if (!slot->has_tumbling)
-        return 0;
     if (slot->last_call != LII_LAST_NONE)
         return 1;
     if (slot->first ? slot->first->tumbling_ms != slot->tumbling_ms : is_over(partition, end_ms, now_ms)) {
         slot->last_call = LII_LAST_DUE;
         return 1;
     }
-    if (slot->first)
-        return 0;
-    again_ms = now_ms < end_ms ? end_ms : slot->looked_ms + LOOK_MS;
-    if (now_ms >= again_ms) {
+    if (!slot->first && lii_is_due(now_ms < end_ms ? end_ms : slot->looked_ms + LOOK_MS, now_ms, a)) {
         slot->looked_ms = now_ms;
-        again_ms = now_ms + LOOK_MS;
-        partition->ready_ms = partition->troubles ? partition->ready_ms : 0;      /* it is asked what it has seen */
+        lii_is_due(now_ms + LOOK_MS, now_ms, a);
+        if (partition->troubles == 0)
+            partition->ready_ms = 0;   /* a fetch updates seen_ms */
     }
-    if (again_ms < o->at_ms)
-        o->at_ms = again_ms;
     return 0;
 }
 
@@ -56,12 +47,11 @@ void lii_tumble_ended(lii_plan_slot *slot)
 
 int lii_tumble_holds_end(const lii_plan_partition *partition, const lii_plan_record *r)
 {
-    return r->is_end && partition->slots[0].has_tumbling;
+    return r->is_end && partition->slots[0]->has_tumbling;
 }
 
-void lii_plan_early(lii_plan *p, lii_plan_partition *partition)
+void lii_plan_early(lii_plan_slot *slot)
 {
-    (void)p;
-    if (partition->slots[0].has_tumbling)
-        partition->slots[0].last_call = LII_LAST_EARLY;
+    if (slot->has_tumbling)
+        slot->last_call = LII_LAST_EARLY;
 }

@@ -7,7 +7,7 @@ enum { STATE_MOST = 1048576 };
 
 static void write_span(lii_json_writer *w, const lii_partition *partition)
 {
-    const lii_plan_slot *slot = &partition->plan.slots[0];
+    const lii_plan_slot *slot = partition->plan.slots[0];
     char time[LII_TIME_SIZE];
 
     lii_json_key(w, "window");
@@ -19,7 +19,7 @@ static void write_span(lii_json_writer *w, const lii_partition *partition)
     lii_json_close(w, '}');
 }
 
-static void write_last(lii_json_writer *w, const lii_batch *batch)
+static void write_last(lii_json_writer *w, const lii_polled_batch *batch)
 {
     lii_json_key(w, "isFinalInvokeForWindow");
     lii_json_bool(w, batch->last_call != LII_LAST_NONE);
@@ -27,20 +27,18 @@ static void write_last(lii_json_writer *w, const lii_batch *batch)
     lii_json_bool(w, batch->last_call == LII_LAST_EARLY);
 }
 
-void lii_window_describe(const lii_batch *batch, lii_buf *out)
+void lii_window_describe(const lii_polled_batch *batch, lii_json_writer *w)
 {
-    lii_json_writer w;
-
-    lii_json_begin(&w, out);
-    lii_json_open(&w, '{');
-    write_span(&w, batch->partition);
-    write_last(&w, batch);
-    lii_json_close(&w, '}');
+    lii_json_key(w, "timeWindowInfo");
+    lii_json_open(w, '{');
+    write_span(w, lii_partition_of(batch->slot.partition));
+    write_last(w, batch);
+    lii_json_close(w, '}');
 }
 
-li_status lii_window_write(const lii_batch *batch, lii_buf *event)
+li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event)
 {
-    const lii_partition *partition = batch->partition;
+    const lii_partition *partition = lii_partition_of(batch->slot.partition);
     lii_json_writer w;
 
     lii_json_begin(&w, event);
@@ -56,7 +54,7 @@ li_status lii_window_write(const lii_batch *batch, lii_buf *event)
     return event->status;
 }
 
-int lii_window_take(lii_batch *batch, const li_invoke_result *result)
+int lii_window_take(lii_polled_batch *batch, const li_invoke_result *result)
 {
     lii_json_value state;
 
@@ -69,23 +67,23 @@ int lii_window_take(lii_batch *batch, const li_invoke_result *result)
     return state.type == LII_JSON_OBJECT && lii_buf_add(&batch->state, state.ptr, state.len) == LI_OK;
 }
 
-void lii_window_answered(lii_batch *batch)
+void lii_window_answered(lii_polled_batch *batch)
 {
-    lii_partition *partition = batch->partition;
+    lii_partition *partition = lii_partition_of(batch->slot.partition);
     lii_buf old = partition->state;
 
     partition->state = batch->state;
     batch->state = old;
     lii_buf_clear(&batch->state);
     if (partition->state.len > STATE_MOST)
-        lii_plan_early(&partition->poller->plan, &partition->plan);
+        lii_plan_early(&batch->slot);
 }
 
 void lii_window_save(const lii_partition *partition, lii_buf *row)
 {
-    if (!partition->plan.slots[0].has_tumbling)
+    if (!partition->plan.slots[0]->has_tumbling)
         return;
-    lii_buf_addf(row, ",\"window\":%llu,\"state\":", (unsigned long long)partition->plan.slots[0].tumbling_ms);
+    lii_buf_addf(row, ",\"window\":%llu,\"state\":", (unsigned long long)partition->plan.slots[0]->tumbling_ms);
     if (partition->state.len > 0 && partition->state.len <= STATE_MOST)
         lii_buf_add(row, partition->state.data, partition->state.len);
     else
@@ -97,12 +95,12 @@ void lii_window_restore(lii_partition *partition, lii_json_value row)
     lii_json_value state = lii_json_get(row, "state", LI_Z);
     int64_t start = 0;
 
-    if (partition->plan.slots[0].has_tumbling || partition->poller->options.tumbling_ms == 0 || state.type != LII_JSON_OBJECT ||
+    if (partition->plan.slots[0]->has_tumbling || partition->poller->options.tumbling_ms == 0 || state.type != LII_JSON_OBJECT ||
         lii_json_i64(lii_json_get(row, "window", LI_Z), &start) != 0)
         return;
     lii_buf_clear(&partition->state);
     if (lii_buf_add(&partition->state, state.ptr, state.len) != LI_OK)
         return;
-    partition->plan.slots[0].has_tumbling = 1;
-    partition->plan.slots[0].tumbling_ms = (uint64_t)start;
+    partition->plan.slots[0]->has_tumbling = 1;
+    partition->plan.slots[0]->tumbling_ms = (uint64_t)start;
 }

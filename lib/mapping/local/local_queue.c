@@ -21,7 +21,6 @@ typedef struct local_source {
     li_local_queue *queue;
     const li_source_host *host;
     const char *sender_id;
-    uint64_t hide_ms;            /* 0: the queue's own */
     int is_fifo;
 } local_source;
 
@@ -55,6 +54,8 @@ static li_status local_open(void *self, const li_source_host *host, li_error *er
     local_source *s = self;
 
     s->host = host;
+    if (host->hides)
+        host->hides(host->host, li_local_queue_get_visibility_timeout_ms(s->queue));
     return li_local_queue_listen(s->queue, on_change, (void *)(uintptr_t)host) == LI_OK ? LI_OK : lii_no_memory(err, "a queue's listener");
 }
 
@@ -143,18 +144,20 @@ static void give_items(local_fetch *f, li_item *items, size_t n, const li_local_
 }
 
 /* Messages that are visible again at once would be received in a loop, so they are hidden for a second at least. A FIFO queue
- * keeps any timeout above 0, as in 0.2. */
-static uint64_t hide_ms(const local_source *s)
+ * keeps any timeout above 0, as in 0.2. A batch that may be held beyond the timeout gets a longer one (ESM-82). */
+static uint64_t hide_ms(const local_source *s, uint64_t hold_ms)
 {
-    uint64_t ms = s->hide_ms ? s->hide_ms : li_local_queue_get_visibility_timeout_ms(s->queue);
+    uint64_t ms = li_local_queue_get_visibility_timeout_ms(s->queue);
 
+    if (hold_ms > ms)
+        return hold_ms + LONGER_MS;
     return ms > (s->is_fifo ? 0 : SHORTEST_HIDE_MS) ? ms : SHORTEST_HIDE_MS;
 }
 
 static li_status local_fetch_items(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
 {
     local_source *s = self;
-    uint64_t hide = hide_ms(s), now_ms = s->host->now_ms(s->host->host);
+    uint64_t hide = hide_ms(s, fetch->hold_ms), now_ms = s->host->now_ms(s->host->host);
     li_local_message *messages = lii_calloc(s->allocator, fetch->max, sizeof *messages);
     local_fetch *f = lii_zalloc(s->allocator, sizeof *f + fetch->max * sizeof f->records[0]);
     size_t i, n = 0, len = 0;
@@ -204,23 +207,6 @@ static void local_release(void *self, li_fetch *fetch)
     fetch->internal = NULL;
 }
 
-/* Traces stand in it: those of a batch are asked for later. */
-void lii_source_local_written(li_fetch *fetch)
-{
-    local_fetch *f = fetch->internal;
-    size_t i = 0;
-
-    while (i < fetch->n && fetch->items[i].trace.len == 0)
-        i++;
-    if (i == fetch->n)
-        lii_buf_fini(&f->text);
-}
-
-size_t lii_source_local_waiting(const li_source *source)
-{
-    return (size_t)lii_local_queue_receivable(((const local_source *)source->self)->queue);
-}
-
 /* ---- settling */
 
 static li_status settle(const local_source *s, const li_item *const *items, size_t n, int is_deletion, uint64_t delay_ms, size_t *n_done)
@@ -252,17 +238,14 @@ static li_status local_settle(void *self, const li_source_lane *lane, const li_i
     return settle(self, items, n, how != LI_SETTLE_RETRY, delay_ms, &n_done);
 }
 
-static li_status local_extend(void *self, const li_item *const *items, size_t n, uint64_t for_ms)
-{
-    return local_settle(self, NULL, items, n, LI_SETTLE_RETRY, for_ms);
-}
-
-size_t lii_source_local_delete(const li_source *source, const li_item *const *items, size_t n)
+/* Unlike settle, this tells how many of the messages were still there. */
+static li_status local_change(void *self, const li_source_change *c)
 {
     size_t n_done = 0;
+    li_status status = settle(self, c->items, c->n, c->kind == LI_SETTLE_DONE || c->kind == LI_SETTLE_DROP, c->delay_ms, &n_done);
 
-    settle(source->self, items, n, 1, 0, &n_done);
-    return n_done;
+    c->done(c->user, status, n_done);
+    return LI_OK;
 }
 
 typedef struct listed {
@@ -322,7 +305,7 @@ static void local_free(void *self)
 #define LOCAL_OPS \
     .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = local_open, .lanes = local_lanes, .start = local_start, \
     .fetch = local_fetch_items, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = local_settle, \
-    .extend = local_extend, .release = local_release, .next_ready_ms = local_next_ready_ms, .close = local_close, .free = local_free, \
+    .change = local_change, .release = local_release, .next_ready_ms = local_next_ready_ms, .close = local_close, .free = local_free, \
     .data = &lii_sqs_data, .view = lii_sqs_view
 
 static const li_source_traits fifo_traits = { .size = sizeof fifo_traits, .window_from = LI_WINDOW_FROM_RECORD };
@@ -343,16 +326,4 @@ li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *qu
     source->ops = s->is_fifo ? &fifo_ops : &standard_ops;
     source->self = s;
     return LI_OK;
-}
-
-void lii_source_local_hold(li_source *source, uint64_t hold_ms)
-{
-    local_source *s = source->self;
-
-    s->hide_ms = hold_ms > li_local_queue_get_visibility_timeout_ms(s->queue) ? hold_ms + LONGER_MS : 0;
-}
-
-uint64_t lii_source_local_hidden_ms(const li_source *source)
-{
-    return li_local_queue_get_visibility_timeout_ms(((const local_source *)source->self)->queue);
 }

@@ -12,17 +12,8 @@
 li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *queue, const char *sender_id,
                                li_source *source);
 
-/* How long what is fetched from now on may be held: if that is longer than the queue hides messages, they are hidden for longer than
- * both (ESM-82). */
-void lii_source_local_hold(li_source *source, uint64_t hold_ms);
-/* Records of a fetch are in an event: their text goes. */
-void lii_source_local_written(li_fetch *fetch);
-size_t lii_source_local_waiting(const li_source *source);        /* messages that could be fetched now */
-/* How many were there. */
-size_t lii_source_local_delete(const li_source *source, const li_item *const *items, size_t n);
 /* lii_local_queue_uncount in two steps, because it waits for the store: list the items under any lock, and pass the list on without one. */
 void lii_source_local_list(const li_source *source, const li_item *const *items, size_t n, lii_buf *list);
 void lii_source_local_uncount(lii_buf *list);                    /* frees the list */
-uint64_t lii_source_local_hidden_ms(const li_source *source);    /* by the queue's own time-out */
 
 #endif

@@ -63,20 +63,6 @@ static registry *registry_of(li_engine *engine)
     return engine ? lii_engine_registry(engine, LII_REGISTRY_LOCAL_STREAMS, registry_create, registry_free) : NULL;
 }
 
-void lii_wake_waiting_mappings(li_engine *engine)
-{
-    lii_mappings *mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
-    li_mapping *m;
-
-    if (!mappings)
-        return;
-    pthread_mutex_lock(&mappings->lock);
-    for (m = mappings->first; m; m = m->next)
-        if (!m->locked.is_open)
-            lii_mapping_wake_locked(m);
-    pthread_mutex_unlock(&mappings->lock);
-}
-
 static li_status check_count(li_engine *engine, int64_t count, li_error *err)
 {
     static const char limit[] = "limits.local_streams";

@@ -6,7 +6,7 @@
 #ifndef LII_MAPPING_LOCAL_STREAM_H
 #define LII_MAPPING_LOCAL_STREAM_H
 
-#include "mapping/poller.h"
+#include "mapping/mapping.h"
 
 enum { LII_SHARDS_MAX = 1000, LII_STREAM_DATA_MAX = 10485760 };
 
@@ -122,8 +122,8 @@ li_status lii_topic_store_commit(const lii_stream_reader *reader, const lii_shar
 /* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records after a restart. */
 li_status lii_topic_store_start(const lii_stream_reader *reader, const lii_shard *partition, uint64_t first);
 
-/* ---- registry.c */
-void lii_wake_waiting_mappings(li_engine *engine);       /* stored mappings may be waiting for a source that exists now */
+/* Asks the finders of li_source_finder_add. LI_E_NOT_FOUND: none of them has the source. */
+li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err);
 uint32_t lii_stream_last_shards(li_engine *engine, li_slice name);  /* the shard count at its last creation, or 1 */
 /* The registry takes ownership of the stream, and frees it after an error. */
 li_status lii_stream_register(li_local_stream *stream, li_local_stream **there, li_error *err);

@@ -3,7 +3,7 @@
  *
  * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence number. Rows are
  * written under the stream's lock, before the change becomes visible. The rows of trimmed records are removed with the next write.
- * The offsets that mappings commit are rows of the table "checkpoint", which mapping/store.c removes with their mapping. */
+ * The offsets that mappings commit are rows of the table "checkpoint", which mapping/checkpoint.c removes with their mapping. */
 #include <stdio.h>
 
 #include "base/log.h"
@@ -187,7 +187,7 @@ li_status lii_stream_store_open(li_local_stream *s, li_error *err)
 
 /* ---- committed offsets */
 
-enum { CHECKPOINT_KEY_SIZE = LI_ID_TEXT_SIZE + LII_LANE_MOST };
+enum { CHECKPOINT_KEY_SIZE = LI_ID_TEXT_SIZE + LII_PARTITION_ID_MOST };
 
 static const char *checkpoint_key(const lii_stream_reader *r, const lii_shard *partition, char key[CHECKPOINT_KEY_SIZE])
 {
@@ -212,7 +212,7 @@ li_status lii_topic_store_commit(const lii_stream_reader *r, const lii_shard *pa
         return LI_OK;
     change.key = lii_slice(checkpoint_key(r, partition, key), LI_Z);
     change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"offset\":%llu}", (unsigned long long)offset));
-    return lii_store_write(r->stream->engine, &change, 1, NULL);
+    return lii_checkpoint_write(r->stream->engine, NULL, &change, 1, NULL);
 }
 
 li_status lii_topic_store_start(const lii_stream_reader *r, const lii_shard *partition, uint64_t first)

@@ -581,7 +581,7 @@ START_TEST(test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by
 
     always(cases[_i].action, cases[_i].status, cases[_i].body);
     fail_a_batch(cases[_i].arn);
-    UNTIL(count_logged("gave up") > 0);
+    UNTIL(count_logged("could not send their failure record") > 0);
     ck_assert_msg(shows(cases[_i].text), "%s", f.result);
     ck_assert_int_eq(count_logged(cases[_i].text), 1);
 }

@@ -45,11 +45,19 @@ static void waits_until(uint64_t at_ms, uint64_t now_ms)
     ck_assert_uint_eq(action.at_ms, at_ms);
 }
 
+static void give_slots(lii_plan_partition *to, lii_plan_slot all[LII_SLOTS_MOST])
+{
+    size_t i;
+
+    for (i = 0; i < LII_SLOTS_MOST; i++)
+        to->slots[i] = &all[i];
+}
+
 static void begin(const lii_plan_options *options)
 {
     memset(&partition, 0, sizeof partition);
     memset(slots, 0, sizeof slots);
-    partition.slots = slots;
+    give_slots(&partition, slots);
     memset(records, 0, sizeof records);
     n_records = 0;
     lii_plan_begin(&plan, options);
@@ -96,7 +104,7 @@ START_TEST(test_esm_54_without_a_window_a_batch_begins_with_the_first_record)
     wants(LII_ACTION_INVOKE, 3, 5);
     ck_assert_uint_eq(action.attempts, 1);
     waits_until(UINT64_MAX, 5);
-    lii_plan_answered(&plan, &partition, 0, 3, 0, 6);
+    lii_plan_answered(&plan, &slots[0], 3, 0, 6);
     ck_assert_uint_eq(saved(6), 3);
     waits_until(UINT64_MAX, 6);
 }
@@ -113,13 +121,13 @@ START_TEST(test_esm_53_the_next_window_begins_with_the_last_answer)
     lii_plan_ready(&plan);
     come(1, 4000);
     wants(LII_ACTION_INVOKE, 4, 5000);
-    lii_plan_answered(&plan, &partition, 0, 4, 0, 7000);
+    lii_plan_answered(&plan, &slots[0], 4, 0, 7000);
     saved(7000);
     lii_plan_ready(&plan);
     come(1, 8000);
     waits_until(12000, 8000);
     wants(LII_ACTION_INVOKE, 1, 12000);
-    lii_plan_answered(&plan, &partition, 0, 1, 0, 12000);
+    lii_plan_answered(&plan, &slots[0], 1, 0, 12000);
     saved(12000);
     lii_plan_ready(&plan);
     come(1, 30000);
@@ -135,7 +143,7 @@ START_TEST(test_esm_50_a_batch_closes_by_count_and_by_size)
     begin(&o);
     come(6, 0);
     wants(LII_ACTION_INVOKE, 4, 0);
-    lii_plan_answered(&plan, &partition, 0, 4, 0, 0);
+    lii_plan_answered(&plan, &slots[0], 4, 0, 0);
     saved(0);
     wants(LII_ACTION_INVOKE, 2, 0);
 }
@@ -153,7 +161,7 @@ START_TEST(test_esm_174_gs_11_three_attempts_then_the_batch_is_given_up)
     for (i = 1; i <= 3; i++) {
         wants(LII_ACTION_INVOKE, 3, now_ms);
         ck_assert_uint_eq(action.attempts, i);
-        lii_plan_answered(&plan, &partition, 0, 0, 1, now_ms);
+        lii_plan_answered(&plan, &slots[0], 0, 1, now_ms);
         if (i < 3) {
             waits_until(now_ms + (1000u << (i - 1)), now_ms);       /* ESM-174 */
             now_ms = action.at_ms;
@@ -163,7 +171,7 @@ START_TEST(test_esm_174_gs_11_three_attempts_then_the_batch_is_given_up)
     ck_assert_uint_eq(action.attempts, 3);
     ck_assert_int_eq(action.reason, LII_DISCARD_RETRIES);
     waits_until(UINT64_MAX, now_ms);                                /* nothing is passed before the report has its place */
-    lii_plan_discarded(&plan, &partition, 0, now_ms);
+    lii_plan_discarded(&plan, &slots[0]);
     ck_assert_uint_eq(saved(now_ms), 3);
     lii_plan_ready(&plan);
     come(1, now_ms);
@@ -179,7 +187,7 @@ START_TEST(test_gs_12_halves_find_the_one_bad_record)
     size_t i, first = 0, reported = 0;
 
     o.max_attempts = 3;
-    o.is_halving = 1;
+    o.is_bisecting = 1;
     begin(&o);
     come(4, 0);
     for (i = 0; i < sizeof wanted / sizeof *wanted; i++) {
@@ -191,7 +199,7 @@ START_TEST(test_gs_12_halves_find_the_one_bad_record)
             ck_assert_uint_eq(first, 1);
             reported++;
             first++;
-            lii_plan_discarded(&plan, &partition, 0, now_ms);
+            lii_plan_discarded(&plan, &slots[0]);
             saved(now_ms);
             lii_plan_next(&plan, now_ms, &action);
         }
@@ -202,10 +210,10 @@ START_TEST(test_gs_12_halves_find_the_one_bad_record)
         ck_assert_int_eq(action.kind, LII_ACTION_INVOKE);
         ck_assert_msg(action.n == wanted[i], "batch %zu has %zu records", i, action.n);
         if (first <= 1 && 1 < first + action.n) {
-            lii_plan_answered(&plan, &partition, 0, 0, 1, now_ms);
+            lii_plan_answered(&plan, &slots[0], 0, 1, now_ms);
         } else {
             first += action.n;
-            lii_plan_answered(&plan, &partition, 0, action.n, 0, now_ms);
+            lii_plan_answered(&plan, &slots[0], action.n, 0, now_ms);
         }
     }
     ck_assert_uint_eq(reported, 1);
@@ -221,15 +229,15 @@ START_TEST(test_esm_182_esm_186_what_is_left_after_a_partial_answer_has_a_budget
     begin(&o);
     come(5, 0);
     wants(LII_ACTION_INVOKE, 5, 0);
-    lii_plan_answered(&plan, &partition, 0, 2, 0, 0);
+    lii_plan_answered(&plan, &slots[0], 2, 0, 0);
     ck_assert_uint_eq(saved(0), 2);
     wants(LII_ACTION_INVOKE, 3, 0);
     ck_assert_uint_eq(action.attempts, 1);
-    lii_plan_answered(&plan, &partition, 0, 0, 0, 0);
+    lii_plan_answered(&plan, &slots[0], 0, 0, 0);
     waits_until(1000, 0);
     wants(LII_ACTION_INVOKE, 3, 1000);
     ck_assert_uint_eq(action.attempts, 2);
-    lii_plan_answered(&plan, &partition, 0, 0, 0, 1000);
+    lii_plan_answered(&plan, &slots[0], 0, 0, 1000);
     wants(LII_ACTION_DISCARD, 3, 1000);                               /* ESM-186 */
 }
 END_TEST
@@ -242,7 +250,7 @@ START_TEST(test_esm_362_a_tumbling_window_ends_when_all_that_arrived_in_it_was_s
     begin(&o);
     come(2, 1000);
     wants(LII_ACTION_INVOKE, 2, 1000);
-    lii_plan_answered(&plan, &partition, 0, 2, 0, 1000);
+    lii_plan_answered(&plan, &slots[0], 2, 0, 1000);
     ck_assert_uint_eq(saved(1000), 2);
     partition.seen_ms = 59999;
     come(0, 61000);
@@ -261,10 +269,10 @@ START_TEST(test_esm_171_throttles_spend_no_attempts)
     begin(&o);
     come(1, 0);
     wants(LII_ACTION_INVOKE, 1, 0);
-    lii_plan_refused(&plan, &partition, 0, 0);
+    lii_plan_refused(&plan, &slots[0], 0);
     wants(LII_ACTION_INVOKE, 1, 1000);
     ck_assert_uint_eq(action.attempts, 1);
-    lii_plan_refused(&plan, &partition, 0, 1000);
+    lii_plan_refused(&plan, &slots[0], 1000);
     waits_until(3000, 1000);
     wants(LII_ACTION_INVOKE, 1, 3000);
 }
@@ -278,12 +286,12 @@ START_TEST(test_esm_205_a_report_that_cannot_be_written_is_tried_again_after_a_w
     begin(&o);
     come(1, 0);
     wants(LII_ACTION_INVOKE, 1, 0);
-    lii_plan_answered(&plan, &partition, 0, 0, 1, 0);
+    lii_plan_answered(&plan, &slots[0], 0, 1, 0);
     wants(LII_ACTION_DISCARD, 1, 0);
-    lii_plan_refused(&plan, &partition, 0, 0);
+    lii_plan_refused(&plan, &slots[0], 0);
     waits_until(1000, 0);
     wants(LII_ACTION_DISCARD, 1, 1000);
-    lii_plan_discarded(&plan, &partition, 0, 1000);
+    lii_plan_discarded(&plan, &slots[0]);
     ck_assert_uint_eq(saved(1000), 1);
 }
 END_TEST
@@ -299,7 +307,7 @@ START_TEST(test_gs_13_only_records_that_are_too_old_are_given_up)
     records[1].until_ms = 110001;
     wants(LII_ACTION_DISCARD, 1, 70000);
     ck_assert_int_eq(action.reason, LII_DISCARD_AGE);
-    lii_plan_discarded(&plan, &partition, 0, 70000);
+    lii_plan_discarded(&plan, &slots[0]);
     saved(70000);
     wants(LII_ACTION_INVOKE, 1, 70000);
 }
@@ -327,18 +335,18 @@ START_TEST(test_esm_104_gs_14_one_key_that_fails_holds_up_its_way_and_the_checkp
     begin(&o);
     come(6, 0);                                                     /* 0, 2, 4 in one way, 1, 3, 5 in the other */
     wants(LII_ACTION_INVOKE, 3, 0);
-    ck_assert_uint_eq(action.slot, 0);
+    ck_assert_ptr_eq(action.slot, &slots[0]);
     wants(LII_ACTION_INVOKE, 3, 0);
-    ck_assert_uint_eq(action.slot, 1);
-    lii_plan_answered(&plan, &partition, 0, 0, 1, 0);
-    lii_plan_answered(&plan, &partition, 1, 3, 0, 0);
+    ck_assert_ptr_eq(action.slot, &slots[1]);
+    lii_plan_answered(&plan, &slots[0], 0, 1, 0);
+    lii_plan_answered(&plan, &slots[1], 3, 0, 0);
     waits_until(1000, 0);                                           /* record 0 is not passed, so none is */
     lii_plan_ready(&plan);
     come(2, 500);
     wants(LII_ACTION_INVOKE, 1, 500);                                /* the other way goes on */
-    ck_assert_uint_eq(action.slot, 1);
+    ck_assert_ptr_eq(action.slot, &slots[1]);
     wants(LII_ACTION_INVOKE, 3, 1000);
-    lii_plan_answered(&plan, &partition, 0, 3, 0, 1000);
+    lii_plan_answered(&plan, &slots[0], 3, 0, 1000);
     ck_assert_uint_eq(saved(1000), 6);
 }
 END_TEST
@@ -353,7 +361,7 @@ START_TEST(test_gs_15_children_wait_for_all_their_parents)
     begin(&o);
     memset(&child, 0, sizeof child);
     memset(&its, 0, sizeof its);
-    child.slots = &its;
+    child.slots[0] = &its;
     memset(&end, 0, sizeof end);
     child.parents[0] = &partition;
     lii_plan_add(&plan, &child, 0);
@@ -368,7 +376,7 @@ START_TEST(test_gs_15_children_wait_for_all_their_parents)
     end.is_end = end.is_finished = 1;
     lii_plan_fetched(&plan, &partition, &end, 1, 0);
     waits_until(UINT64_MAX, 0);                                     /* a batch of the parent still runs */
-    lii_plan_answered(&plan, &partition, 0, 2, 0, 0);
+    lii_plan_answered(&plan, &slots[0], 2, 0, 0);
     ck_assert_uint_eq(saved(0), 3);
     ck_assert_int_eq(lii_plan_next(&plan, 0, &action), LII_ACTION_FETCH);
     ck_assert_ptr_eq(action.partition, &child);
@@ -388,7 +396,7 @@ START_TEST(test_gs_20_a_lane_that_is_taken_away_saves_what_is_finished_and_is_st
     wants(LII_ACTION_INVOKE, 1, 0);
     lii_plan_revoked(&plan, &partition, 5000);
     waits_until(5000, 0);
-    lii_plan_answered(&plan, &partition, 0, 1, 0, 4000);
+    lii_plan_answered(&plan, &slots[0], 1, 0, 4000);
     ck_assert_uint_eq(saved(4000), 1);
     wants(LII_ACTION_STOP, 0, 4000);
     ck_assert(lii_plan_is_over(&partition));
@@ -399,10 +407,12 @@ START_TEST(test_gs_20_a_lane_that_is_taken_away_saves_what_is_finished_and_is_st
     lii_plan_revoked(&plan, &partition, 5000);
     wants(LII_ACTION_STOP, 0, 5000);
     ck_assert(!lii_plan_is_over(&partition));
-    lii_plan_answered(&plan, &partition, 0, 1, 0, 6000);
+    lii_plan_answered(&plan, &slots[0], 1, 0, 6000);
     waits_until(UINT64_MAX, 6000);                                  /* too late: nothing is saved */
     ck_assert(lii_plan_is_over(&partition));
-    ck_assert_ptr_eq(lii_plan_remove(&plan, &partition), &records[0]);
+    partition.is_removed = 1;
+    ck_assert_ptr_eq(lii_plan_remove(&plan), &partition);
+    ck_assert_ptr_eq(partition.first, &records[0]);
 }
 END_TEST
 
@@ -416,7 +426,7 @@ START_TEST(test_esm_364_while_the_store_fails_no_batch_begins)
     wants(LII_ACTION_INVOKE, 1, 0);
     lii_plan_ready(&plan);
     come(1, 0);
-    lii_plan_answered(&plan, &partition, 0, 1, 0, 0);
+    lii_plan_answered(&plan, &slots[0], 1, 0, 0);
     wants(LII_ACTION_SAVE, 1, 0);
     lii_plan_unsaved(&plan, 0);
     do                                                              /* records may come meanwhile */
@@ -544,7 +554,7 @@ static void list_partitions(void)
             continue;
         memset(&s->partition, 0, sizeof s->partition);
         memset(s->slots, 0, sizeof s->slots);
-        s->partition.slots = s->slots;
+        give_slots(&s->partition, s->slots);
         for (p = 0; p < 2; p++)
             s->partition.parents[p] = s->parents[p] >= 0 ? &k.shards[s->parents[p]].partition : NULL;
         s->partition.is_finished = s->is_end_saved;
@@ -605,11 +615,11 @@ static void check_order(const shard *s, known *one)
 
 static void invoke(shard *s, const lii_action *o)
 {
-    lii_plan_record *r = s->partition.slots[o->slot].first;
+    lii_plan_record *r = o->slot->first;
     size_t i, bytes = k.options.envelope;
     static int32_t batches;
 
-    check(s->batch[o->slot] == 0, "way %u of shard %d runs two batches", o->slot, (int)(s - k.shards));
+    check(s->batch[o->slot - s->slots] == 0, "way %u of shard %d runs two batches", (unsigned)(o->slot - s->slots), (int)(s - k.shards));
     check(o->n > 0 && o->n <= k.options.batch_size, "a batch of %zu", o->n);
     check(!s->partition.is_passing, "a batch begins before the last one is saved");
     batches++;
@@ -620,14 +630,14 @@ static void invoke(shard *s, const lii_action *o)
         check_order(s, known_of(r));
     }
     check(bytes <= k.options.max_bytes || o->n == 1, "an event of %zu bytes", bytes);
-    s->batch[o->slot] = (int32_t)o->n;
+    s->batch[o->slot - s->slots] = (int32_t)o->n;
     k.n_running++;
     check(k.options.most_running == 0 || k.n_running <= (int32_t)k.options.most_running, "%d batches run", k.n_running);
 }
 
 static void end_batch(shard *s, uint32_t slot)
 {
-    lii_plan_record *r = s->partition.slots[slot].first;
+    lii_plan_record *r = s->slots[slot].first;
     int32_t n = s->batch[slot], done = n, i;
     int is_report = s->is_report[slot], is_error = 0;
 
@@ -643,11 +653,11 @@ static void end_batch(shard *s, uint32_t slot)
     s->batch[slot] = s->is_report[slot] = 0;
     k.n_running -= !is_report;
     if (is_report)
-        lii_plan_discarded(&k.plan, &s->partition, slot, k.now_ms);
+        lii_plan_discarded(&k.plan, &s->slots[slot]);
     else if (k.has_faults && done == 0 && chance(3) == 0)
-        lii_plan_refused(&k.plan, &s->partition, slot, k.now_ms);
+        lii_plan_refused(&k.plan, &s->slots[slot], k.now_ms);
     else
-        lii_plan_answered(&k.plan, &s->partition, slot, (size_t)done, is_error, k.now_ms);
+        lii_plan_answered(&k.plan, &s->slots[slot], (size_t)done, is_error, k.now_ms);
 }
 
 static void some_batch_ends(void)
@@ -684,7 +694,8 @@ static void save(void)
 
 static void leave(shard *s)
 {
-    lii_plan_remove(&k.plan, &s->partition);
+    s->partition.is_removed = 1;
+    lii_plan_remove(&k.plan);
     s->is_in = 0;
 }
 
@@ -711,8 +722,8 @@ static void obey(const lii_action *o)
         break;
     case LII_ACTION_DISCARD:
         check(k.has_faults || o->reason == LII_DISCARD_AGE || o->attempts > 0, "given up without a reason");
-        s->batch[o->slot] = (int32_t)o->n;
-        s->is_report[o->slot] = 1;
+        s->batch[o->slot - s->slots] = (int32_t)o->n;
+        s->is_report[o->slot - s->slots] = 1;
         break;
     default:
         break;
@@ -791,7 +802,7 @@ static void walk_once(uint32_t seed)
     k.options.max_attempts = chance(4);
     k.max_age_ms = chance(2) ? 0 : 60000;
     k.options.most_running = chance(4);
-    k.options.is_halving = (int32_t)chance(2);
+    k.options.is_bisecting = (int32_t)chance(2);
     k.options.is_window_of_record = (int32_t)chance(2);
     k.has_faults = 1;
     k.is_revoking = (int32_t)chance(2);

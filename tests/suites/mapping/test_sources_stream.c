@@ -626,26 +626,26 @@ START_TEST(test_esm_7_esm_33_esm_200_what_a_stream_does_not_take_is_refused)
     spec.position = 0;
     refused(&spec, LI_E_VALIDATION, "Value null at 'startingPosition'");
     spec.position = LI_POSITION_TIME;
-    refused(&spec, LI_E_VALIDATION, "position_ms is a time that has passed");
+    refused(&spec, LI_E_VALIDATION, "position_ms must be a time in the past");
     spec = usual();
     spec.parallel = 11;
-    refused(&spec, LI_E_VALIDATION, "parallel is 1 to 10");
+    refused(&spec, LI_E_VALIDATION, "parallel must be between 1 and 10");
     spec = usual();
     spec.max_age_ms = 59999;
-    refused(&spec, LI_E_VALIDATION, "max_age_ms is 60000 to 604800000");
+    refused(&spec, LI_E_VALIDATION, "max_age_ms must be between 60000 and 604800000");
     spec = usual();
     spec.max_concurrency = 5;
-    refused(&spec, LI_E_VALIDATION, "max_concurrency is for queues");
+    refused(&spec, LI_E_VALIDATION, "max_concurrency is only supported for SQS queues");
     spec = usual();
     spec.on_failure = li_z(ARN "see");
-    refused(&spec, LI_E_INVALID, "on_failure is a standard queue");
+    refused(&spec, LI_E_INVALID, "on_failure must be a standard queue");
     spec = usual();
     spec.source_arn = li_z("arn:aws:kinesis:eu-west-1:000000000000:stream/orders");
     refused(&spec, LI_E_INVALID, "Unrecognized event source.");                      /* ESM-4 */
     add_queue(w.engine, "q");
     spec = usual();
     spec.source_arn = li_z(QUEUE "q");
-    refused(&spec, LI_E_INVALID, "are for streams");
+    refused(&spec, LI_E_INVALID, "are only supported for streams");
 }
 END_TEST
 

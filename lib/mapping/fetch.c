@@ -1,0 +1,243 @@
+/* fetch.c - fetches records from a partition, filters them and hands them to the plan. The turn in poller.c calls it for each FETCH action.
+ * The records of a fetch share one block of memory, which is released to the source when the last of them is finished. */
+#include "mapping/poller.h"
+
+#include "base/crc.h"
+
+enum { POLL_MS = 1000, DELETED_AT_ONCE = 64 };
+
+/* ---- memory */
+
+static lii_fetched *fetched_new(const lii_poller *p, size_t capacity)
+{
+    lii_fetched *f = lii_alloc(p->allocator, sizeof *f + capacity * sizeof f->items[0] + (capacity + 1) * sizeof f->records[0]);
+
+    if (f) {
+        f->capacity = capacity;
+        f->records = (lii_polled_record *)(void *)(f->items + capacity);
+    }
+    return f;
+}
+
+/* The poller keeps the largest block for the next fetch. */
+static void recycle(lii_poller *p, lii_fetched *f)
+{
+    lii_fetched *other = p->spare;
+
+    p->spare = other && other->capacity >= f->capacity ? other : f;
+    lii_free(p->allocator, p->spare == f ? other : f);
+}
+
+static void release(lii_poller *p, lii_fetched *f)
+{
+    size_t i;
+
+    for (i = 0; p->registry.len > 0 && i < f->fetch.n; i++)
+        lii_schema_end(p, &f->records[i]);
+    p->mapping->ops.release(p->mapping->source.self, &f->fetch);
+    recycle(p, f);
+}
+
+void lii_records_release(lii_poller *p, lii_plan_record *records)
+{
+    while (records) {
+        lii_fetched *f = lii_record_of(records)->fetched;
+
+        records = records->next;
+        if (--f->refs == 0)
+            release(p, f);
+    }
+}
+
+/* Records may be held for long, so a few of them move out of a large block. A source without traits may rely on their addresses. */
+static lii_fetched *shrink(lii_poller *p, lii_fetched *f)
+{
+    size_t n = f->fetch.n;
+    lii_fetched *small = n <= f->capacity / 2 && (p->mapping->ops.traits || p->mapping->is_local) ? fetched_new(p, n) : NULL;
+
+    if (!small)
+        return f;
+    small->fetch = f->fetch;
+    small->fetch.items = memcpy(small->items, f->items, n * sizeof f->items[0]);
+    recycle(p, f);
+    return small;
+}
+
+/* ---- records */
+
+/* Similar keys have similar low bits in their CRC, so the bits are mixed before they choose a slot. */
+static uint32_t key_of(li_slice group)
+{
+    return group.len > 0 ? (lii_crc32(group.ptr, group.len) * 2654435761u) >> 16 : 0;
+}
+
+static li_status filter(lii_poller *p, const li_item *item, int32_t *is_wanted)
+{
+    const li_mapping *m = p->mapping;
+    li_slice data[2] = { { NULL, 0 }, { NULL, 0 } };
+    li_writer metadata = { lii_write_to_buf, &p->view };
+    li_status status;
+
+    lii_buf_clear(&p->view);
+    status = m->ops.view(m->source.self, item, &metadata, data);
+    return status == LI_OK ? m->filtering.passes(m->filter, p->view.data, p->view.len, data, is_wanted) : status;
+}
+
+static li_status read_record(const lii_partition *partition, lii_polled_record *r, li_item *item, int32_t *is_wanted)
+{
+    lii_poller *p = partition->poller;
+    const li_mapping *m = p->mapping;
+    li_status status;
+
+    if (item->sequence.len == LI_Z || item->group.len == LI_Z || item->identifier.len == LI_Z || item->trace.len == LI_Z) {
+        item->sequence = lii_measured(item->sequence);
+        item->group = lii_measured(item->group);
+        item->identifier = lii_measured(item->identifier);
+        item->trace = lii_measured(item->trace);
+    }
+    r->item = item;
+    r->plan.size = m->ops.encoded_size(m->source.self, item);
+    if (p->options.is_queue && ((m->ops.caps & LI_SOURCE_LEASED) || !m->ops.traits))
+        r->plan.until_ms = item->lease_until_ms;
+    else
+        r->plan.until_ms = m->options.max_age_ms ? item->arrival_ms + m->options.max_age_ms + 1 : UINT64_MAX;
+    if (p->options.tumbling_ms)
+        r->plan.tumbling_ms = item->arrival_ms - item->arrival_ms % p->options.tumbling_ms;
+    if (p->options.n_slots > 1)
+        r->plan.key = key_of(item->group);
+    *is_wanted = 1;
+    status = p->registry.len > 0 ? lii_schema_read(p, r, is_wanted) : m->filter ? filter(p, item, is_wanted) : LI_OK;
+    r->plan.is_finished = (p->done && lii_done_has(p, partition->lane.id, item->sequence)) || !*is_wanted;
+    return status;
+}
+
+/* A message that is filtered out is deleted at once (ESM-227). */
+static void delete_filtered(const lii_partition *queue, const lii_fetched *f, size_t n)
+{
+    const li_item *items[DELETED_AT_ONCE];
+    size_t i, k = 0;
+
+    for (i = 0; i < n; i++) {
+        if (f->records[i].plan.is_finished)
+            items[k++] = &f->items[i];
+        if (k == DELETED_AT_ONCE || (k > 0 && i + 1 == n)) {
+            lii_settle(queue, items, k, LI_SETTLE_DONE, 0);
+            k = 0;
+        }
+    }
+}
+
+static void count(const lii_poller *p, size_t n, size_t n_filtered)
+{
+    li_mapping *m = p->mapping;
+
+    pthread_mutex_lock(&m->registry->lock);
+    m->info.polled += n;
+    m->info.filtered += n_filtered;
+    if (!m->locked.why && !m->locked.is_ended)
+        m->locked.trouble = LI_OK;
+    pthread_mutex_unlock(&m->registry->lock);
+    lii_poller_count(p, "PolledEventCount", n);
+    lii_poller_count(p, "FilteredOutEventCount", n_filtered);
+}
+
+/* Makes a list of f->refs records. After an error it has those before the record that could not be read, and a queue gets the others back.
+ * A last record without an item marks the end of the partition, or a position that no item tells. */
+static li_status read_records(const lii_partition *partition, lii_fetched *f)
+{
+    const lii_poller *p = partition->poller;
+    size_t i, n, n_filtered = 0;
+    li_status status = LI_OK;
+    int32_t is_wanted;
+
+    memset(f->records, 0, (f->fetch.n + 1) * sizeof f->records[0]);
+    for (n = 0; n < f->fetch.n && (status = read_record(partition, &f->records[n], &f->items[n], &is_wanted)) == LI_OK; n++)
+        n_filtered += !is_wanted;
+    for (i = n; p->options.is_queue && i < f->fetch.n; i++) {
+        const li_item *item = &f->items[i];
+
+        lii_settle(partition, &item, 1, LI_SETTLE_RETRY, 0);
+    }
+    if (n_filtered > 0 && p->options.is_queue)
+        delete_filtered(partition, f, n);
+    if (n > 0)
+        count(p, n, n_filtered);
+    f->fetch.position = lii_measured(f->fetch.position);
+    if (status == LI_OK && !p->options.is_scaled && (f->fetch.is_end || f->fetch.position.len > 0)) {
+        f->records[n].plan.is_finished = 1;
+        f->records[n++].plan.is_end = f->fetch.is_end != 0;
+    }
+    for (i = 0; i < n; i++) {
+        f->records[i].fetched = f;
+        f->records[i].plan.next = i + 1 < n ? &f->records[i + 1].plan : NULL;
+    }
+    f->refs = n;
+    return status;
+}
+
+/* ---- fetching */
+
+/* When a partition that has nothing now is fetched again, unless its source posts LI_SOURCE_READY before. */
+static uint64_t next_ready_ms(const lii_partition *partition, uint64_t now_ms)
+{
+    const li_mapping *m = partition->poller->mapping;
+    uint64_t ready_ms;
+
+    if (!m->ops.next_ready_ms)
+        return m->ops.traits ? UINT64_MAX : now_ms + POLL_MS;
+    ready_ms = m->ops.next_ready_ms(m->source.self, &partition->lane);
+    return ready_ms > now_ms || m->ops.traits ? ready_ms : now_ms + 1;
+}
+
+/* A source without traits gets cleared items, as in release 0.1. */
+static li_status call_source(lii_partition *partition, size_t max, size_t wanted, lii_fetched **out)
+{
+    lii_poller *p = partition->poller;
+    const li_mapping *m = p->mapping;
+    lii_fetched *f = p->spare && p->spare->capacity >= max ? p->spare : fetched_new(p, max);
+    li_status status;
+
+    if (!f)
+        return LI_E_NOMEM;
+    if (f == p->spare)
+        p->spare = NULL;
+    if (!m->ops.traits && !m->is_local)
+        memset(f->items, 0, max * sizeof f->items[0]);
+    f->fetch = (li_fetch){ .size = sizeof f->fetch, .items = f->items, .max = max, .wanted = wanted };
+    f->fetch.hold_ms = p->options.is_queue ? p->options.window_ms + p->timeout_ms : 0;
+    status = m->ops.fetch(m->source.self, &partition->lane, 0, &f->fetch);
+    partition->is_astray = status == LI_E_NOMEM;
+    if (status == LI_OK)
+        *out = f->fetch.n > 0 || f->fetch.position.len > 0 ? shrink(p, f) : f;
+    else
+        recycle(p, f);
+    return status;
+}
+
+li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms)
+{
+    lii_poller *p = partition->poller;
+    li_status status = partition->is_astray && !p->options.is_scaled ? lii_partition_start(partition) : LI_OK;
+    uint64_t hold_ms = p->options.window_ms + p->timeout_ms;
+    lii_fetched *f = NULL;
+    int is_all;
+    size_t i;
+
+    if (status == LI_OK)
+        status = call_source(partition, max, wanted, &f);
+    if (status != LI_OK)
+        return status;
+    is_all = p->mapping->ops.traits ? f->fetch.n < max : f->fetch.n == 0;
+    partition->plan.seen_ms = f->fetch.seen_ms;
+    status = read_records(partition, f);
+    partition->is_astray = status != LI_OK;
+    for (i = 0; p->options.is_fifo && p->options.window_ms > 0 && i < f->refs; i++)
+        lii_settle_extend(partition, &f->records[i].plan, hold_ms, now_ms);
+    if (status == LI_OK || f->refs > 0)
+        lii_plan_fetched(&p->plan, &partition->plan, f->refs > 0 ? &f->records[0].plan : NULL, is_all, now_ms);
+    if (f->refs == 0)
+        release(p, f);
+    if (status == LI_OK && is_all)
+        partition->plan.ready_ms = next_ready_ms(partition, now_ms);
+    return status;
+}
