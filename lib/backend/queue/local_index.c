@@ -119,9 +119,28 @@ void lii_local_remove_locked(li_local_queue *q, message *m)
 
 void lii_local_discard_locked(li_local_queue *q, message *m, lii_local_rows *rows)
 {
-    lii_local_rows_remove(rows, q->name, m);
+    if (rows)
+        lii_local_rows_remove(rows, q->name, m);
     lii_local_remove_locked(q, m);
-    lii_free(q->host.allocator, m);
+    if (q->locked.n_pins == 0) {
+        lii_free(q->host.allocator, m);
+        return;
+    }
+    m->next = q->locked.retired;
+    q->locked.retired = m;
+}
+
+void lii_local_queue_pin(li_local_queue *q, int is_pinned)
+{
+    message *m;
+
+    pthread_mutex_lock(&q->lock);
+    q->locked.n_pins = is_pinned ? q->locked.n_pins + 1 : q->locked.n_pins - 1;
+    while (q->locked.n_pins == 0 && (m = q->locked.retired) != NULL) {
+        q->locked.retired = m->next;
+        lii_free(q->host.allocator, m);
+    }
+    pthread_mutex_unlock(&q->lock);
 }
 
 /* ---- states */

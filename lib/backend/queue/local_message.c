@@ -98,6 +98,7 @@ lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice bo
     size_t size = LII_ROW_HEAD + NUMBER + body.len + 1, i;
     lii_local_message *m;
     int is_system;
+    li_id id;
     char *at;
 
     for (i = 0; i < 3 * n; i++)
@@ -105,7 +106,8 @@ lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice bo
     m = block_new(host->allocator, n, size, &at);
     if (!m)
         return NULL;
-    host->new_id(host->owner, (li_id *)(void *)at);      /* an ID needs no alignment */
+    host->new_id(host->owner, &id);
+    memcpy(at, &id, sizeof id);
     at += sizeof(li_id);
     put_number(&at, host->now_ms(host->owner));
     put_text(&at, body);
@@ -125,7 +127,7 @@ li_slice lii_local_system_attribute(const li_local_message *m, li_slice name)
 {
     size_t i = m->n_attributes + m->n_system;
 
-    while (i-- > m->n_attributes)
+    while (m->attributes && i-- > m->n_attributes)
         if (lii_slice_equal(m->attributes[i].name, name))
             return m->attributes[i].value;
     return lii_piece(NULL, 0);

@@ -234,7 +234,7 @@ li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_mess
     return status == LI_OK ? lii_options_write(message_out, &found, sizeof found) : status;
 }
 
-static uint64_t count_in(li_local_queue *q, int state, int needs_ready)
+static uint64_t count_in(li_local_queue *q, int state)
 {
     uint64_t now_ms = lii_local_now(q), n;
 
@@ -242,24 +242,19 @@ static uint64_t count_in(li_local_queue *q, int state, int needs_ready)
         return 0;
     pthread_mutex_lock(&q->lock);
     lii_local_show_due_locked(q, now_ms);
-    n = needs_ready && q->locked.ready.count == 0 ? 0 : q->locked.n_attached[state];
+    n = q->locked.n_attached[state];
     pthread_mutex_unlock(&q->lock);
     return n;
 }
 
 uint64_t li_local_queue_visible(li_local_queue *queue)
 {
-    return count_in(queue, LII_LOCAL_VISIBLE, 0);
-}
-
-uint64_t lii_local_queue_receivable(li_local_queue *queue)
-{
-    return count_in(queue, LII_LOCAL_VISIBLE, 1);
+    return count_in(queue, LII_LOCAL_VISIBLE);
 }
 
 uint64_t li_local_queue_delayed(li_local_queue *queue)
 {
-    return count_in(queue, LII_LOCAL_DELAYED, 0);
+    return count_in(queue, LII_LOCAL_DELAYED);
 }
 
 uint64_t li_local_queue_count(li_local_queue *queue)

@@ -54,8 +54,9 @@ li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, s
  * in this process, where their handler may still finish, and are visible at once after a restart. */
 void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_t n);
 
-/* As li_local_queue_visible, but 0 if all visible messages are in blocked groups. */
-uint64_t lii_local_queue_receivable(li_local_queue *queue);
+/* While a queue is pinned, the memory of deleted messages stays valid, so that received ones can be copied without the lock. Pins nest. */
+void lii_local_queue_pin(li_local_queue *queue, int is_pinned);
+
 /* The earliest time at which a receive can return a message without another send or deletion; UINT64_MAX: never. */
 uint64_t lii_local_queue_next_ready_ms(li_local_queue *queue);
 li_status lii_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message, int32_t *is_in_flight);

@@ -25,12 +25,10 @@ void lii_local_written(li_local_queue *q, message *list, int stay)
     while ((m = list) != NULL) {
         list = m->written;
         m->written = NULL;
-        if (!stay) {
-            lii_local_remove_locked(q, m);
-            lii_free(q->host.allocator, m);
-        } else if (lii_local_set_state_locked(q, m, m->state, m->visible_ms) != LI_OK) {
-            lii_local_set_state_locked(q, m, LII_LOCAL_VISIBLE, m->visible_ms);      /* early is better than lost */
-        }
+        if (!stay)
+            lii_local_discard_locked(q, m, NULL);
+        else if (lii_local_set_state_locked(q, m, m->state, m->visible_ms) != LI_OK)
+            lii_local_set_state_locked(q, m, LII_LOCAL_VISIBLE, m->visible_ms);      /* out of memory: early is better than lost */
     }
     is_unblocked = q->locked.ready.count > n_ready;
     pthread_mutex_unlock(&q->lock);

@@ -52,6 +52,8 @@ struct li_local_queue {
         uint64_t dedup_bytes;
         lii_local_message *peeked;       /* the result of the last peek, and its index; NULL: none */
         size_t peeked_index;
+        size_t n_pins;
+        lii_local_message *retired;      /* deleted while the queue was pinned, and not yet freed */
         lii_local_listener *listeners;
         size_t n_listeners;
     } locked;
@@ -84,7 +86,7 @@ li_status lii_local_reserve_locked(li_local_queue *queue, const lii_local_messag
 /* Append a detached message, and give it this sequence number. */
 void lii_local_add_locked(li_local_queue *queue, lii_local_message *message, lii_local_group *group, uint64_t sequence);
 void lii_local_remove_locked(li_local_queue *queue, lii_local_message *message);
-/* Remove a message, collect the removal of its rows, and free it. */
+/* Remove and free a message. The removal of its rows is collected in rows, unless that is NULL. */
 void lii_local_discard_locked(li_local_queue *queue, lii_local_message *message, lii_local_rows *rows);
 void lii_local_detach_locked(li_local_queue *queue, lii_local_message *message);
 void lii_local_forget_receipt_locked(li_local_queue *queue, lii_local_message *message);

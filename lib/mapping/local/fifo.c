@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "base/options.h"
 #include "base/slice.h"
-#include "mapping/local/stream.h"
+#include "mapping/mapping.h"
 
 static li_local_queue *queue_of(const li_local_fifo *fifo)
 {

@@ -167,6 +167,7 @@ static li_status local_fetch_items(void *self, const li_source_lane *lane, uint6
     (void)wait_ms;
     fetch->n = 0;
     fetch->internal = NULL;
+    lii_local_queue_pin(s->queue, 1);
     if (!messages || !f)
         status = LI_E_NOMEM;
     else
@@ -182,6 +183,7 @@ static li_status local_fetch_items(void *self, const li_source_lane *lane, uint6
         for (i = 0; status != LI_OK && i < n; i++)
             li_local_queue_change_visibility(s->queue, &messages[i].receipt, 0);
     }
+    lii_local_queue_pin(s->queue, 0);
     if (status == LI_OK && n > 0) {
         give_items(f, fetch->items, n, messages, now_ms + hide);
         fetch->n = n;

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <time.h>
 
+#include "mapping/local/local_queue.h"
 #include "support/stored.h"
 
 static world w;
@@ -455,6 +456,47 @@ START_TEST(test_the_functions_of_0_2_see_only_their_own_kind_of_queue)
 }
 END_TEST
 
+/* ---- the event source */
+
+static uint64_t engine_now_ms(void *engine)
+{
+    return li_engine_now_ms(engine);
+}
+
+static void ignore_event(void *host, int32_t event, const li_source_lane *lane, uint64_t deadline_ms)
+{
+    (void)host, (void)event, (void)lane, (void)deadline_ms;
+}
+
+/* The source calls this between two messages, where another thread could do the same. The new messages would reuse freed memory. */
+static void purge_and_refill(const void *data, size_t len, uint8_t digest[16])
+{
+    (void)data, (void)len;
+    memset(digest, 0, 16);
+    li_local_queue_purge(queue);
+    send_words("z1 z2");
+}
+
+START_TEST(test_a_purge_does_not_free_the_messages_that_a_fetch_is_copying)
+{
+    li_source_host host = { .size = sizeof host, .now_ms = engine_now_ms, .post_event = ignore_event, .region = "us-east-1",
+                            .source_arn = QUEUE "q.fifo", .md5 = purge_and_refill, .host = w.engine };
+    li_item items[2];
+    li_fetch fetch = { .size = sizeof fetch, .items = items, .max = 2 };
+    li_source source;
+
+    send_words("a1 a2");
+    ck_assert_int_eq(lii_source_local_new(&lii_malloc_allocator, queue, "000000000000", &source), LI_OK);
+    ck_assert_int_eq(source.ops->open(source.self, &host, NULL), LI_OK);
+    ck_assert_int_eq(source.ops->fetch(source.self, NULL, 0, &fetch), LI_OK);
+    ck_assert_uint_eq(fetch.n, 2);
+    ck_assert_mem_eq(items[1].data, "a2", 2);
+    source.ops->release(source.self, &fetch);
+    source.ops->close(source.self);
+    source.ops->free(source.self);
+}
+END_TEST
+
 /* ---- size */
 
 /* This times out if a receive looks at the blocked groups, or at the messages that wait in one. */
@@ -567,6 +609,7 @@ Suite *suite_local_fifo(void)
         test_a_deletion_that_is_not_stored_leaves_the_group_blocked,
         test_invalid_queues_and_messages_are_refused,
         test_the_functions_of_0_2_see_only_their_own_kind_of_queue,
+        test_a_purge_does_not_free_the_messages_that_a_fetch_is_copying,
         test_a_receive_does_not_scan_blocked_groups,
         test_random_operations_agree_with_a_model,
     };
