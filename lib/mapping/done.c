@@ -1,14 +1,15 @@
-/* done.c - with several batches of a shard at once, one that is stopped may have finished records behind one that is not. They are remembered until
- * the shard is read again: a mapping that is changed, or disabled and enabled, does not read them twice (GS-31). A restart does. */
+/* done.c - remembers the finished records that lie after the checkpoint of a stopped shard. With a parallelization factor above 1, records can
+ * finish while an earlier one has not. A mapping that is updated, or disabled and enabled, does not deliver them again (GS-31); a restart
+ * does. partition.c calls it when a shard is removed, and fetch.c for each record. */
 #include "mapping/poller.h"
 
-enum { DONE_MOST = 1048576 };          /* bytes that a lane may need; beyond it they come again */
+enum { DONE_MOST = 1048576 };          /* bytes for each shard; further records are delivered again */
 
-/* Of one lane: their sequence numbers, in order, each behind its length. */
+/* The sequence numbers of one shard, in order. Each is preceded by a byte with its length. */
 struct lii_done {
     lii_done *next;
     char partition[LII_PARTITION_ID_MOST + 1];
-    size_t at;                         /* of the next one that is to come */
+    size_t at;                         /* of the next one that a fetch will bring */
     lii_buf sequences;
 };
 

@@ -1,20 +1,22 @@
-/* failure_delivery.c - failure records on their way to their destination, which may answer when the engine that sent them is being freed. */
+/* failure_delivery.c - sends the failure records of a discarded batch to its on-failure destination, and posts the batch when all have a
+ * result. invoke.c calls it. A destination may report its result while the engine is being freed, so the state of a delivery can outlive
+ * its batch. */
 #include "mapping/poller.h"
 
 #include <stdio.h>
 
-/* Whose answer is awaited. */
+/* A failure record whose result is awaited. */
 typedef struct awaited {
     lii_delivery_state *delivery;
-    size_t i;                          /* of the run's letters */
+    size_t i;                          /* in the batch's failure_records */
     li_record_attribute key;
 } awaited;
 
 struct lii_delivery_state {
     const li_allocator *allocator;
-    pthread_mutex_t lock;              /* for what follows */
-    lii_polled_batch *batch;                      /* NULL: it is gone, and what the records were made of is here */
-    size_t n_left;                     /* answers */
+    pthread_mutex_t lock;              /* guards the members below */
+    lii_polled_batch *batch;           /* NULL: it was detached, and text has taken over its records */
+    size_t n_left;                     /* results that are still due */
     lii_buf text;
     char target[LII_ON_FAILURE_MOST + 1];
     char function[sizeof ((li_mapping *)0)->info.function];
@@ -54,7 +56,7 @@ static void show_error(li_mapping *m, const char *error)
     pthread_mutex_unlock(&m->registry->lock);
 }
 
-/* The last one is the run's answer. */
+/* The last result posts the batch. */
 static void answered(void *user, li_status status)
 {
     const awaited *a = user;
@@ -134,13 +136,13 @@ static void send_record(const lii_polled_batch *batch, awaited *a)
         answered(a, status);
 }
 
-/* Behind the last answer the run is somebody else's. */
+/* After the last result the batch belongs to the mapping's turn again, and must not be touched here. */
 void lii_failure_records_send(lii_polled_batch *batch)
 {
     size_t i, n = 0, k = 0;
     lii_delivery_state *delivery;
 
-    lii_failure_records_detach(batch);               /* of the try before */
+    lii_failure_records_detach(batch); /* from the previous attempt */
     for (i = 0; i < batch->n_failure_records; i++)
         n += !batch->failure_records[i].is_sent;
     delivery = batch->delivery = delivery_new(batch, n);

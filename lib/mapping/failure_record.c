@@ -1,4 +1,5 @@
-/* failure_record.c - the failure records of a batch that was given up: one for all, or one a record where they go to a topic (ESM-200..208). */
+/* failure_record.c - writes the JSON that an on-failure destination gets about a discarded batch (ESM-200..208). A Kafka topic gets a
+ * failure record for each record, and other destinations get one for the batch. invoke.c calls it, and failure_delivery.c sends the result. */
 #include "mapping/poller.h"
 
 #include <stdio.h>
@@ -6,7 +7,7 @@
 #include "base/time.h"
 #include "json/write.h"
 
-/* What goes into a bucket has the event with it, and a folder of its own, which stands behind the record (ESM-203). */
+/* A failure record for a bucket includes the event, and is followed by the prefix of its object key (ESM-203). */
 static int is_bucket(const char *target)
 {
     return strncmp(target, "arn:", 4) == 0 && strncmp(target + 4 + strcspn(target + 4, ":"), ":s3:", 4) == 0;
@@ -17,7 +18,7 @@ static int is_topic(const char *target)
     return strncmp(target, "kafka://", 8) == 0;
 }
 
-/* A record's place instead of ranges (ESM-208). */
+/* Copies the batch info, with the offset of one record instead of the ranges of a batch (ESM-208). */
 static void write_offset(const lii_buf *described, const li_item *item, lii_buf *out)
 {
     lii_json_value all = lii_json_root(described->data, described->len), name, value;

@@ -1,5 +1,5 @@
-/* find.c - the source of a mapping that names none: whoever was added for it is asked first, then the engine's own streams, logs and queues
- * are looked through. With local_queues.auto what is not there appears (ESM-10). */
+/* find.c - finds the source of a mapping by its ARN. It asks the finders of li_source_finder_add first, and then looks for a local queue,
+ * stream or Kafka topic. With the setting local_queues.auto it creates a missing one (ESM-10). create.c calls it. */
 #include <stdio.h>
 
 #include <lambdainvoke/local_queue.h>
@@ -10,7 +10,7 @@
 
 enum { VISIBLE_LEAST_MS = 30000, VISIBLE_MOST_MS = 43200000, VISIBILITY_BY_TIMEOUT = 6 };
 
-/* What is behind "arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE" of this engine; NULL: it is another ARN. */
+/* Returns the rest of the source's ARN if it begins with this engine's "arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE", or else NULL. */
 static const char *own(const li_mapping *m, const char *service, const char *resource)
 {
     char start[300];
@@ -20,7 +20,7 @@ static const char *own(const li_mapping *m, const char *service, const char *res
     return strncmp(m->info.source_arn, start, len) == 0 ? m->info.source_arn + len : NULL;
 }
 
-/* What is never here, by its name for --endpoint: brokers, clusters, tables, and queues and streams of others. NULL: it is ours. */
+/* The name of the service for --endpoint. NULL: the ARN is of a local queue or stream, or of no known service. */
 static const char *service_of(const li_mapping *m, const char *arn)
 {
     if (own(m, "sqs", "") || own(m, "kinesis", "stream/"))
@@ -35,7 +35,7 @@ static li_status not_found(const li_mapping *m, li_error *err)
 
     if (service)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
-                        "Unrecognized event source. Nobody has said where %.*s is: lambdainvoked is told by --endpoint %s=URI.",
+                        "Unrecognized event source. No endpoint is configured for %.*s. Start lambdainvoked with --endpoint %s=URI.",
                         (int)strcspn(arn, "#"), arn, service);
 
     if (own(m, "sqs", ""))
@@ -46,9 +46,9 @@ static li_status not_found(const li_mapping *m, li_error *err)
                     own(m, "kinesis", "stream/") ? "Stream not found: %s" : "Unrecognized event source.", arn);
 }
 
-/* ---- what is not there */
+/* ---- creating a missing source */
 
-/* AWS advises to hide messages for six times as long as their function may run (ESM-81). */
+/* AWS recommends a visibility timeout of six times the function's timeout (ESM-81). */
 static uint64_t visibility_ms(const li_mapping *m)
 {
     uint64_t timeout_ms = 0;
@@ -58,7 +58,7 @@ static uint64_t visibility_ms(const li_mapping *m)
     return timeout_ms < VISIBLE_LEAST_MS ? VISIBLE_LEAST_MS : timeout_ms > VISIBLE_MOST_MS ? VISIBLE_MOST_MS : timeout_ms;
 }
 
-/* How much of an ARN or name is the stream's: /consumer/NAME:TIME behind it names a reader of its own (ESM-100). */
+/* The length of an ARN or name without the /consumer/NAME:TIME of an enhanced fan-out consumer (ESM-100). */
 static size_t without_consumer(const char *text)
 {
     const char *end = strstr(text, "/consumer/");
@@ -89,7 +89,7 @@ static li_status make_queue(const li_mapping *m, const char *name, li_local_queu
     return status == LI_E_CONFLICT ? LI_OK : status;
 }
 
-/* The name of the log that a topic of an own cluster is; NULL: it is none. */
+/* The name of the local topic if the ARN is of a Kafka cluster in this engine's account, or else NULL. */
 static const char *topic_of(const li_mapping *m)
 {
     const char *topic = own(m, lii_kind_topic.service, lii_kind_topic.arn), *cluster = own(m, lii_kind_topic.service, "cluster/");
@@ -97,8 +97,8 @@ static const char *topic_of(const li_mapping *m)
     return topic ? topic : cluster && strchr(cluster, '#') ? strchr(cluster, '#') + 1 : NULL;
 }
 
-/* Those of the store were there when they were made: a standard queue still is, and others appear again. */
-static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_local_queue **queue, li_error *err)
+/* A stored mapping does not create a standard queue. It waits for the application to do so, with the right options. */
+static li_status create_missing(li_mapping *m, int is_new, li_local_stream **stream, li_local_queue **queue, li_error *err)
 {
     const char *name;
     int64_t is_on = 0;
@@ -114,7 +114,7 @@ static li_status appear(li_mapping *m, int is_new, li_local_stream **stream, li_
     return name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))) ? make_queue(m, name, queue, err) : not_found(m, err);
 }
 
-/* ---- both */
+/* ---- finding */
 
 static li_status ask_finders(li_mapping *m, li_error *err)
 {
@@ -145,7 +145,7 @@ li_status lii_source_find(li_mapping *m, int is_new, li_error *err)
         li_local_queue_find(m->engine, name, LI_Z, &queue);
     else
         stream = lii_stream_by_arn(m->engine, arn);
-    if (!stream && !queue && (status = appear(m, is_new, &stream, &queue, err)) != LI_OK)
+    if (!stream && !queue && (status = create_missing(m, is_new, &stream, &queue, err)) != LI_OK)
         return status;
     status = stream ? lii_stream_source_new(stream, m->info.source_arn + strlen(arn), &m->source)
                     : lii_source_local_new(m->registry->allocator, queue, li_engine_get_account(m->engine), &m->source);

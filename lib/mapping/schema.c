@@ -1,4 +1,5 @@
-/* schema.c - keys and values of topics are decoded by whoever knows their registry, and take their places in events (ESM-246). */
+/* schema.c - decodes the keys and values of Kafka records with the engine's schema decoder, and puts the results into events (ESM-246).
+ * It is used only by mappings that have a SchemaRegistryConfig. fetch.c calls it for each record, and invoke.c for each event. */
 #include <lambdainvoke/schema.h>
 
 #include "base/base64.h"
@@ -9,12 +10,12 @@ static const char *const names[] = { "key", "value" };
 
 struct lii_decoded {
     const char *why;                   /* the condition of its failure record; NULL: it was decoded */
-    lii_buf text;                      /* the key, and behind it the value */
+    lii_buf text;                      /* the key, followed by the value */
     size_t key_len;
-    li_schema_data parts[2];           /* size 0: it stays as it was sent */
+    li_schema_data parts[2];           /* size 0: it is delivered unmodified */
 };
 
-/* ---- what the mapping wants */
+/* ---- options */
 
 void lii_schema_options(lii_poller *p)
 {
@@ -38,7 +39,7 @@ void lii_schema_options(lii_poller *p)
     }
 }
 
-/* Nothing is fetched then: a function would get what it does not expect. */
+/* Nothing is fetched without a decoder, because the function expects decoded records. */
 int lii_schema_lacks(lii_poller *p)
 {
     li_mapping *m = p->mapping;
@@ -55,7 +56,7 @@ int lii_schema_lacks(lii_poller *p)
 
 /* ---- a record */
 
-/* An error: nobody can say yet. */
+/* Returns an error only if a retry may succeed. */
 static li_status decode(const lii_poller *p, lii_decoded *d, int i, li_slice data)
 {
     const li_schema_decoder *decoder = li_schema_decoder_get(p->engine);
@@ -89,7 +90,7 @@ static size_t digits_of(size_t len)
     return (len + 2) / 3 * 4;
 }
 
-/* Places in the text, which has ended to grow; and how much longer the record is by them. */
+/* Points the parts at the text, which is complete now. Returns by how much they may lengthen the encoded record. */
 static size_t point_at_parts(lii_decoded *d, li_slice data[2])
 {
     static const char ids[] = ",\"valueSchemaMetadata\":{\"dataFormat\":\"\",\"schemaId\":\"\"}";
@@ -128,12 +129,12 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
     }
     if (status != LI_OK && r->plan.until_ms > li_engine_now_ms(p->engine))
         return status;
-    if (status != LI_OK) {             /* it is too old to be waited for, and given up as it came */
+    if (status != LI_OK) {             /* it has expired, and is discarded without being decoded */
         lii_schema_end(p, r);
         return LI_OK;
     }
     if (d->why) {
-        r->plan.until_ms = 0;          /* it is given up at once */
+        r->plan.until_ms = 0;          /* it is discarded at once */
         note(p, d->why);
         return LI_OK;
     }
@@ -175,7 +176,7 @@ static void write_ids(lii_buf *out, const lii_decoded *d)
     }
 }
 
-/* from: so far the event has been written. */
+/* *from is the end of what has been copied of the original event. */
 static void write_record(lii_buf *out, const char **from, lii_json_value record, const lii_decoded *d)
 {
     const char *end = record.ptr + record.len - 1;

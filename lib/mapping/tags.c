@@ -1,4 +1,5 @@
-/* tags.c - what is written on a mapping, beside its places in the store, with which it goes. */
+/* tags.c - li_mapping_annotate and li_mapping_get_annotations, in which the Lambda API keeps the tags of a mapping. The annotations are
+ * stored among the mapping's checkpoints, so that they are removed with it. */
 #include "mapping/mapping.h"
 
 #include <stdio.h>
@@ -11,7 +12,7 @@ static li_status key_of(li_engine *engine, const char *uuid, size_t uuid_len, ch
 
     if (li_mapping_describe(engine, uuid, uuid_len, &info) != LI_OK)
         return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_MAPPING_NOT_FOUND, uuid, uuid_len, "The resource you requested does not exist.");
-    snprintf(key, KEY_SIZE, "%s/\ttags", info.uuid);      /* no lane's name begins so */
+    snprintf(key, KEY_SIZE, "%s/\ttags", info.uuid);      /* no partition ID begins with a tab */
     return LI_OK;
 }
 
@@ -24,7 +25,7 @@ li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_l
 
     text = lii_measured(text);
     if (status == LI_OK && (text.len > TAGS_MOST || lii_json_check(text.ptr, text.len, LII_JSON_DEPTH, NULL) != 0))
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "text", LI_Z, "annotations are JSON of up to 64 KiB");
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "text", LI_Z, "annotations must be JSON of at most 64 KiB");
     if (status != LI_OK)
         return status;
     snprintf(id, sizeof id, "%.*s", (int)strcspn(key, "/"), key);

@@ -1,4 +1,5 @@
-/* window.c - what a tumbling window adds to an event, and the state that goes from one batch of it to the next (ESM-190..194). */
+/* window.c - adds the members of a tumbling window to events and failure records, and carries the window's state from one response to the
+ * next event and into the checkpoint (ESM-190..194). invoke.c, response.c and checkpoint.c call it. tumble.c decides when a window ends. */
 #include "base/time.h"
 #include "json/write.h"
 #include "mapping/poller.h"
@@ -42,7 +43,7 @@ li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event)
     lii_json_writer w;
 
     lii_json_begin(&w, event);
-    event->len--;                      /* the brace that closes it */
+    event->len--;                      /* removes the closing brace */
     w.needs_comma = 1;
     write_span(&w, partition);
     lii_json_key(&w, "state");

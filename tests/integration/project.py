@@ -357,7 +357,7 @@ def a_source_that_is_elsewhere():
         p.save("shop/more.py", "")
         p.wait("Far has new code")
         assert sum("has new code" in line for line in p.seen) == 2, p.seen
-        assert sum("Nobody has said where" in line for line in p.seen) == 1, p.seen
+        assert sum("No endpoint is configured for" in line for line in p.seen) == 1, p.seen
 
 
 def main():
