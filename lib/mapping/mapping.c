@@ -293,6 +293,7 @@ void lii_mapping_end_locked(li_mapping *m)
     if (lii_table_get(&r->by_pair, m->pair, m->pair_len) == m)
         lii_table_remove(&r->by_pair, m->pair, m->pair_len);
     m->locked.is_removed = 1;
+    m->locked.is_again = 1;            /* a turn that is running must not end it before another has given its messages back */
     m->locked.hidden_ms = UINT64_MAX;
     lii_mapping_hold_locked(m, NULL);
 }
