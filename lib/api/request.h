@@ -55,7 +55,7 @@ struct li_api {
         size_t n_versions, n_changes;
     } sweep;
     struct cJSON *layers;        /* what is known of them (lambda/layer_index.c); changing */
-    struct lii_mapping_change *mapping_changes;  /* that are not over (lambda/mapping_change.c); changing */
+    struct lii_mapping_changes *mapping_changes; /* that are not over (lambda/mapping_change.c); changing */
     pthread_mutex_t changing;    /* held from what an operation reads of a function to what it writes; never while the host is called */
     struct {
         pthread_mutex_t lock;

@@ -4,6 +4,9 @@
 
 #include <stdio.h>
 
+#include "base/list.h"
+#include "base/table.h"
+
 struct lii_mapping_change {
     lii_mapping_change *next;
     uint64_t end_ms;
@@ -13,23 +16,49 @@ struct lii_mapping_change {
     char last[];                     /* of one that was deleted: its document */
 };
 
-/* Those that are over are forgotten. */
+struct lii_mapping_changes {
+    lii_mapping_change *first, *last;    /* the oldest first */
+    lii_table by_uuid;                   /* the newest change of each mapping */
+};
+
+static void forget_locked(struct lii_mapping_changes *all, uint64_t now_ms)
+{
+    lii_mapping_change *c;
+
+    while ((c = all->first) != NULL && c->end_ms <= now_ms) {
+        all->first = c->next;
+        if (lii_table_get(&all->by_uuid, c->uuid, strlen(c->uuid)) == c)
+            lii_table_remove(&all->by_uuid, c->uuid, strlen(c->uuid));
+        lii_free(&lii_malloc_allocator, c);
+    }
+    all->last = all->first ? all->last : NULL;
+}
+
 static lii_mapping_change *find_locked(li_api *api, const char *uuid)
 {
     uint64_t now_ms = li_engine_now_ms(api->engine);
-    lii_mapping_change **link = &api->mapping_changes, *c, *found = NULL;
+    lii_mapping_change *c;
 
-    while ((c = *link) != NULL) {
-        if (c->end_ms <= now_ms) {
-            *link = c->next;
-            lii_free(&lii_malloc_allocator, c);
-            continue;
-        }
-        if (strcmp(c->uuid, uuid) == 0)
-            found = c;
-        link = &c->next;
-    }
-    return found;
+    if (!api->mapping_changes)
+        return NULL;
+    forget_locked(api->mapping_changes, now_ms);
+    c = lii_table_get(&api->mapping_changes->by_uuid, uuid, strlen(uuid));
+    return c && c->end_ms > now_ms ? c : NULL;
+}
+
+/* When out of memory, the change is over at once. */
+static void add_locked(li_api *api, lii_mapping_change *c)
+{
+    struct lii_mapping_changes *all = api->mapping_changes;
+
+    if (!all && (all = api->mapping_changes = lii_zalloc(&lii_malloc_allocator, sizeof *all)) != NULL)
+        lii_table_init(&all->by_uuid, &lii_malloc_allocator);
+    if (all)
+        forget_locked(all, li_engine_now_ms(api->engine));
+    if (all && lii_table_put(&all->by_uuid, c->uuid, strlen(c->uuid), c, NULL) == LI_OK)
+        LII_LIST_ADD(all->first, all->last, c);
+    else
+        lii_free(&lii_malloc_allocator, c);
 }
 
 void lii_mapping_changed(lii_request *request, const char *uuid, const char *state)
@@ -50,8 +79,7 @@ void lii_mapping_changed(lii_request *request, const char *uuid, const char *sta
     if (len > 0)
         memcpy(c->last, request->out.data, len);
     pthread_mutex_lock(&api->changing);
-    c->next = api->mapping_changes;
-    api->mapping_changes = c;
+    add_locked(api, c);
     pthread_mutex_unlock(&api->changing);
 }
 
@@ -93,10 +121,9 @@ int lii_mapping_write_deleted(lii_request *request, const char *uuid)
 
 void lii_mapping_changes_free(li_api *api)
 {
-    lii_mapping_change *c;
-
-    while ((c = api->mapping_changes) != NULL) {
-        api->mapping_changes = c->next;
-        lii_free(&lii_malloc_allocator, c);
-    }
+    if (!api->mapping_changes)
+        return;
+    forget_locked(api->mapping_changes, UINT64_MAX);
+    lii_table_fini(&api->mapping_changes->by_uuid);
+    lii_free(&lii_malloc_allocator, api->mapping_changes);
 }

@@ -53,7 +53,7 @@ typedef struct lii_consumer_group {
 
 /* The event source through which one mapping reads a stream or topic. The stream's lock guards it. */
 typedef struct lii_stream_reader {
-    struct lii_stream_reader *next;
+    struct lii_stream_reader *next, **link;    /* link points to it while it is open */
     li_local_stream *stream;
     const li_source_host *host;
     lii_consumer_group *group;              /* NULL unless it reads a topic */

@@ -31,20 +31,22 @@ li_status lii_reader_open(void *self, const li_source_host *host, li_error *err)
     }
     r->host = host;
     r->next = r->stream->readers;
-    r->stream->readers = r;
+    if (r->next)
+        r->next->link = &r->next;
+    r->link = &r->stream->readers;
+    *r->link = r;
     pthread_mutex_unlock(&r->stream->lock);
     return LI_OK;
 }
 
 void lii_reader_close(void *self)
 {
-    lii_stream_reader *r = self, **link = &r->stream->readers;
+    lii_stream_reader *r = self;
 
     pthread_mutex_lock(&r->stream->lock);
-    while (*link && *link != r)
-        link = &(*link)->next;
-    if (*link)
-        *link = r->next;
+    *r->link = r->next;
+    if (r->next)
+        r->next->link = r->link;
     if (r->group)
         r->group->n_readers--;
     pthread_mutex_unlock(&r->stream->lock);
