@@ -131,7 +131,7 @@ static void follow(server *s)
         n++;
     if (n >= MAX_OLD || s->context.shutdown_phase || now < s->follow_after || !part || !part->is_changed(&s->context.current->store))
         return;
-    log_line(LI_LOG_INFO, "another host has changed settings: they are read again");
+    log_line(LI_LOG_INFO, "reloading the configuration, because another server has changed it");
     g = generation_new(s);
     if (g) {
         old = s->context.current;
@@ -164,7 +164,7 @@ static li_status check_region(const server_options *o, li_engine *engine, li_err
     snprintf(arn, sizeof arn, "arn:aws:lambda:%s:%s:function:f", o->region, o->account);
     if (li_function_describe(engine, arn, LI_Z, NULL, 0, &info, NULL) != LI_E_VALIDATION)
         return LI_OK;
-    snprintf(err->text, sizeof err->text, "--region %s: a region is like us-east-1, in small letters", o->region);
+    snprintf(err->text, sizeof err->text, "--region %s: expected a lowercase region name such as us-east-1", o->region);
     return LI_E_INVALID;
 }
 
@@ -231,7 +231,7 @@ static li_status furnish(server *s, generation *g, li_error *err)
     for (i = 0; status == LI_OK && i < s->context.options.n_modules; i++) {
         status = s->modules[i](g->engine, err);
         if (status != LI_OK)
-            log_line(LI_LOG_ERROR, "%s cannot set up its functions:", s->context.options.modules[i]);
+            log_line(LI_LOG_ERROR, "the module %s failed to register its functions", s->context.options.modules[i]);
         if (status == LI_OK && s->context.options.handlers_in_processes)
             status = workers_take(&s->runtimes, g->engine, s->context.options.modules[i], err);
     }
@@ -278,7 +278,7 @@ static li_status set_up(server *s, generation *g, li_error *err)
     if (status == LI_OK)
         status = make_api(s, g->engine, &g->api);
     if (status == LI_OK && s->context.options.template && s->context.is_persistent && template_try(&s->project) != 0) {        /* else a half would be kept */
-        snprintf(err->text, sizeof err->text, "%s: nothing is started", s->context.options.template);
+        snprintf(err->text, sizeof err->text, "%s has errors, so the server did not start", s->context.options.template);
         status = LI_E_INVALID;
     }
     if (status == LI_OK)

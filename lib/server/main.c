@@ -25,7 +25,7 @@ static int write_port_file(const server_options *o)
     snprintf(beside, sizeof beside, "%s.part", o->port_file);
     file = fopen(beside, "we");
     if (!file || print_address(file, o) < 0 || fputc('\n', file) == EOF || fclose(file) != 0 || rename(beside, o->port_file) != 0) {
-        log_line(LI_LOG_ERROR, "%s: %s", o->port_file, strerror(errno));
+        log_line(LI_LOG_ERROR, "cannot write the port file %s: %s", o->port_file, strerror(errno));
         return -1;
     }
     return 0;
@@ -74,13 +74,14 @@ static void print_banner(const server_options *o)
     printf("lambdainvoked %s listens on http%s://", li_version(), o->tls_cert ? "s" : "");
     print_address(stdout, o);
     if (o->no_auth)
-        printf(", nobody is authenticated (--no-auth)");
+        printf(" without authentication (--no-auth)");
     if (o->clock != CLOCK_REAL)
-        printf(", on a virtual clock: its ids repeat and are not for exposure");
+        printf(", with a virtual clock (for tests only: request IDs are predictable)");
     for (i = 0; i < o->n_attached; i++)
-        printf("\na runtime of yours runs %.*s by AWS_LAMBDA_RUNTIME_API=127.0.0.1:%s", (int)strcspn(o->attached[i], "="), o->attached[i],
+        printf("\nTo run %.*s, start its runtime with AWS_LAMBDA_RUNTIME_API=127.0.0.1:%s", (int)strcspn(o->attached[i], "="), o->attached[i],
                strchr(o->attached[i], '=') + 1);
-    printf(o->is_signed ? "\nsignatures are checked\n" : "\nany signature is accepted: keep it on this machine\n");
+    printf(o->is_signed ? "\nRequests must be signed with a key from --credentials.\n"
+                        : "\nAny AWS credentials are accepted, so do not expose this server to a network.\n");
     fflush(stdout);
 }
 

@@ -64,7 +64,7 @@ static void log_cut(void *user, const li_id *id, const char *function)
     char text[LI_ID_TEXT_SIZE];
 
     li_id_format(id, text);
-    log_line(LI_LOG_WARN, "%s %s: cut off, because it did not finish within --stop-time", function, text);
+    log_line(LI_LOG_WARN, "function %s, request %s: interrupted, because it did not finish within --stop-time", function, text);
     ++*(int *)user;
 }
 
@@ -123,6 +123,6 @@ int stop_engines(server *s, uint64_t left_ms)
     log_losses(s, s->context.current->engine);
     if (!is_stopped && n_cut == 0)
         log_line(LI_LOG_WARN, "some work did not finish within --stop-time, such as the delivery of a record to a destination");
-    log_line(n_cut > 0 ? LI_LOG_WARN : LI_LOG_INFO, "the host ends; %d invocations are cut off", n_cut);
+    log_line(n_cut > 0 ? LI_LOG_WARN : LI_LOG_INFO, "server stopped; %d invocations were interrupted", n_cut);
     return is_stopped;
 }

@@ -54,9 +54,9 @@ WRONG = [
     ("Resources:\n  F: null\n", {}, "template.yaml:2:6: error: F: a resource is a map with its Type and Properties"),
     ("Resources:\n" + "".join(f"  T{i}: {{Type: 'AWS::SNS::Topic', Properties: {{X: !Ref T{i + 1}}}}}\n" for i in range(10000)), {},
      'template.yaml:10001:52: error: T9999: no parameter or resource "T10000"'),
-    (F + "      CodeUri: app.py\n", {"app.py": "a = 1\n"}, "template.yaml:3: error: F: CreateFunction: CodeUri app.py is a file, and no zip: name the folder"),
+    (F + "      CodeUri: app.py\n", {"app.py": "a = 1\n"}, "template.yaml:3: error: F: CreateFunction: CodeUri app.py must be a directory or a zip file; give the directory"),
     (F + "      CodeUri: none/\n", {}, "template.yaml:3: error: F: CreateFunction: CodeUri none/: No such file or directory"),
-    (F + "      CodeUri: code.zip\n", {"code.zip": "no zip"}, "template.yaml:3: error: F: CreateFunction: CodeUri code.zip is a file, and no zip"),
+    (F + "      CodeUri: code.zip\n", {"code.zip": "no zip"}, "template.yaml:3: error: F: CreateFunction: CodeUri code.zip must be a directory or a zip file"),
     (F + "      CodeUri: loop\n", {"loop": ("loop",)}, "template.yaml:3: error: F: CreateFunction: CodeUri loop: Too many levels of symbolic links"),
     (F + "      Timeout: 9999\n", {}, "template.yaml:3: error: F: CreateFunction: "),
     (F + "      FunctionName: a b\n", {}, 'template.yaml:8:21: error: F: a function\'s name has up to 64 letters, digits, "-" and "_": not "a b"'),
@@ -101,7 +101,7 @@ def a_running_project():
         url = p.find("GET (http.*/hello)$")
         assert get(url)[0] == 200
         os.rename(p.path("template.yaml"), p.path("gone"))
-        p.wait("template.yaml: what was there stays")
+        p.wait("template.yaml: reload failed; the previous version keeps running")
         assert get(url)[0] == 200
         os.rename(p.path("gone"), p.path("template.yaml"))
         with open(p.path("template.yaml"), encoding="utf-8") as f:
@@ -113,13 +113,13 @@ def a_running_project():
             f.write(text[len(text) // 2:])
         os.rename(p.path("hello_world"), p.path("elsewhere"))
         p.save("template.yaml", text + "  Name: {Value: x}\n")
-        p.wait("template.yaml: what was there stays")
+        p.wait("template.yaml: reload failed; the previous version keeps running")
         os.rename(p.path("elsewhere"), p.path("hello_world"))
         for i in range(1000):
             p.save("hello_world/app.py", PYTHON["hello_world/app.py"].replace("hello world", f"save {i}"))
         while "save 999" not in get(url)[1]:
-            p.wait("HelloWorldFunction has new code|^HelloWorldFunction: ")
-        assert sum("has new code" in line for line in p.seen) < 100, "each save was a change of its own"
+            p.wait("HelloWorldFunction: code reloaded|^HelloWorldFunction: ")
+        assert sum("code reloaded" in line for line in p.seen) < 100, "each save was a change of its own"
 
 
 def main():

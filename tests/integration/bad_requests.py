@@ -255,7 +255,7 @@ def limits():
                 break
             except OSError:
                 assert time.monotonic() < end, "the place of one who left is free again"
-        assert "refused with 429: 127.0.0.1" in host.read_log()
+        assert "rejected a request with status 429: 127.0.0.1" in host.read_log()
 
 
 limits()

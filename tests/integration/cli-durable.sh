@@ -145,7 +145,7 @@ has ends '' "$cli" invoke ends --qualifier '$LATEST' --type Event
 arn=$(newest ends)
 until_shown 'the last turn failed, and is repeated:'
 has status 'Runtime.ExitError: Error: Runtime exited with error: exit status 3' "$cli" durable show "$arn"
-fails process 1 'for runtimes of Python and Node' "$cli" durable replay "$tmp/whole.json" ends
+fails process 1 'only the built-in Python and Node.js runtimes' "$cli" durable replay "$tmp/whole.json" ends
 
 arn=$("$cli" invoke order --qualifier '$LATEST' --type Event)
 [ "$arn" = "$(newest order)" ] || { echo "an event of a durable function prints \"$arn\""; exit 1; }

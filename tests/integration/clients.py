@@ -190,7 +190,7 @@ def end(how, *more):
         # 200: the call was there before the signal
         check("who goes on is told", isinstance(told[0], bytes) and told[0][9:12] in (b"503", b"200") and b"Connection: close" in told[0], told)
         check("the end", host.process.wait(20) == 0)
-        check("an event that runs may end", "the host ends; 0 invocations are cut off" in host.read_log(), host.read_log())
+        check("an event that runs may end", "server stopped; 0 invocations were interrupted" in host.read_log(), host.read_log())
         try:
             connect(host).close()
             check("nobody listens", False)

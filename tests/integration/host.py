@@ -258,7 +258,7 @@ def ids():
         for _ in range(2):
             with serve(clock=clock) as host:
                 seen.add(host.invoke("echo")[1]["x-amzn-requestid"])
-                check("the greeting", ("its ids repeat and are not for exposure" in host.read_log()) == is_same, host.read_log())
+                check("the greeting", ("request IDs are predictable" in host.read_log()) == is_same, host.read_log())
         check(clock, (len(seen) == 1) == is_same, seen)
 
 

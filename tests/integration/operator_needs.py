@@ -32,9 +32,9 @@ def log():
         told = [(line["level"], line["message"]) for line in lines]
         check("a failed event", sum(level == "warning" and message.startswith("fail ") and "retries-exhausted" in message
                                     for level, message in told) == 1, told)
-        check("a refusal, once for all of its kind", ("warning", "refused with 403: /2015-03-31/functions/echo/invocations") in told
-              and sum("refused" in message for _, message in told) == 1, told)
-        check("the stop", told[-1][0] == "info" and "the host ends" in told[-1][1], told)
+        check("a refusal, once for all of its kind", ("warning", "rejected a request with status 403: /2015-03-31/functions/echo/invocations") in told
+              and sum("rejected" in message for _, message in told) == 1, told)
+        check("the stop", told[-1][0] == "info" and "server stopped" in told[-1][1], told)
     with serve("--log-level", "error") as host:
         host.invoke("echo", Origin="http://evil.example")
         host.process.send_signal(signal.SIGTERM)

@@ -53,7 +53,7 @@ class Project:
         self.lines = queue.Queue()
         threading.Thread(target=self.read, daemon=True).start()
         self.host = Host(int(self.wait(r"listens on https?://127.0.0.1:(\d+)")), self.process)
-        self.wait("it is watched")
+        self.wait("Hot reload is on")
         return self
 
     def read(self):
@@ -164,18 +164,18 @@ def live_of_a_python_project():
         assert hello(p) == "hello world"
         assert p.find("^HelloWorldApi = (.*)") == p.find("GET (http.*/hello)$") + "/", p.seen
         p.change("hello_world/app.py", "hello world", "hello there")
-        p.wait("HelloWorldFunction has new code")
+        p.wait("HelloWorldFunction: code reloaded")
         assert hello(p) == "hello there"
         # what `sam build` leaves: a copy, with the packages of requirements.txt
         p.change("hello_world/app.py", "import json\n", "import json, colours\n")
-        p.wait("HelloWorldFunction has new code")
+        p.wait("HelloWorldFunction: code reloaded")
         assert get(p.find("GET (http.*/hello)$"))[0] == 502
         p.save(".aws-sam/build/HelloWorldFunction/app.py", "an old copy")
         p.save(".aws-sam/build/HelloWorldFunction/colours.py", "RED = 'red'\n")
         p.save(".aws-sam/build/template.yaml", PYTHON["template.yaml"].replace("hello_world/", "HelloWorldFunction"))
         p.wait("^HelloWorldFunction: python3.13 from hello_world/$")
         p.change("hello_world/app.py", '"hello there"', 'f"hello {colours.RED}"')
-        p.wait("HelloWorldFunction has new code")
+        p.wait("HelloWorldFunction: code reloaded")
         assert hello(p) == "hello red"
 
 
@@ -183,15 +183,15 @@ def live_of_a_node_project():
     with Project(NODEJS) as p:
         assert hello(p) == "hello world"
         p.change("hello-world/app.mjs", "hello world", "hello there")
-        p.wait("HelloWorldFunction has new code")
+        p.wait("HelloWorldFunction: code reloaded")
         assert hello(p) == "hello there"
         p.save(".aws-sam/build/HelloWorldFunction/node_modules/colours/index.js", "exports.red = 'red'\n")
         p.save(".aws-sam/build/template.yaml", NODEJS["template.yaml"].replace("hello-world/", "HelloWorldFunction"))
         p.wait("^HelloWorldFunction: nodejs20.x from hello-world/$")
         p.change("hello-world/app.mjs", "export", "import colours from 'colours'\nexport")
-        p.wait("HelloWorldFunction has new code")
+        p.wait("HelloWorldFunction: code reloaded")
         p.change("hello-world/app.mjs", "'hello there'", "'hello ' + colours.red")
-        p.wait("HelloWorldFunction has new code")
+        p.wait("HelloWorldFunction: code reloaded")
         assert hello(p) == "hello red"
 
 
@@ -289,10 +289,10 @@ def a_template_that_changes(p):
     p.wait("^More: python3.13 from shop")
     assert p.host.invoke("More")[0] == 200
     p.save("template.yaml", KEPT + "  More: [\n")
-    p.wait("template.yaml: what was there stays")
+    p.wait("template.yaml: reload failed; the previous version keeps running")
     assert p.host.invoke("More")[0] == 200 and p.host.invoke("Lose")[0] == 200
     p.save("template.yaml", KEPT.replace("  Lose: { Type: 'AWS::Serverless::Function' }\n", ""))
-    p.wait("Lose is not in the template any more")
+    p.wait("Lose: deleted, because it was removed from the template")
     assert p.host.invoke("Lose")[0] == 404 and p.host.invoke("Keep")[0] == 200
     assert {n[1] for n in notes(p, "Keep")} == before, "a process of it has started anew"
     p.save("notes.well", "")
@@ -349,14 +349,14 @@ Resources:
 def a_source_that_is_elsewhere():
     """It is a warning once, and a file that has nothing to do with its function is no new code of it. A stream has a line to try it with."""
     with project_with_notes(FAR) as p:
-        assert p.find("records of .*/Near: curl -d hello '(http.*)'$") == f"{p.host.url}/_lambdainvoke/streams/Near/records?key=a"
+        assert p.find("event source .*/Near: curl -d hello '(http.*)'$") == f"{p.host.url}/_lambdainvoke/streams/Near/records?key=a"
         p.save("other/readme.txt", "nothing of the function")
         assert p.host.invoke("Far")[0] == 200
         p.change("shop/app.py", "import", "# new\nimport")
-        p.wait("Far has new code")
+        p.wait("Far: code reloaded")
         p.save("shop/more.py", "")
-        p.wait("Far has new code")
-        assert sum("has new code" in line for line in p.seen) == 2, p.seen
+        p.wait("Far: code reloaded")
+        assert sum("code reloaded" in line for line in p.seen) == 2, p.seen
         assert sum("No endpoint is configured for" in line for line in p.seen) == 1, p.seen
 
 

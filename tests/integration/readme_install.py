@@ -86,7 +86,7 @@ def test_the_server_explains_a_broken_installation():
         p.wait("warning: aws-lambda-ric cannot load its native module.*npm rebuild")
         with open(copy + "/package.json", "w") as file:
             json.dump({"bin": "missing.mjs"}, file)
-        assert f"The package.json in {copy} names no executable" in call(p, "Common")["errorMessage"]
+        assert f"The executable named by package.json in {copy} is missing" in call(p, "Common")["errorMessage"]
 
 
 def main():

@@ -62,7 +62,7 @@ def running_work_finishes_and_is_not_repeated(folder):
         release(folder)
         assert ok(call.result()) == b'"done"'
         log = end_shutdown(host)
-        assert "; 0 invocations are cut off" in log and "lost" not in log, log
+        assert "; 0 invocations were interrupted" in log and "lost" not in log, log
     assert sorted(ledger(folder)) == sorted(f"{what} {name}" for what in ("begin", "end") for name in names), ledger(folder)
     with server(*options) as host:
         assert host.messages("in") == [] and host.messages("in.fifo") == [] and len(host.messages("results")) == 1
@@ -97,7 +97,7 @@ def a_durable_step_is_checkpointed(folder):
         until("the step to begin", lambda: ledger(folder))
         begin_shutdown(host)
         release(folder)
-        assert "; 0 invocations are cut off" in end_shutdown(host)
+        assert "; 0 invocations were interrupted" in end_shutdown(host)
     with server(*options) as host, concurrent.futures.ThreadPoolExecutor() as pool:
         until("the last step", lambda: "last order" in ledger(folder))
         assert ledger(folder) == ["begin order", "end order", "last order"], ledger(folder)
@@ -141,7 +141,7 @@ def what_is_lost_is_logged(folder):
         until("the handler to begin", lambda: ledger(folder))
         begin_shutdown(host)
         log = end_shutdown(host)
-    for line in ("; 1 invocations are cut off", "function one: 3 accepted events are lost", "queue in: 1 messages are lost",
+    for line in ("; 1 invocations were interrupted", "function one: 3 accepted events are lost", "queue in: 1 messages are lost",
                  "queue in.fifo: 1 messages are lost", "stream in: 1 unread records are lost", "Kafka topic t: 1 unread records are lost"):
         assert line in log, (line, log)
 
@@ -168,7 +168,7 @@ def cut_off_messages_are_not_dead_letters(folder):
                 ok(host.call("POST", "/_lambdainvoke/queues/window/messages", "text"))
             until(f"attempt {n}", lambda: len(ledger(folder)) == n and counts(host) == [1, 1])  # noqa: B023 - called at once
             begin_shutdown(host)
-            assert "; 1 invocations are cut off" in end_shutdown(host)
+            assert "; 1 invocations were interrupted" in end_shutdown(host)
     release(folder)
     with server(*options) as host:
         until("the message to be deleted", lambda: not host.messages("in"))
@@ -241,7 +241,7 @@ def a_worker_process_finishes(folder):
         send_event(host, "sleep", '{"ms":1500}')
         until("the attempt", lambda: b'attempts_total{function="sleep"} 1\n' in ok(host.call("GET", "/_lambdainvoke/metrics")))
         begin_shutdown(host)
-        assert "; 0 invocations are cut off" in end_shutdown(host)
+        assert "; 0 invocations were interrupted" in end_shutdown(host)
     with server(*options, handlers=True) as host:
         assert json.loads(ok(host.call("GET", "/_lambdainvoke/events")))["Events"] == []
 

@@ -131,7 +131,7 @@ def survives_clean_restarts(folder, *options):
             until(f"attempt {n}", lambda: ledger(folder).count("begin slow") == n)  # noqa: B023 - called at once
             begin_shutdown(host)
             log = end_shutdown(host)
-            assert "1 invocations are cut off" in log and "lost" not in log, log
+            assert "1 invocations were interrupted" in log and "lost" not in log, log
     release(folder)
     with server(*options):
         until("the event to finish", lambda: "end slow" in ledger(folder))

@@ -39,7 +39,7 @@ def batches_finish(aws, folder, is_other_cut_off):
         until("all handlers to begin", lambda: len(ledger(folder)) == len(sources))
         begin_shutdown(host)
         release(folder)
-        assert f"; {int(is_other_cut_off)} invocations are cut off" in end_shutdown(host)
+        assert f"; {int(is_other_cut_off)} invocations were interrupted" in end_shutdown(host)
     assert [messages_left(sqs, url) for url in urls] == [0, 0]
     dynamodb.put_item(TableName=prefix, Item={"id": {"S": "second"}})
     with server(*options) as host:

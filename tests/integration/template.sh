@@ -27,7 +27,7 @@ grep -q "^$tmp/project/template.yaml:1:21: error: parameter Name: " "$tmp/err" |
 mv "$tmp/project/variables.yaml" "$tmp"
 sed -i 's|variables.yaml|../variables.yaml|' "$tmp/project/template.yaml"
 host --template "$tmp/project/template.yaml" --parameter Name=hi --dry-run && fail 'a file outside of the project is included'
-grep -q "outside of the template's folder" "$tmp/err" || fail 'it is not said why'
+grep -q "must be inside the template's directory" "$tmp/err" || fail 'it is not said why'
 host --template "$tmp/none.yaml" --dry-run && fail 'a template that is not there is taken'
 host --template "$tmp" --dry-run && fail 'a folder is taken'
 

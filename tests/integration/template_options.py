@@ -156,7 +156,7 @@ def stacks_import_what_others_export():
 def a_name_is_its_letters():
     with project("Transform: AWS::Serverless-2016-10-31\nResources:" + FUNCTION) as p:
         p.change("template.yaml", "  Note:", "  note:")
-        p.wait("^Note is not in the template any more")
+        p.wait("^Note: deleted, because it was removed from the template")
         assert (p.host.invoke("Note")[0], p.host.invoke("note")[0]) == (404, 200)
 
 

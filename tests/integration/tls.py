@@ -26,9 +26,9 @@ def wrong_starts(folder, cert, key):
             (["--tls-cert", folder + "/none", "--tls-key", key], 1, f"--tls-cert {folder}/none: No such file or directory"),
             (["--tls-cert", cert, "--tls-key", folder], 1, f"--tls-key {folder}: Is a directory"),
             (["--tls-cert", "/dev/null", "--tls-key", key], 1, "--tls-cert /dev/null: the file is empty"),
-            (["--tls-cert", rubbish, "--tls-key", key], 1, f"--tls-cert {rubbish}: there is no certificate in it"),
-            (["--tls-cert", cert, "--tls-key", cert], 1, f"--tls-key {cert}: there is no private key in it"),
-            (["--tls-cert", cert, "--tls-key", other], 1, f"--tls-key {other}: this is not the key of the certificate"),
+            (["--tls-cert", rubbish, "--tls-key", key], 1, f"--tls-cert {rubbish}: the file contains no PEM certificate"),
+            (["--tls-cert", cert, "--tls-key", cert], 1, f"--tls-key {cert}: the file contains no unencrypted PEM private key"),
+            (["--tls-cert", cert, "--tls-key", other], 1, f"--tls-key {other}: the private key does not match the certificate"),
             (["--tls-cert", make_expired(folder, key), "--tls-key", key], 1, "old.crt: the certificate has expired")):
         ended = run(program, "--listen", "127.0.0.1:0", *arguments)
         assert ended.returncode == status and text in ended.stderr.decode(), (arguments, ended)
@@ -59,7 +59,7 @@ def by_curl(host, cert):
         client.kill()
     assert run("curl", "-sS", url + ECHO).returncode == 60       # who does not know the certificate
     status, headers, body = host.call("POST", ECHO, "{}")
-    assert status == 400 and headers["connection"] == "close" and b"ask it by https://" in body, (status, body)
+    assert status == 400 and headers["connection"] == "close" and b"Use an https://" in body, (status, body)
     assert curl("-d", "7", url + ECHO) == b"7"
 
 

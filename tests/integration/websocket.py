@@ -180,7 +180,7 @@ def nothing_else_is_served_there(url, p):
         try:
             raise AssertionError(urllib.request.urlopen(asked, timeout=60, context=trusting).read())
         except urllib.error.HTTPError as error:
-            assert error.code == 404 and b"nothing else" in error.read(), (path, error)
+            assert error.code == 404 and b"serves only" in error.read(), (path, error)
 
 
 def closes(client, code):
@@ -341,7 +341,7 @@ def main():
         skip("awslambdaric or boto3 is missing")
     with project(SAM) as p:
         url = p.find("^Url = (.*)")
-        if "not served" in "".join(p.seen):
+        if "is unavailable" in "".join(p.seen):
             skip("lambdainvoked is built without WebSocket (libwslay is missing)")
         assert url.startswith("ws://127.0.0.1:"), url
         p.find(r"^ +(\$connect ws://127.0.0.1:\d+)$")

@@ -84,7 +84,7 @@ const char *credentials_read(const char *path)
     memset(line, 0, sizeof line);
     for (i = 0; i < n_keys; i++)
         is_good = is_good && keys[i].id[0] && keys[i].secret[0];
-    return is_good && n_keys > 0 ? NULL : "the file has no aws_access_key_id with its aws_secret_access_key, as ~/.aws/credentials has them";
+    return is_good && n_keys > 0 ? NULL : "the file must contain aws_access_key_id and aws_secret_access_key, in the format of ~/.aws/credentials";
 }
 
 const char *credentials_first(const char *path, credentials *found)
@@ -106,7 +106,7 @@ const char *credentials_first(const char *path, credentials *found)
                      id ? id : secret ? secret : token);
     }
     fclose(file);
-    return found->id[0] && found->secret[0] ? NULL : "its first profile has no aws_access_key_id with an aws_secret_access_key";
+    return found->id[0] && found->secret[0] ? NULL : "the first profile in the file must contain aws_access_key_id and aws_secret_access_key";
 }
 
 int32_t credentials_secret(void *user, li_slice id, char *out, size_t size)

@@ -48,7 +48,7 @@ static void refuse_all(const li_part *const *parts, size_t n_parts, li_slice ser
     for (i = 0; i < n_parts; i++)
         if (parts[i]->size >= sizeof *parts[i] && parts[i]->services)
             snprintf(known + strlen(known), sizeof known - strlen(known), " %s", parts[i]->services);
-    snprintf(err->text, sizeof err->text, "--endpoint: this host has no client of \"%.*s\", but of:%.120s",
+    snprintf(err->text, sizeof err->text, "--endpoint: no connector is installed for the service \"%.*s\"; available services:%.100s",
              (int)(service.len < 80 ? service.len : 80), service.ptr, known[0] ? known : " none");
 }
 

@@ -145,7 +145,7 @@ static void say(int level, int is_limited, const li_slice *function, const char 
     if (!is_limited || has_room(time(NULL))) {
         out.left -= is_limited;
         if (out.n_left_out > 0 &&
-            write_line(LI_LOG_WARN, NULL, more, (size_t)snprintf(more, sizeof more, "%lu lines were left out here", out.n_left_out)))
+            write_line(LI_LOG_WARN, NULL, more, (size_t)snprintf(more, sizeof more, "dropped %lu log lines: stderr was blocked", out.n_left_out)))
             out.n_left_out = 0;
         out.n_left_out += !write_line(level, function, text, len);
     } else {

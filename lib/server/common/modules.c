@@ -16,7 +16,7 @@ int module_load(const char *file, li_module *module)
     if (handle)
         symbol = dlsym(handle, LI_MODULE_SYMBOL);
     if (!symbol) {
-        log_line(LI_LOG_ERROR, "%s: %s", file, dlerror());
+        log_line(LI_LOG_ERROR, "cannot load the module %s: %s", file, dlerror());
         return -1;
     }
     memcpy(module, &symbol, sizeof symbol);      /* C has no conversion from an object to a function */

@@ -28,7 +28,7 @@ static li_status set(li_engine *engine, const char *text, li_error *err)
     value = text[len] ? strtoll(text + len + 1, &end, 10) : 0;
     if (text[len] && text[len + 1] && *end == '\0')
         return li_config_set(engine, name, value, err);
-    snprintf(err->text, sizeof err->text, "%.100s is not NAME=VALUE with a whole number", text);
+    snprintf(err->text, sizeof err->text, "--set expects NAME=VALUE with an integer value, but got %.100s", text);
     return LI_E_INVALID;
 }
 
@@ -89,7 +89,7 @@ static void set_kept(const generation *g)
 
         next = rows->next;
         if (set(g->engine, rows->text, &err) != LI_OK)
-            log_line(LI_LOG_WARN, "the kept setting %s does not hold any more: %s", rows->text, err.text);
+            log_line(LI_LOG_WARN, "ignoring the stored setting %s, which is no longer valid: %s", rows->text, err.text);
         free(rows);
     }
 }
@@ -132,6 +132,6 @@ void settings_store_given(const server_options *o, const generation *g)
         name_of(text, name);
         li_config_get(g->engine, name, &setting.value);
         if (settings_store(&g->store, &setting, 1, &err) != LI_OK)
-            log_line(LI_LOG_WARN, "--set %s holds now, but not after a restart without it: %s", text, err.text);
+            log_line(LI_LOG_WARN, "--set %s is applied but could not be stored, so pass it again after a restart: %s", text, err.text);
     }
 }

@@ -121,7 +121,7 @@ static enum MHD_Result send_too_long(request *r)
     struct MHD_Response *response = MHD_create_response_from_buffer(sizeof body - 1, body, MHD_RESPMEM_PERSISTENT);
     enum MHD_Result result;
 
-    log_line(LI_LOG_WARN, "an answer with %zu bytes of headers cannot be sent", r->n_head);
+    log_line(LI_LOG_WARN, "cannot send a response with %zu bytes of headers; the client gets status 502", r->n_head);
     MHD_add_response_header(response, "Content-Type", "application/json");
     result = MHD_queue_response(r->connection, 502, response);
     MHD_destroy_response(response);
@@ -148,7 +148,7 @@ enum MHD_Result answer_send(request *r)
 
 struct MHD_Response *answer_prepare(void)
 {
-    static char body[] = "{\"Type\":\"Service\",\"message\":\"There is no memory for this request just now: ask again in a moment.\"}";
+    static char body[] = "{\"Type\":\"Service\",\"message\":\"The server is out of memory for this request. Retry in a moment.\"}";
     struct MHD_Response *response = MHD_create_response_from_buffer(sizeof body - 1, body, MHD_RESPMEM_PERSISTENT);
 
     if (response) {

@@ -10,7 +10,7 @@
 static const char policy[] = "default-src 'self'; script-src " CONSOLE_SCRIPT "; style-src " CONSOLE_STYLE
                              "; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 static const char tag[] = "\"" CONSOLE_TAG "\"";
-static const char closed[] = "lambdainvoked serves the Lambda API here. Start it with --admin, and this is a page to look at.\n";
+static const char closed[] = "lambdainvoked serves the Lambda API at this address. Start it with --admin to enable the web console.\n";
 
 /* Other names are function URLs and API endpoints, whose path is / as well; and who comes by a foreign name gets nothing (REL-78). */
 static int is_own_name(const char *name)

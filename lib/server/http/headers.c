@@ -135,14 +135,14 @@ const char *headers_check(const request *r, const char *method, const char *vers
         return "The server is shutting down. Retry in a moment.";
     *status = 414;
     if (of->target.len > r->http->context->options.line_bytes)
-        return "The first line of the request is longer than this host takes (--line-bytes).";
+        return "The request line is too long. Shorten the URL, or raise the server's --line-bytes.";
     *status = 431;
     if (r->n_headers > MAX_HEADERS)
-        return "A request has at most 100 headers.";
+        return "The request has more than the maximum of 100 headers.";
     if (is_too_long(r))
-        return "The head of the request is longer than this host takes (--head-bytes).";
+        return "The request headers are too large. Shorten them, or raise the server's --head-bytes.";
     *status = 400;
     if (!has_host(r) && strcmp(version, "HTTP/1.0") != 0)
-        return "A request by HTTP/1.1 has a Host.";
-    return is_well_formed(r, method, version) ? NULL : "The head of the request is malformed.";
+        return "An HTTP/1.1 request must have a Host header.";
+    return is_well_formed(r, method, version) ? NULL : "The request line or a header is malformed.";
 }

@@ -60,7 +60,8 @@ int http_listen(http_server *h)
 
     h->listen_fd = listen_at(o->address, &o->port);
     if (h->listen_fd < 0) {
-        log_line(LI_LOG_ERROR, "cannot listen on %s port %u: %s", o->address, o->port, errno == EADDRINUSE ? "it is in use" : strerror(errno));
+        log_line(LI_LOG_ERROR, "cannot listen on %s port %u: %s", o->address, o->port,
+                 errno == EADDRINUSE ? "the port is in use; choose another with --listen" : strerror(errno));
         return -1;
     }
     listen_name(o, o->address, o->port, h->context->url);
@@ -100,7 +101,7 @@ int http_start(http_server *h)
         h->daemon = h->no_memory ? start_daemon(h, h->listen_fd, &tls) : NULL;
         pthread_mutex_unlock(&h->run_lock);
         if (!h->daemon)
-            log_line(LI_LOG_ERROR, "cannot start the HTTP daemon");
+            log_line(LI_LOG_ERROR, "cannot start the HTTP server (libmicrohttpd); --log-level debug shows the reason");
         else if (h->is_joined)
             runtimes_join(h->runtimes, MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, run_once, h);
     }

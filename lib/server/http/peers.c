@@ -30,7 +30,7 @@ int peers_open(http_server *h)
     h->max_peers = count_max_peers(&h->context->options);
     h->peers = calloc((size_t)h->max_peers, sizeof *h->peers);
     if (!h->peers)
-        log_line(LI_LOG_ERROR, "there is no memory for %d connections", h->max_peers);
+        log_line(LI_LOG_ERROR, "out of memory for %d connections; lower --connections", h->max_peers);
     return h->peers ? 0 : -1;
 }
 

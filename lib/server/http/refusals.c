@@ -39,7 +39,7 @@ void refusals_count(http_server *h, int status, const char *target)
         h->refusals[i].n++;
     pthread_mutex_unlock(&h->lock);
     if (is_first)
-        log_line(LI_LOG_WARN, "refused with %d: %.*s", status, shown(target), target);
+        log_line(LI_LOG_WARN, "rejected a request with status %d: %.*s", status, shown(target), target);
 }
 
 void refusals_tell(http_server *h, time_t now)
@@ -57,6 +57,6 @@ void refusals_tell(http_server *h, time_t now)
         }
         pthread_mutex_unlock(&h->lock);
         if (n > 1)
-            log_line(LI_LOG_WARN, "refused with %d: %lu more in the last %d seconds", statuses[i], n - 1, AGAIN_SECONDS);
+            log_line(LI_LOG_WARN, "rejected %lu more requests with status %d in the last %d seconds", n - 1, statuses[i], AGAIN_SECONDS);
     }
 }

@@ -164,7 +164,7 @@ static int admit(request *r, const char *method, const char *version)
         return 0;
     if (!why && r->declared != UINT64_MAX && !reserve(r, r->declared)) {
         status = 503;
-        why = "There is no memory for this body just now: ask again in a moment.";
+        why = "The server's memory for request bodies (--body-memory) is used up. Retry in a moment.";
     }
     if (why)
         li_api_refuse(api, status, why, answer_give, r);

@@ -46,7 +46,7 @@ static const char *wrong_time(const gnutls_x509_crt_t *chain, unsigned n, time_t
 
     for (i = 0; i < n; i++) {
         if (gnutls_x509_crt_get_expiration_time(chain[i]) < now)
-            return i == 0 ? "the certificate has expired" : "a certificate behind the first one has expired";
+            return i == 0 ? "the certificate has expired" : "an intermediate certificate in the chain has expired";
         if (gnutls_x509_crt_get_activation_time(chain[i]) > now)
             return "the certificate is not valid yet";
     }
@@ -67,7 +67,7 @@ static int check_pair(const server_options *o, const gnutls_x509_crt_t *chain, u
     if (both)
         gnutls_certificate_free_credentials(both);
     if (status == GNUTLS_E_CERTIFICATE_KEY_MISMATCH)
-        return refuse("--tls-key", o->tls_key, "this is not the key of the certificate");
+        return refuse("--tls-key", o->tls_key, "the private key does not match the certificate of --tls-cert");
     return status >= 0 ? 0 : refuse("--tls-cert", o->tls_cert, gnutls_strerror(status));
 }
 
@@ -81,9 +81,9 @@ static int check_files(const server_options *o, const tls_files *files)
     int result;
 
     if (gnutls_x509_crt_list_import(chain, &n, &cert, GNUTLS_X509_FMT_PEM, GNUTLS_X509_CRT_LIST_IMPORT_FAIL_IF_EXCEED) <= 0)
-        return refuse("--tls-cert", o->tls_cert, "there is no certificate in it: -----BEGIN CERTIFICATE----- (PEM)");
+        return refuse("--tls-cert", o->tls_cert, "the file contains no PEM certificate (-----BEGIN CERTIFICATE-----)");
     if (gnutls_x509_privkey_init(&key) != 0 || gnutls_x509_privkey_import2(key, &secret, GNUTLS_X509_FMT_PEM, NULL, 0) != 0)
-        result = refuse("--tls-key", o->tls_key, "there is no private key in it, without a password: -----BEGIN PRIVATE KEY----- (PEM)");
+        result = refuse("--tls-key", o->tls_key, "the file contains no unencrypted PEM private key (-----BEGIN PRIVATE KEY-----)");
     else
         result = check_pair(o, chain, n, key);
     gnutls_x509_privkey_deinit(key);
@@ -98,7 +98,7 @@ int tls_read(const server_options *o, tls_files *files)
     if (!o->tls_cert)
         return 0;
     if (MHD_is_feature_supported(MHD_FEATURE_TLS) != MHD_YES)
-        return refuse("--tls-cert", o->tls_cert, "the libmicrohttpd of this machine was built without TLS");
+        return refuse("--tls-cert", o->tls_cert, "the installed libmicrohttpd was built without TLS");
     files->cert = read_file("--tls-cert", o->tls_cert);
     files->key = files->cert ? read_file("--tls-key", o->tls_key) : NULL;
     return files->key && check_files(o, files) == 0 ? 0 : -1;
@@ -119,7 +119,7 @@ void tls_forget(tls_files *files)
 static void answer_plainly(int fd)
 {
     static const char text[] = "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n"
-                               "{\"Type\":\"User\",\"message\":\"This port speaks HTTPS: ask it by https://.\"}";
+                               "{\"Type\":\"User\",\"message\":\"This port requires HTTPS. Use an https:// URL.\"}";
     char rest[4096];
     int n = 0;
 

@@ -55,14 +55,14 @@ static void remove_entry(work *w, const cJSON *entry)
 
     note_changed(w, input);
     if (strcmp(op->name, "CreateFunction") == 0)
-        printf("%s is not in the template any more\n", member_text(input, "FunctionName"));
+        printf("%s: deleted, because it was removed from the template\n", member_text(input, "FunctionName"));
     if (!op->keys)
         li_trigger_remove(w->g->engine, member_text(entry, "Id"), LI_Z, NULL);
     else if (strcmp(op->name, "CreateQueue") == 0) {
         name = member_text(input, "QueueName");
         if (li_local_queue_get(w->g->engine, name, LI_Z, &queue) == LI_OK && li_local_queue_count(queue) > 0)
-            fprintf(stderr, "%s: warning: the queue %s is not in the template any more, and stays: it has %llu messages\n", w->proj->context->options.template, name,
-                    (unsigned long long)li_local_queue_count(queue));
+            fprintf(stderr, "%s: warning: the queue %s was removed from the template, but is not deleted because it holds %llu messages\n",
+                    w->proj->context->options.template, name, (unsigned long long)li_local_queue_count(queue));
     } else if (op->remove) {
         make_ask(w, op->remove, input, member_text(entry, "Id"), &a);       /* what is not there need not go */
         cJSON_Delete(a.body);
@@ -347,7 +347,7 @@ static void keep_made(const project *proj, const generation *g)
     if (file)
         is_persistent &= fclose(file) == 0;
     if (!is_persistent || rename(beside, path) != 0)
-        log_line(LI_LOG_WARN, "%s: %s: the next start makes the template anew", path, strerror(errno));
+        log_line(LI_LOG_WARN, "cannot write %s: %s; the next start will deploy the whole template again", path, strerror(errno));
     cJSON_free(text);
 }
 
@@ -381,7 +381,7 @@ li_status template_apply(project *proj, generation *g, li_error *err)
     keep_made(proj, g);
     if (w.n_wrong == 0)
         return LI_OK;
-    snprintf(err->text, sizeof err->text, "%s: nothing is started", proj->context->options.template);
+    snprintf(err->text, sizeof err->text, "%s has errors, so the server did not start", proj->context->options.template);
     return LI_E_INVALID;
 }
 

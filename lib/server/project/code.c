@@ -111,11 +111,11 @@ static void choose(const project *proj, const char *id, const cJSON *input, cons
     if (is_built) {
         snprintf(path, sizeof path, "%s/bootstrap", s->real);
         if (!build[0] && runtime[0] && !is_there(path) && !strstr(proj->templates.folder, "/.aws-sam/") && !command_given(&proj->context->options, runtime))
-            snprintf(location->missing, sizeof location->missing, "%s is not built: run `sam build` beside the template", id);
+            snprintf(location->missing, sizeof location->missing, "%s is not built: run `sam build` in the template's directory", id);
     } else if (build[0])
         snprintf(location->packages, sizeof location->packages, "%.*s%s", PATH_MAX - 20, build, runtime[0] == 'n' ? "/node_modules" : "");
     else if (has_packages(s, runtime[0]))
-        snprintf(location->note, sizeof location->note, "packages of its own come with `sam build`");
+        snprintf(location->note, sizeof location->note, "run `sam build` to install its dependencies");
 }
 
 /* ---- the place as a whole, and its package */
@@ -161,7 +161,7 @@ static int locate_path(const project *proj, const char *id, const cJSON *input, 
         return -1;
     }
     if (S_ISREG(s->info.st_mode) && !is_package(s->real)) {
-        snprintf(why, size, "CodeUri %s is a file, and no zip: name the folder that it is in", uri);
+        snprintf(why, size, "CodeUri %s must be a directory or a zip file; give the directory that contains this file", uri);
         return -1;
     }
     if (!S_ISDIR(s->info.st_mode)) {
@@ -218,7 +218,7 @@ static int locate_stored(const project *proj, const char *id, const cJSON *input
     if (key[0] && find_asset(proj, slash ? slash + 1 : key, strcspn(slash ? slash + 1 : key, "."), asset))
         return locate_path(proj, id, input, code, asset, location, why, size);
     snprintf(location->says, sizeof location->says, "S3");
-    snprintf(location->missing, sizeof location->missing, "The code of %s is in S3, and not here", id);
+    snprintf(location->missing, sizeof location->missing, "The code of %s is in S3. Give a local copy with --code LOGICAL_ID=PATH", id);
     return 0;
 }
 
@@ -283,6 +283,6 @@ char *template_pack(const cJSON *input, const code_location *location, const cha
     packed = zip ? template_base64((const unsigned char *)zip, len) : NULL;
     free(zip);
     if (!packed)
-        snprintf(why, size, "%s: %s", location->file, wrong ? wrong : "no memory");
+        snprintf(why, size, "%s: %s", location->file, wrong ? wrong : "out of memory");
     return packed;
 }

@@ -22,13 +22,13 @@ char *template_read_file(const char *path, size_t *len, const char **why)
     if (!file || fstat(fileno(file), &info) != 0)
         *why = strerror(errno);
     else if (!S_ISREG(info.st_mode))
-        *why = "it is no file";
+        *why = "not a regular file";
     else if (info.st_size > FILE_MAX)
-        *why = "it has more than 16 MB";
+        *why = "the file is larger than the limit of 16 MB";
     else if ((text = malloc((size_t)info.st_size + 1)) == NULL)
-        *why = "no memory";
+        *why = "out of memory";
     else if ((*len = fread(text, 1, (size_t)info.st_size, file)), ferror(file))
-        *why = "it cannot be read to its end";
+        *why = "reading the file failed";
     if (file)
         fclose(file);
     if (*why) {
@@ -278,10 +278,10 @@ int variables_read(const char *path, cJSON **out)
     *out = text ? cJSON_ParseWithLength(text, len) : NULL;
     free(text);
     if (!why && !cJSON_IsObject(*out))
-        why = "it is no JSON object: {\"Parameters\":{\"NAME\":\"VALUE\"},\"FUNCTION\":{…}}";
+        why = "--env-vars expects a JSON object such as {\"Parameters\":{\"NAME\":\"VALUE\"},\"FUNCTION\":{…}}";
     cJSON_ArrayForEach(each, *out)
         if (!why && !cJSON_IsObject(each))
-            why = "a function or Parameters has an object of variables: {\"FUNCTION\":{\"NAME\":\"VALUE\"}}";
+            why = "each top-level value must be an object of environment variables, as in {\"FUNCTION\":{\"NAME\":\"VALUE\"}}";
     if (!why)
         return 0;
     fprintf(stderr, "%s: error: %s\n", path, why);

@@ -178,7 +178,7 @@ int make_feed(work *w, const char *key, cJSON *entry, cJSON *input)
 
     snprintf(queue, sizeof queue, "CreateQueue %.200s", name ? name + 1 : "");
     if (!strstr(target, ":sns:") && !template_has(w->g->made, queue)) {
-        snprintf(w->why, sizeof w->why, strstr(target, ":apigateway:") ? "routes lead to functions alone here, and not to %s" : "%s is not in this template",
+        snprintf(w->why, sizeof w->why, strstr(target, ":apigateway:") ? "only Lambda integrations are supported, not %s" : "%s is not in this template",
                  target);
         return -1;
     }

@@ -228,7 +228,7 @@ int make_source(work *w, cJSON *entry, const cJSON *input)
         status = li_local_stream_new(w->g->engine, &s, NULL, &err);
     }
     if (status == LI_E_CONFLICT && before && is_changed)
-        fprintf(stderr, "%s:%u: warning: %s stays as it was made until the host starts anew\n", w->path, w->call->line, w->call->logical_id);
+        fprintf(stderr, "%s:%u: warning: hot reload cannot change %s; restart the server to apply the change\n", w->path, w->call->line, w->call->logical_id);
     snprintf(w->why, sizeof w->why, "%s", err.text);
     return status == LI_OK || status == LI_E_CONFLICT ? 0 : -1;
 }

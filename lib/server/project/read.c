@@ -40,7 +40,7 @@ static li_status include(void *user, const char *location, li_slice *text, li_er
     if (!realpath(path, real))
         return say(err, LI_E_NOT_FOUND, strerror(errno));
     if (strncmp(real, f->folder, len) != 0 || (real[len] != '/' && len > 1))
-        return say(err, LI_E_DENIED, "it lies outside of the template's folder");
+        return say(err, LI_E_DENIED, "the file must be inside the template's directory");
     note_file(f->read, real);
     free(f->included);
     f->included = template_read_file(real, &text->len, &why);

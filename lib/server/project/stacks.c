@@ -130,7 +130,7 @@ static int project_read(reading *r, template_set *p)
 
     find_stacks(r->options->template, p);
     if (p->n_stacks == 0)
-        fprintf(stderr, "lambdainvoked: %s: there is no template in this folder\n", r->options->template);
+        fprintf(stderr, "lambdainvoked: %s: no template found in this directory; give --template the path of the file\n", r->options->template);
     if (p->n_stacks > 1)
         read_exports(r, p);
     for (k = 0; k < p->n_stacks; k++) {

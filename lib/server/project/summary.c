@@ -14,7 +14,7 @@ static void print_route(const project *proj, const cJSON *options, int is_socket
     const char *key = member_text(options, "routeKey"), *path = strchr(key, '/');
 
     if (!d || d->fd < 0)
-        printf("WebSocket route %s, which is not served: %s", key, websocket_missing());
+        printf("WebSocket route %s is unavailable: %s", key, websocket_missing());
     else if (is_socket)
         printf("%s ws%s", key, d->address + 4);
     else if (key[0])
@@ -49,7 +49,7 @@ static void print_next(const project *proj, const char *id, const char *expressi
     at = (time_t)next;
     if (n > 0)
         strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&at, &day));
-    printf("%s%s%s, next at %s", expression, zone[0] ? " in " : "", zone, text);
+    printf("%s%s%s, next run: %s", expression, zone[0] ? " in " : "", zone, text);
     li_schedule_free(schedule);
 }
 
@@ -57,11 +57,11 @@ static void print_next(const project *proj, const char *id, const char *expressi
 static const struct caller {
     const char *kind, *says, *member, *sample;   /* sample: what the occurrence has beside that member; NULL: none is printed */
 } callers[] = {
-    { "s3", "objects in the bucket", "bucket", "\"key\":\"a.txt\"" },
-    { "sns", "messages to", "topic", "\"message\":\"hello\"" },
-    { "logs", "lines of", "logGroup", NULL },
-    { "iot", "messages that match", "sql", NULL },
-    { "cognito", "the user pool, at", "trigger", NULL },
+    { "s3", "S3 bucket", "bucket", "\"key\":\"a.txt\"" },
+    { "sns", "SNS topic", "topic", "\"message\":\"hello\"" },
+    { "logs", "CloudWatch Logs group", "logGroup", NULL },
+    { "iot", "IoT rule", "sql", NULL },
+    { "cognito", "Cognito trigger", "trigger", NULL },
 };
 
 static void print_caller(const project *proj, const char *address, const struct caller *c, const char *source)
@@ -75,7 +75,7 @@ static void print_mapping(const project *proj, const char *address, const char *
 {
     const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL, *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
 
-    printf("    %s of %s", stream ? "records" : "messages", arn);
+    printf("    event source %s", arn);
     if (proj->context->options.admin && stream && !endpoints_find(&proj->context->options, "kinesis"))
         printf(": curl -d hello '%s/_lambdainvoke/streams/%s/records?key=a'", address, stream + 8);
     if (proj->context->options.admin && queue && !endpoints_find(&proj->context->options, "sqs"))
@@ -156,7 +156,7 @@ static void print_function(const project *proj, const char *address, const cJSON
     if (only && !template_has(only, name))
         return;
     if (strncmp(handler, "c:", 2) == 0)
-        printf("%s: the C handler %s\n", name, handler + 2);
+        printf("%s: C handler %s\n", name, handler + 2);
     else
         printf("%s: %s from %s%s%s%s\n", name, runtime, member_text(entry, "Says"), note[0] ? " (" : "", note, note[0] ? ")" : "");
     print_callers(proj, address, callers_of, name);

@@ -31,8 +31,8 @@ typedef struct watch {
 static void tell_full(watch *w, const char *path)
 {
     if (!w->is_full)
-        log_line(LI_LOG_WARN, "%s and other folders are not watched (%s): what is saved there counts after a restart", path,
-                 errno == ENOSPC ? "fs.inotify.max_user_watches" : "there are too many");
+        log_line(LI_LOG_WARN, "hot reload cannot watch %s and further directories (%s); restart the server to apply changes in them", path,
+                 errno == ENOSPC ? "raise fs.inotify.max_user_watches" : "the project has too many directories");
     w->is_full = 1;
 }
 
@@ -209,14 +209,14 @@ static int read_again(project *proj)
     template_set old = proj->templates;
 
     if (template_load(proj) != 0) {
-        fprintf(stderr, "%s: what was there stays\n", proj->context->options.template);
+        fprintf(stderr, "%s: reload failed; the previous version keeps running\n", proj->context->options.template);
         return -1;
     }
     if (template_try(proj) == 0) {
         template_forget(&old);
         return 0;
     }
-    fprintf(stderr, "%s: what was there stays\n", proj->context->options.template);
+    fprintf(stderr, "%s: reload failed; the previous version keeps running\n", proj->context->options.template);
     template_forget(&proj->templates);
     proj->templates = old;
     template_open_ports(proj, &old);
@@ -232,7 +232,7 @@ static void tell(const project *proj, int is_new_template)
         return;
     }
     cJSON_ArrayForEach(function, proj->context->current->changed)
-        printf("%s has new code\n", function->string);
+        printf("%s: code reloaded\n", function->string);
     fflush(stdout);
 }
 
@@ -264,13 +264,13 @@ int watch_start(project *proj)
         return -1;
     proj->watch->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     if (proj->watch->fd < 0) {
-        log_line(LI_LOG_WARN, "the project is not watched (%s): what is saved counts after a restart", strerror(errno));
+        log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes", strerror(errno));
         free(proj->watch);
         proj->watch = NULL;
         return -1;
     }
     renew(proj);
-    printf("%s: it is watched, what is saved counts with the next request\n", proj->context->options.template);
+    printf("Hot reload is on: watching %s and the function code for changes.\n", proj->context->options.template);
     fflush(stdout);
     return proj->watch->fd;
 }

@@ -19,8 +19,8 @@ static const char python[] =
     "    if error.name != 'awslambdaric':\n"
     "        raise\n"
     "    import http.client, json\n"
-    "    text = 'awslambdaric is not installed for %s: run `%s -m pip install awslambdaric`, or start the host where a virtual '\\\n"
-    "           'environment with it is active' % (sys.executable, sys.executable)\n"
+    "    text = 'awslambdaric is not installed for %s: run `%s -m pip install awslambdaric`, or start lambdainvoked in a virtual '\\\n"
+    "           'environment that has it' % (sys.executable, sys.executable)\n"
     "    body = json.dumps({'errorMessage': text, 'errorType': 'Runtime.InvalidEntrypoint', 'stackTrace': []})\n"
     "    host = http.client.HTTPConnection(os.environ['AWS_LAMBDA_RUNTIME_API'])\n"
     "    host.request('POST', '/2018-06-01/runtime/init/error', body,\n"
@@ -186,7 +186,7 @@ static int make_python(const process_spec *of, process_command *c, char *why, si
     c->arguments[3] = of->handler;
     if (find_executable("python3", c->executable))
         return 0;
-    snprintf(why, size, "There is no python3 here: install it, or say where it is by --runtime '%s=COMMAND'", of->runtime);
+    snprintf(why, size, "python3 was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'", of->runtime);
     return -1;
 }
 
@@ -210,11 +210,11 @@ static int make_node(const process_spec *of, process_command *c, char *why, size
     c->arguments[n++] = of->is_replay ? replay_mjs : c->executable;
     c->arguments[n] = of->handler;
     if (!find_executable("node", c->executable))
-        snprintf(why, size, "There is no node here: install it, or say where it is by --runtime '%s=COMMAND'", of->runtime);
+        snprintf(why, size, "node was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'", of->runtime);
     else if (!of->is_replay && !find_node_client(of, c->executable))
-        snprintf(why, size, "aws-lambda-ric is not installed: run `npm install -g aws-lambda-ric`, or start the host with NODE_PATH=FOLDER/node_modules");
+        snprintf(why, size, "aws-lambda-ric is not installed: run `npm install -g aws-lambda-ric`, or start lambdainvoked with NODE_PATH=FOLDER/node_modules");
     else if (!of->is_replay && !add_client_script(c->executable))
-        snprintf(why, size, "The package.json in %.2000s names no executable that exists: run `npm install -g aws-lambda-ric` again", c->executable);
+        snprintf(why, size, "The executable named by package.json in %.2000s is missing: run `npm install -g aws-lambda-ric` again", c->executable);
     else
         return 0;
     return -1;
@@ -261,8 +261,8 @@ int command_make(const process_spec *of, process_command *c, char *why, size_t s
 
     memset(c->arguments, 0, sizeof c->arguments);
     if (of->is_replay && (given || (strncmp(of->runtime, "python", 6) != 0 && strncmp(of->runtime, "nodejs", 6) != 0))) {
-        snprintf(why, size, "Histories are replayed for runtimes of Python and Node that the host starts by itself, not for %s",
-                 given ? "those of --runtime" : of->runtime[0] ? of->runtime : "a function without one");
+        snprintf(why, size, "Replay supports only the built-in Python and Node.js runtimes, not %s",
+                 given ? "a command given with --runtime" : of->runtime[0] ? of->runtime : "a function without a Runtime");
         return -1;
     }
     if (given) {
@@ -274,6 +274,6 @@ int command_make(const process_spec *of, process_command *c, char *why, size_t s
     for (i = 0; i < sizeof languages / sizeof languages[0]; i++)
         if (fnmatch(languages[i].pattern, of->runtime, 0) == 0)
             return languages[i].make(of, c, why, size);
-    snprintf(why, size, "This host has no command for the runtime %s: start it with --runtime '%s=COMMAND'", of->runtime, of->runtime);
+    snprintf(why, size, "No command is configured for the runtime %s: start lambdainvoked with --runtime '%s=COMMAND'", of->runtime, of->runtime);
     return -1;
 }

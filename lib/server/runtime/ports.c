@@ -228,7 +228,7 @@ int runtimes_start(runtimes *all)
     if (all->ports != MAP_FAILED && epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, all->wake_fd, &wake) == 0 &&
         pthread_create(&all->thread, NULL, serve, all) == 0)
         return 0;
-    log_line(LI_LOG_ERROR, "cannot serve runtimes: %s", strerror(errno));
+    log_line(LI_LOG_ERROR, "cannot start the Runtime API listener: %s", strerror(errno));
     return -1;
 }
 
@@ -285,7 +285,8 @@ static int32_t start(void *user, li_runtime *runtime, li_init *init, void **proc
     if (!is_full)
         port = port_new(all, runtime, 0);
     if (!port) {
-        snprintf(why, sizeof why, "There is no place for another runtime: %s; --programs is %u", strerror(errno), all->context->options.max_processes);
+        snprintf(why, sizeof why, "Cannot open a Runtime API port for another process: %s (--programs is %u)",
+                 strerror(errno), all->context->options.max_processes);
         li_init_fail(init, "Runtime.StartError", why);
         return LI_FAILED;
     }
@@ -334,7 +335,7 @@ static li_status attach(runtimes *all, generation *g, const char *text, li_error
     if (status == LI_E_CONFLICT)
         status = li_function_describe(g->engine, text, len, NULL, 0, &info, err);
     if (status == LI_OK && info.binding[0] && strcmp(info.binding, "proc:") != 0) {
-        snprintf(err->text, sizeof err->text, "--attach %s: this function is C code in the host, which no runtime can take the place of", text);
+        snprintf(err->text, sizeof err->text, "--attach %s: cannot attach a runtime to a function with a C handler", text);
         return LI_E_INVALID;
     }
     if (status == LI_OK)

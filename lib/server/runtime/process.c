@@ -228,11 +228,11 @@ const char *process_find_code(runtimes *all, process_spec *of, process_code *cod
     of->runtime = member_text(of->attributes, "Runtime");
     of->handler = member_text(of->attributes, "Handler");
     if (!all->context->options.allow_code && !named)
-        return "This host runs no code that came over the network: start it with --allow-code";
+        return "Running uploaded code is disabled: start lambdainvoked with --allow-code";
     if (named && named->missing[0])
         return named->missing;
     if (strcmp(member_text(of->attributes, "PackageType"), "Image") == 0)
-        return "This host runs no images: give the function a zip";
+        return "Container images are not supported: deploy the function as a zip file";
     if (!(named && named->folder[0]) && open_code(all, member_text(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
         return err->text;
     of->folder = named && named->folder[0] ? named->folder : li_api_code_get_path(code->code);
@@ -252,7 +252,7 @@ static int32_t start(runtimes *all, li_runtime *runtime, li_init *init, const ch
     const char *why;
 
     if (!p)
-        return refuse(init, "There is no memory for a program");
+        return refuse(init, "Out of memory while starting the runtime process");
     of.info.size = sizeof of.info;
     li_init_describe(init, &of.info);
     of.initialization = li_init_get_initialization_type(init);

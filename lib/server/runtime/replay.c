@@ -49,9 +49,9 @@ static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
     replay *r = user;
 
     if (is_out_of_memory)
-        snprintf(r->last, sizeof r->last, "it took more memory than the function has");
+        snprintf(r->last, sizeof r->last, "the process exceeded the function's MemorySize");
     else if (!r->last[0])
-        snprintf(r->last, sizeof r->last, "it ended with status %d", (int)status);
+        snprintf(r->last, sizeof r->last, "the process exited with status %d", (int)status);
     pthread_mutex_lock(&r->lock);
     r->is_over = 1;
     pthread_cond_signal(&r->ended);
@@ -98,7 +98,7 @@ static li_status read_answer(replay *r, int file, li_slice *answer, li_error *er
     if (fstat(file, &of) == 0 && (r->answer = malloc((size_t)of.st_size + 1)) != NULL)
         n = pread(file, r->answer, (size_t)of.st_size, 0);
     if (n < 0)
-        return fail(err, LI_E_NOMEM, "no memory for a replay");
+        return fail(err, LI_E_NOMEM, "out of memory for the replay");
     *answer = (li_slice){ r->answer, (size_t)n };
     if ((size_t)n > sizeof calls && memcmp(r->answer, calls, sizeof calls - 1) == 0)
         return LI_OK;
@@ -156,7 +156,7 @@ static li_status run(void *user, li_slice event, li_slice *answer, li_error *err
         is_over = wait_for_end(r, seconds);
         li_process_free(process);        /* nothing is told from here on */
         if (!is_over)
-            snprintf(r->last, sizeof r->last, "it has not ended within %u seconds", seconds);
+            snprintf(r->last, sizeof r->last, "the process did not finish within %u seconds", seconds);
         status = read_answer(r, file, answer, err);
     }
     process_close_code(&code);
@@ -213,6 +213,6 @@ void replay_begin(runtimes *all, li_slice function, li_slice history, void (*don
         r->g->n_requests--;
         free(r);
     }
-    fail(&err, LI_E_NOMEM, "no memory for a replay");
+    fail(&err, LI_E_NOMEM, "out of memory for the replay");
     done(done_user, LI_E_NOMEM, &err);
 }

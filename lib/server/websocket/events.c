@@ -147,9 +147,9 @@ typedef struct asked {
 static void tell(websocket *w, const char *text, size_t len)
 {
     if (len > MESSAGE_MAX)
-        log_line(LI_LOG_WARN, "an answer of %zu bytes is not sent: a message of a WebSocket has up to %d", len, MESSAGE_MAX);
+        log_line(LI_LOG_WARN, "discarded a response of %zu bytes, because a WebSocket message is limited to %d bytes", len, MESSAGE_MAX);
     else if (len > 0 && link_send(w, text, len) == LI_E_FULL)
-        link_close(w, WSLAY_CODE_POLICY_VIOLATION, "What was sent is not read");
+        link_close(w, WSLAY_CODE_POLICY_VIOLATION, "The client is not reading its messages");
 }
 
 static void answered(void *user, const li_trigger_answer *a)

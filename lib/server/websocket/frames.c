@@ -78,7 +78,7 @@ static void begin_frame(wslay_event_context_ptr link, const struct wslay_event_o
 {
     (void)link;
     if (frame->payload_length > FRAME_MAX)
-        close_link(user, WSLAY_CODE_MESSAGE_TOO_BIG, "A frame has up to 32 KB");
+        close_link(user, WSLAY_CODE_MESSAGE_TOO_BIG, "The frame exceeds the limit of 32 KB");
 }
 
 static void add_event(websocket *w, int is_end, const uint8_t *text, size_t len)
@@ -234,7 +234,7 @@ static void look_at_all(websockets *all)
         if (all->slots[i]) {
             look_at_time(all->slots[i], now_ms, now);
             if (all->http->context->shutdown_phase >= SHUTDOWN_WEBSOCKETS && all->slots[i]->state == SOCKET_OPEN) {
-                link_close(all->slots[i], WSLAY_CODE_GOING_AWAY, "The host ends");
+                link_close(all->slots[i], WSLAY_CODE_GOING_AWAY, "The server is shutting down");
                 all->slots[i]->state = SOCKET_OVER;
             }
             if (all->slots[i]->state == SOCKET_OVER)

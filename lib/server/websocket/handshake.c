@@ -50,10 +50,10 @@ static int websocket_is_requested(const request *r)
 static const char *find_fault(const request *r, const char *method)
 {
     if (strcmp(method, "GET") != 0 || !has_word(header(r, "Connection"), "upgrade"))
-        return "A WebSocket begins with a GET that has the headers Connection: Upgrade and Upgrade: websocket.";
+        return "A WebSocket handshake must be a GET request with the headers Connection: Upgrade and Upgrade: websocket.";
     if (strcmp(header(r, "Sec-WebSocket-Version"), "13") != 0)
-        return "This host speaks version 13 of WebSocket: Sec-WebSocket-Version: 13.";
-    return strlen(header(r, "Sec-WebSocket-Key")) == 24 ? NULL : "Sec-WebSocket-Key is 16 bytes in base64.";
+        return "Unsupported WebSocket version. Send Sec-WebSocket-Version: 13.";
+    return strlen(header(r, "Sec-WebSocket-Key")) == 24 ? NULL : "Sec-WebSocket-Key must be 16 bytes, base64-encoded.";
 }
 
 static void find_kind(void *user, const li_trigger_info *info)
@@ -239,10 +239,10 @@ static li_status websocket_connect(request *r, const li_api_request *given)
         return li_api_refuse(api, 400, why, answer_give, r);
     r->socket = make_socket(r);
     if (!r->socket)
-        return li_api_refuse(api, 503, "There is no place for another client just now: ask again in a moment.", answer_give, r);
+        return li_api_refuse(api, 503, "The server has too many WebSocket connections. Retry in a moment.", answer_give, r);
     li_trigger_each_at(r->generation->engine, r->socket->api, LI_Z, find_kind, &is_there);
     if (!is_there)
-        return li_api_refuse(api, 404, "There is no WebSocket API of this name.", answer_give, r);
+        return li_api_refuse(api, 404, "No WebSocket API has this name.", answer_give, r);
     status = event_connect(r->socket, given, answered, &err);
     return status == LI_OK || status == LI_E_NOMEM ? status : li_api_refuse(api, 400, err.text, answer_give, r);
 }

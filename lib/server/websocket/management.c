@@ -176,7 +176,7 @@ static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, cons
                               .body = { p->body, p->len } };
     g = generation_take(user);
     if (!is_served(p, connection))
-        li_api_refuse(g->api, 404, "Here is /@connections/ID of WebSocket APIs, and nothing else.", answer, connection);
+        li_api_refuse(g->api, 404, "This port serves only /@connections/ID, the management API of WebSocket APIs.", answer, connection);
     else
         li_api_handle(g->api, &asked, answer, connection);
     g->n_requests--;
@@ -202,7 +202,7 @@ static void start(websockets *all)
         publish(all, &cert);
         all->management = daemon;
     } else {
-        log_line(LI_LOG_WARN, "functions reach clients of WebSocket APIs by http:// only: there is no TLS for them");
+        log_line(LI_LOG_WARN, "cannot set up HTTPS for the @connections API; functions must call it with an http:// endpoint");
         if (fd >= 0)
             close(fd);
     }
