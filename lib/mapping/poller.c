@@ -2,7 +2,14 @@
  * since the last one, carries out the plan's actions, and sets the timer for the next. It also ends a removed mapping. */
 #include "mapping/poller.h"
 
+#include "backend/queue/local_queue.h"
+
 enum { AGAIN_MS = 1000, ACTIONS_MOST = 1000 };
+
+static int may_be_local_queue(const li_mapping *m)
+{
+    return !m->options.has_traits || lii_local_is_fifo_name(lii_slice(m->info.source_arn, LI_Z));
+}
 
 li_status lii_mapping_wake_locked(li_mapping *m)
 {
@@ -245,8 +252,8 @@ static uint64_t turn_locked(li_mapping *m)
     status = m->poller || !t.is_wanted ? LI_OK : lii_mapping_open(m);
     if (m->poller)
         due_ms = take_turn(m->poller, &t);
-    else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && !m->options.has_traits))
-        due_ms = li_engine_now_ms(m->engine) + AGAIN_MS;           /* the creation of a local standard queue wakes nobody */
+    else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && may_be_local_queue(m)))
+        due_ms = li_engine_now_ms(m->engine) + AGAIN_MS;           /* li_local_queue_new wakes nobody */
     pthread_mutex_lock(&m->registry->lock);
     return m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before ? m->locked.list_ms : due_ms;
 }

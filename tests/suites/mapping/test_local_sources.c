@@ -238,6 +238,30 @@ START_TEST(test_a_fifo_message_that_was_not_stored_is_no_duplicate)
 }
 END_TEST
 
+/* A store without submit keeps the mapping but not its queue, which the program then creates with either API. */
+START_TEST(test_a_stored_mapping_finds_a_fifo_queue_that_is_created_later)
+{
+    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
+
+    stored_now.ops.submit = NULL;
+    restart();
+    open_fifo();
+    map("consume", "arn:aws:sqs:us-east-1:000000000000:q.fifo", 0);
+    restart();
+    advance_s(&w, 5);
+    options.name = li_z("q.fifo");
+    options.is_fifo = 1;
+    options.visibility_timeout_ms = TIMEOUT_MS;
+    if (_i == 0)
+        open_fifo();
+    else
+        ck_assert_int_eq(li_local_queue_new(w.engine, &options, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_local_fifo_send(fifo("q.fifo"), "g", 1, NULL, 0, "text", LI_Z), LI_OK);
+    advance_s(&w, 1);
+    ck_assert_int_eq(n_succeeded, 1);
+}
+END_TEST
+
 /* This times out if each send compares its deduplication id with those of all earlier messages. */
 START_TEST(test_filling_a_fifo_queue_is_not_quadratic)
 {
@@ -273,6 +297,7 @@ Suite *suite_local_sources(void)
     tcase_add_test(tcase, test_a_stored_fifo_queue_has_its_messages_after_a_restart);
     tcase_add_test(tcase, test_rel_60_a_fifo_message_stays_when_its_dead_letter_queue_is_full);
     tcase_add_test(tcase, test_a_fifo_message_that_was_not_stored_is_no_duplicate);
+    tcase_add_loop_test(tcase, test_a_stored_mapping_finds_a_fifo_queue_that_is_created_later, 0, 2);
     tcase_add_test(tcase, test_filling_a_fifo_queue_is_not_quadratic);
     suite_add_tcase(suite, tcase);
     return suite;
