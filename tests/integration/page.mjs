@@ -158,7 +158,7 @@ const stories = {
       await sees("#command", '"StartingPositionTimestamp":1767222000}');
     }
     await fill("#o-timestamp", "yesterday");
-    await sees("#wrong", '"yesterday" is no time');
+    await sees("#wrong", '"yesterday" is not a valid time');
     await fill("#o-timestamp", "");
     await sees("#command", "create-event-source-mapping");
     await click("#add");
@@ -166,7 +166,7 @@ const stories = {
     const [made] = (await ask("GET", "/2015-03-31/event-source-mappings?FunctionName=crash")).EventSourceMappings;
     assert.equal(made.StartingPosition, "LATEST");
     await click("#triggers button");
-    await sees("#triggers", "off");
+    await sees("#triggers", "disabled");
     await ask("DELETE", "/2015-03-31/event-source-mappings/" + made.UUID);
   },
   async "an event that fails waits, is due, ends, and is sent again"() {
@@ -244,7 +244,7 @@ const stories = {
     await click("#executions a");
     await sees("#execution .operation", "until 2026-01-15 00:00:00");
     await fetch(durable + "/_lambdainvoke/clock", { method: "POST", body: '{"advance_ms":1209601000}' });
-    await sees("#execution", "signed waits for an answer");
+    await sees("#execution", "signed is waiting for a result");
     const [waited, asked] = await page.evaluate(() =>
       [...document.querySelectorAll("#execution .wait, #execution .track .open")].map((e) => e.getBoundingClientRect().toJSON()),
     );
@@ -273,7 +273,7 @@ const stories = {
     assert.equal(await page.$("#view .error"), null);
     await page.select("[name=kind]", "RequestResponse");
     await click("#go");
-    await sees("#view", "No answer yet. What a durable function waits for stands under Events.");
+    await sees("#view", "No response yet. To see what a durable function is waiting for, open Events.");
   },
   async "long names of operations keep their end, and are whole when one is opened"() {
     await fetch(durable + "/2015-03-31/functions/names/invocations?Qualifier=%24LATEST", { method: "POST", headers: { "X-Amz-Invocation-Type": "Event" }, body: "{}" });
@@ -300,7 +300,7 @@ const stories = {
     await call("/2015-03-31/functions/ends/invocations?Qualifier=%24LATEST", "{}");
     await open("ends/events");
     await click("#executions a");
-    await sees("#execution .error", "The last turn failed, and is repeated: Runtime.ExitError");
+    await sees("#execution .error", "The last invocation failed and will be retried: Runtime.ExitError");
     await call("/_lambdainvoke/clock", '{"advance_ms":60000}');
     await sees("#status", "FAILED");
     await sees("#execution", "exit status 3");

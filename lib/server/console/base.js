@@ -90,7 +90,7 @@ async function send(method, path, body, headers = {}) {
   try {
     return await fetch(path, { method, headers, body });
   } catch {
-    throw new Error("The host does not answer. Is lambdainvoked still running?");
+    throw new Error("The server is not responding. Is lambdainvoked still running?");
   }
 }
 const read = (text) => {
@@ -105,7 +105,7 @@ async function ask(method, path, body) {
     text = await response.text(),
     told = read(text);
   if (!response.ok)
-    throw Object.assign(new Error(told?.Message ?? told?.message ?? (text || `The host answers ${response.status}.`)), {
+    throw Object.assign(new Error(told?.Message ?? told?.message ?? (text || `The server returned status ${response.status}.`)), {
       status: response.status,
     });
   return told;
@@ -154,7 +154,7 @@ const careful = (text, job) =>
       },
       onclick() {
         this.dataset.sure = ""; // what would replace the button waits
-        if (this.textContent === text) this.textContent = "Really?";
+        if (this.textContent === text) this.textContent = "Click to confirm";
         else attempt(this, job);
       },
     },
@@ -248,12 +248,12 @@ function show_text(pre, text) {
       {
         type: "button",
         onclick() {
-          const link = el("a", { href: URL.createObjectURL(new Blob([text])), download: "answer.txt" });
+          const link = el("a", { href: URL.createObjectURL(new Blob([text])), download: "response.txt" });
           link.click();
           URL.revokeObjectURL(link.href);
         },
       },
-      `… ${size(text.length)} in all: save it`,
+      `… Download all ${size(text.length)}`,
     ),
   );
 }

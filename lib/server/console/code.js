@@ -116,7 +116,7 @@ async function code_view() {
     f = await get(lambda + enc(name)),
     at = f.Code?.Location,
     handler = f.Configuration.Handler;
-  if (!at) return quiet(`${name} is compiled code of the host, ${handler}. Functions made over the API have their code here.`);
+  if (!at) return quiet(`${name} has no deployment package to edit. Its handler, ${handler}, is compiled code that the server has loaded.`);
   const files = unzip(await (await send("GET", new URL(at).pathname)).arrayBuffer()),
     module = handler.slice(0, handler.lastIndexOf("."));
   const first = files.find((g) => g.name.replace(/\.\w+$/, "") === module) ?? files[0],
@@ -130,7 +130,7 @@ async function code_view() {
   const open = async () => {
     const file = files.find((g) => g.name === pick.value);
     code.disabled = file.size > SHOWN;
-    code.value = code.disabled ? "This file is too large to be changed here." : await text_of(file);
+    code.value = code.disabled ? "This file is too large to edit in the web console." : await text_of(file);
   };
   pick.onchange = () => attempt(pick, open);
   pick.ariaLabel = "File";
@@ -146,7 +146,7 @@ async function code_view() {
           const i = files.findIndex((g) => g.name === pick.value);
           if (!code.disabled) files[i] = new_file(pick.value, code.value, files[i].mode);
           await ask("PUT", lambda + enc(name) + "/code", { ZipFile: await zip(files) });
-          done.textContent = "Saved. The next call runs it.";
+          done.textContent = "Saved. The next invocation runs the new code.";
         },
         { className: "main", title: "Ctrl+Enter" },
       ),
@@ -170,14 +170,14 @@ function new_view() {
     form(
       [
         ["Name", text("name", "", "hello")],
-        ["Language", language, "a durable one needs aws-durable-execution-sdk-python"],
+        ["Language", language, "A durable function needs the package aws-durable-execution-sdk-python"],
         ["Code", code],
       ],
-      "Make it",
+      "Create function",
       async (f) => {
         const [Runtime, file, , DurableConfig] = LANGUAGES[language.value],
           FunctionName = f.name.value.trim();
-        if (!FunctionName) throw new Error("A function has a name: letters, digits, - and _.");
+        if (!FunctionName) throw new Error("Enter a function name. It may contain letters, digits, - and _.");
         await ask("POST", lambda.slice(0, -1), {
           FunctionName,
           Runtime,

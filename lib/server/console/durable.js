@@ -44,7 +44,7 @@ function operations_of(events) {
 
 // The answer of a person, in a window of its own: what is typed there stays while the page shows what is new.
 function answer_callback(o) {
-  const text = el("textarea", { id: "result", value: "null", spellcheck: false, ariaLabel: "Answer" }),
+  const text = el("textarea", { id: "result", value: "null", spellcheck: false, ariaLabel: "Result or error message" }),
     path = "/2025-12-01/durable-execution-callbacks/" + enc(o.callback);
   const give = (how, body) => async () => {
     await ask("POST", path + how, body());
@@ -55,7 +55,7 @@ function answer_callback(o) {
     "dialog",
     {
       id: "answering",
-      ariaLabel: "Answer a callback",
+      ariaLabel: "Complete a callback",
       onclose() {
         this.remove();
       },
@@ -63,8 +63,8 @@ function answer_callback(o) {
     h2(o.name ?? "Callback"),
     text,
     line(
-      button("Succeed with it", give("/succeed", () => text.value), { className: "main" }),
-      button("Fail with it", give("/fail", () => ({ ErrorType: "Error", ErrorMessage: text.value }))),
+      button("Send success", give("/succeed", () => text.value), { className: "main" }),
+      button("Send failure", give("/fail", () => ({ ErrorType: "Error", ErrorMessage: text.value }))),
       plain("Close", () => dialog.close()),
     ),
   );
@@ -77,7 +77,7 @@ function bars(arn, all, from, to, depth) {
   const first = all.findIndex((o) => o.is_open),
     n = Math.min(all.length - 20, first < 0 ? Infinity : first),
     show = (o) => bar_of(arn, o, from, to, depth);
-  return [n > 50 && el("details", {}, el("summary", {}, `${plural(n, "operation")} before`), all.slice(0, n).map(show)), all.slice(n > 50 ? n : 0).map(show)];
+  return [n > 50 && el("details", {}, el("summary", {}, plural(n, "earlier operation")), all.slice(0, n).map(show)), all.slice(n > 50 ? n : 0).map(show)];
 }
 
 // One operation: a line with its bar, and below it, when it is opened, what it got and gave, and its children.
@@ -98,7 +98,7 @@ function bar_of(arn, o, from, to, depth) {
   const said = !o.is_open
     ? `${o.state === "done" ? "" : o.state + ", "}${span(o.end - o.start)}`
     : o.due
-      ? `${o.is_again ? "failed, again at" : "until"} ${instant(o.due)}`
+      ? `${o.is_again ? "failed, retry at" : "until"} ${instant(o.due)}`
       : "open";
   const data = el("div", {}),
     inside = o.inside;
@@ -108,7 +108,7 @@ function bar_of(arn, o, from, to, depth) {
     const texts = found.flatMap((d) => [d?.Input, d?.Result, d?.Error]).flatMap((d) => (d?.Payload === undefined ? [] : [d.Payload]));
     fill(
       data,
-      texts.length === 0 && inside.length === 0 && quiet("It has no data."),
+      texts.length === 0 && inside.length === 0 && quiet("This operation has no input or result."),
       texts.map((t) => {
         const pre = el("pre", { tabIndex: 0 });
         show_text(pre, typeof t === "string" ? pretty(t) : JSON.stringify(t, null, 2));
@@ -163,14 +163,14 @@ function execution_detail(arn) {
       line(
         el("b", { className: execution_tone(x.Status), id: "status" }, x.Status),
         !arn.endsWith("/" + x.DurableExecutionName) && x.DurableExecutionName,
-        small(`${instant(from)} UTC, ${is_over ? "took" : "for"} ${span((is_over ? to : state.clock.now_ms) - from)}`),
+        small(`${instant(from)} UTC, ${is_over ? "took" : "running for"} ${span((is_over ? to : state.clock.now_ms) - from)}`),
         !is_over && [
           x.Status === "RUNNING" ? button("Pause", change("/pause")) : button("Resume", change("/resume")),
           careful("Stop", change("/stop")),
         ],
       ),
-      wrong && el("p", { className: "error" }, `${is_over ? "" : "The last turn failed, and is repeated: "}${[wrong.ErrorType, wrong.ErrorMessage].filter(Boolean).join(": ")}`),
-      all.filter((o) => o.is_open && o.callback).map((o) => line(el("span", {}, el("bdi", {}, o.name ?? "A callback"), " waits for an answer"), button("Answer", () => answer_callback(o), { className: "answer" }))),
+      wrong && el("p", { className: "error" }, `${is_over ? "" : "The last invocation failed and will be retried: "}${[wrong.ErrorType, wrong.ErrorMessage].filter(Boolean).join(": ")}`),
+      all.filter((o) => o.is_open && o.callback).map((o) => line(el("span", {}, el("bdi", {}, o.name ?? "A callback"), " is waiting for a result"), button("Send result", () => answer_callback(o), { className: "answer" }))),
       bars(
         arn,
         all.filter((o) => !o.parent),
@@ -196,7 +196,7 @@ async function executions(name, chosen) {
       h2(plural(all.length, "execution")),
       rows(
         "executions",
-        tr(["Execution", "State", "Began", ""].map((t) => el("th", {}, t))),
+        tr(["Execution", "Status", "Started", ""].map((t) => el("th", {}, t))),
         all
           .slice(0, 100)
           .map((x) =>

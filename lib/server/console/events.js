@@ -27,27 +27,27 @@ function event_detail(id) {
           has_failed && o.DropReason !== "none" && ` ${o.DropReason}`,
           small(plural(o.Starts, "attempt")),
           o.State === "waiting" && button("Cancel", cancel),
-          has_failed && button("Send again", again),
+          has_failed && button("Redrive", again),
         ),
       o?.Attempts.length > 0 &&
         el(
           "table",
           {},
-          tr(["try", "began", "took"].map((t) => el("th", {}, t))),
-          o.Attempts.map((a, i) => tr(td(`${i + 1}.`), td(instant(a.StartMs)), td(a.EndMs ? span(a.EndMs - a.StartMs) : "runs"))),
+          tr(["Attempt", "Started", "Duration"].map((t) => el("th", {}, t))),
+          o.Attempts.map((a, i) => tr(td(`${i + 1}.`), td(instant(a.StartMs)), td(a.EndMs ? span(a.EndMs - a.StartMs) : "running"))),
         ),
       lines.length > 0 &&
         el(
           "details",
           { open: !o },
-          el("summary", {}, plural(lines.length, "step")),
+          el("summary", {}, plural(lines.length, "journal line")),
           el(
             "table",
             { className: "mono" },
             lines.map((l) => tr(td(instant(Date.parse(l.at))), td(l.step), td(l.why))),
           ),
         ),
-      o?.Record && [h2("Record for its destination"), el("pre", { tabIndex: 0 }, JSON.stringify(o.Record, null, 2))],
+      o?.Record && [h2("Invocation record for the destination"), el("pre", { tabIndex: 0 }, JSON.stringify(o.Record, null, 2))],
     );
   });
   at.news();
@@ -68,7 +68,7 @@ async function messages(name) {
     [...names].map(async (queue) => {
       const list = (await get(own + `queues/${queue}/messages`)).Messages;
       return [
-        h2(`In the queue ${queue}: ${plural(list.length, "message")}`),
+        h2(`Queue ${queue}: ${plural(list.length, "message")}`),
         list
           .slice(0, 50)
           .map((m) =>
@@ -88,7 +88,7 @@ async function events_view() {
   const name = state.name,
     path = own + "functions/" + enc(name);
   const link = (id) => mono(el("a", { href: `#/${name}/events/${id}` }, id));
-  const waits = lively(el("section", { ariaLabel: "Events that wait" }), async () => {
+  const waits = lively(el("section", { ariaLabel: "Pending events" }), async () => {
     const { Events: list } = await get(own + `events?function=${enc(name)}&max=200`),
       f = state.functions.find((g) => g.FunctionName === name);
     const durable = await executions(name, state.detail);
@@ -108,15 +108,15 @@ async function events_view() {
       el(
         "div",
         { className: "row" },
-        h2(busy === 0 ? "No event waits" : `${plural(busy, "event")} in the queue`),
+        h2(busy === 0 ? "No pending events" : `${plural(busy, "event")} in the queue`),
         button(is_paused ? "Resume" : "Pause", change("POST", path + (is_paused ? "/resume" : "/pause")), { className: "end" }),
-        list.length > 0 && careful("Drop all that wait", change("POST", path + "/purge")),
+        list.length > 0 && careful("Purge pending events", change("POST", path + "/purge")),
       ),
-      is_paused && el("p", { className: "warn" }, "Paused: events are accepted, and none is started."),
+      is_paused && el("p", { className: "warn" }, "Paused: asynchronous events are queued, but do not run until you resume."),
       list.length > 0 &&
         rows(
           "waiting",
-          tr(["Request", "State", "Due", "Accepted", "Failed", "Payload"].map((t) => el("th", {}, t))),
+          tr(["Request ID", "State", "Next attempt", "Accepted", "Failures", "Payload"].map((t) => el("th", {}, t))),
           list.map((e) =>
             tr(
               link(e.RequestId),
@@ -129,7 +129,7 @@ async function events_view() {
             ),
           ),
         ),
-      h2("Ended"),
+      h2("Finished events"),
       ended.length > 0
         ? rows(
             "ended",
@@ -139,12 +139,12 @@ async function events_view() {
                 el("td", { className: ENDS[l.step] }, l.step),
                 td(l.why),
                 td(instant(Date.parse(l.at))),
-                td(ENDS[l.step] === "bad" && plain("Send again", change("POST", own + `events/${l.id}/redrive`))),
+                td(ENDS[l.step] === "bad" && plain("Redrive", change("POST", own + `events/${l.id}/redrive`))),
               ),
             ),
           )
         : quiet(
-            "None in the newest lines of the journal. Invoke the function as an event, or let a trigger fire; what fails can be sent again from here.",
+            "No events have finished recently. Invoke the function asynchronously or fire a trigger. You can redrive failed events from here.",
           ),
       queued,
     );
@@ -156,6 +156,6 @@ async function events_view() {
     event && el("h2", { className: "mono" }, state.detail),
     !is_execution && event,
     waits,
-    is_execution && el("details", {}, el("summary", {}, "Its event: attempts, journal, record"), event),
+    is_execution && el("details", {}, el("summary", {}, "Invocation details: attempts, journal and destination record"), event),
   ];
 }

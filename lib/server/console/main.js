@@ -39,7 +39,7 @@ function list_functions() {
     ? all.filter((f) => f.FunctionName.toLowerCase().includes(wanted) || f.Description.toLowerCase().includes(wanted))
     : all;
   $("#found").textContent =
-    all.length === 0 ? "There is no function yet." : wanted ? `${found.length} of ${all.length}` : plural(all.length, "function");
+    all.length === 0 ? "No functions yet." : wanted ? `${found.length} of ${all.length}` : plural(all.length, "function");
   const current = Math.max(
     0,
     found.findIndex((f) => f.FunctionName === state.name),
@@ -59,12 +59,12 @@ function list_functions() {
             "aria-current": f.FunctionName === state.name ? "page" : undefined,
           },
           el("span", {}, f.FunctionName),
-          f.Waiting + f.Running > 0 && el("small", { title: "events that wait or run" }, String(f.Waiting + f.Running)),
+          f.Waiting + f.Running > 0 && el("small", { title: "Pending or running events" }, String(f.Waiting + f.Running)),
           f.IsPaused && el("small", { className: "warn" }, "paused"),
         ),
       ),
     ),
-    found.length > LISTED && el("li", { className: "empty" }, `… and ${found.length - LISTED} more: type to find them`),
+    found.length > LISTED && el("li", { className: "empty" }, `… and ${found.length - LISTED} more; use the search field to find them`),
   );
 }
 
@@ -78,9 +78,9 @@ async function ends_of(name) {
   ]);
   const to = configs.find((c) => c.FunctionArn.endsWith("$LATEST"))?.DestinationConfig ?? {};
   const ends = [
-    ["success", to.OnSuccess?.Destination],
-    ["failure", to.OnFailure?.Destination],
-    ["dead letters", config.DeadLetterConfig?.TargetArn],
+    ["on success", to.OnSuccess?.Destination],
+    ["on failure", to.OnFailure?.Destination],
+    ["dead-letter queue", config.DeadLetterConfig?.TargetArn],
   ];
   return [ends.filter((e) => e[1]), config.Description];
 }
@@ -117,10 +117,10 @@ const head = async () => fill($("#head"), await flow_of(state.name));
 const keys_form = () =>
   form(
     [
-      ["Access key", text("id", ""), "one of the file that --credentials names"],
-      ["Secret", el("input", { name: "secret", type: "password", autocomplete: "off" }), "stays in this tab"],
+      ["Access key ID", text("id", ""), "A key from the server's --credentials file"],
+      ["Secret access key", el("input", { name: "secret", type: "password", autocomplete: "off" }), "Stored only in this browser tab"],
     ],
-    "Sign with it",
+    "Sign in",
     async (f) => {
       state.keys = [f.id.value.trim(), f.secret.value.trim()];
       sessionStorage.setItem("keys", JSON.stringify(state.keys));
@@ -138,9 +138,9 @@ async function draw() {
   list_functions();
   if (name === "+" || state.functions.length === 0)
     return fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("div", { id: "view" }, new_view()));
-  if (!name) return fill(main, quiet("Choose a function on the left; / finds one by its name."));
+  if (!name) return fill(main, quiet("Select a function on the left, or press / to search by name."));
   const tabs = Object.entries(VIEWS).map(([view, [label]], i) =>
-    el("a", { href: `#/${name}/${view}`, "aria-current": view === state.view ? "page" : undefined, title: `Key ${i + 1}` }, label),
+    el("a", { href: `#/${name}/${view}`, "aria-current": view === state.view ? "page" : undefined, title: `Shortcut: ${i + 1}` }, label),
   );
   const [flow, content] = await Promise.all([
     flow_of(name).catch(() => []),
@@ -176,13 +176,13 @@ async function clock() {
   const c = (state.clock = await get(own + "clock")),
     due = c.next_deadline_ns === null ? null : Math.max(0, Math.ceil((c.next_deadline_ns - c.monotonic_ns) / 1e6));
   fill($("#clock"), el("b", {}, instant(c.now_ms)), " UTC");
-  $("#due").textContent = due === null ? "Nothing is due" : `Next ${due ? `in ${span(due)}` : "now"}`;
+  $("#due").textContent = due === null ? "No timers pending" : `Next timer ${due ? `in ${span(due)}` : "now"}`;
   if (!c.virtual) return;
   if (!$("#hands").children.length) {
     fill(
       $("#hands"),
       [
-        ["next", "To the next thing due"],
+        ["next", "Skip to next timer"],
         ["minute", "+1 min", 6e4],
         ["hour", "+1 h", 36e5],
         ["day", "+1 day", 864e5],
@@ -193,7 +193,7 @@ async function clock() {
             await ask("POST", own + "clock", { advance_ms: ms ?? Math.max(1, state.clock.due) });
             await live();
           },
-          { id, title: ms ? undefined : "Key n" },
+          { id, title: ms ? undefined : "Shortcut: n" },
         ),
       ),
     );
@@ -262,7 +262,7 @@ async function look() {
     await functions();
     for (const e of document.querySelectorAll("[data-live]")) if (!e.querySelector("[data-sure]")) await e.news();
   } catch (e) {
-    $("#gone").textContent = `${e.message} This page asks again each second.`;
+    $("#gone").textContent = `${e.message} Retrying every second.`;
     $("#gone").hidden = false;
   }
 }
@@ -272,13 +272,13 @@ for (const name of ["pointerup", "pointercancel"]) addEventListener(name, () => 
 // ---- keys
 
 const KEYS = [
-  ["/", "find a function"],
-  ["↓ ↑", "from one function to the next"],
-  ["1 … 6", "Test, Code, Triggers, Events, Settings, Versions"],
-  ["Ctrl Enter", "invoke, or send the form"],
-  ["n", "move a virtual clock to the next thing due"],
-  ["Esc", "leave a field"],
-  ["?", "these keys"],
+  ["/", "Find a function"],
+  ["↓ ↑", "Move to the next or previous function"],
+  ["1 … 6", "Switch tabs: Test, Code, Triggers, Events, Settings, Versions"],
+  ["Ctrl Enter", "Invoke the function, or submit the form"],
+  ["n", "Advance the virtual clock to the next timer"],
+  ["Esc", "Leave the input field"],
+  ["?", "Show these shortcuts"],
 ];
 function keys() {
   const d = $("#keys");

@@ -22,7 +22,7 @@ const some = (o) => (Object.values(o).some((v) => v !== undefined) ? o : undefin
 function seconds_of(text) {
   const time = text.replace(" ", "T").replace(" ", "");
   const seconds = /^[\d.]+$/.test(text) ? +text : Date.parse(/T[\d:.]+$/i.test(time) ? time + "Z" : time) / 1000;
-  if (Number.isNaN(seconds)) throw new Error(`"${text}" is no time: it is like 2026-01-01T12:00:00Z`);
+  if (Number.isNaN(seconds)) throw new Error(`"${text}" is not a valid time. Use a format like 2026-01-01T12:00:00Z`);
   return seconds;
 }
 
@@ -58,9 +58,9 @@ function mapping_body(kind, fields) {
 function mapping_help(kind, body) {
   const command = `aws lambda create-event-source-mapping --endpoint-url ${location.origin} --cli-input-json '${body.replaceAll("'", "'\\''")}'`;
   return [
-    h2("What would be made"),
-    el("p", {}, `${kind.label} is polled, and ${state.name} gets its records in batches.`),
-    h2("The same by command"),
+    h2("Preview"),
+    el("p", {}, `An event source mapping will poll ${kind.label} and invoke ${state.name} with batches of records.`),
+    h2("Equivalent command"),
     el("pre", { id: "command" }, command),
     copy(() => command),
   ];

@@ -52,26 +52,26 @@ async function settings_view() {
       el(
         "section",
         {},
-        h2("Function"),
+        h2("General configuration"),
         form(
           [
             ["Description", text("description", config.Description)],
-            ["Time-out", number("timeout", config.Timeout), "seconds"],
+            ["Timeout", number("timeout", config.Timeout), "seconds"],
             ["Memory", number("memory", config.MemorySize), "MB"],
             ["Runtime", text("runtime", config.Runtime)],
             ["Handler", text("handler", config.Handler)],
             [
-              "Environment",
-              el("textarea", { name: "environment", value: variables, spellcheck: false, placeholder: "NAME=VALUE, one a line" }),
-              'a value of several lines is "in quotes\\nas JSON has it"',
+              "Environment variables",
+              el("textarea", { name: "environment", value: variables, spellcheck: false, placeholder: "NAME=VALUE, one per line" }),
+              'Write a multi-line value as a JSON string: "line 1\\nline 2"',
             ],
-            ["Dead-letter queue", target("dead", config.DeadLetterConfig?.TargetArn), "gets events that failed for good"],
+            ["Dead-letter queue", target("dead", config.DeadLetterConfig?.TargetArn), "Receives asynchronous events that failed all attempts"],
           ],
           "Save",
           async (f) => {
             const lines = f.environment.value.split("\n").filter((l) => l.trim()),
               bad = lines.find((l) => !l.includes("="));
-            if (bad) throw new Error(`Environment: “${bad}” is not NAME=VALUE.`);
+            if (bad) throw new Error(`Environment variables: “${bad}” must have the form NAME=VALUE.`);
             const Variables = {};
             for (const l of lines) {
               const at = l.indexOf("="),
@@ -79,7 +79,7 @@ async function settings_view() {
               try {
                 Variables[l.slice(0, at)] = value[0] === '"' ? String(JSON.parse(value)) : value;
               } catch {
-                throw new Error(`Environment: ${value} begins with a quote, and is no text of JSON.`);
+                throw new Error(`Environment variables: ${value} begins with a quote, so it must be a valid JSON string.`);
               }
             }
             await ask("PUT", lambda + enc(name) + "/configuration", {
@@ -98,13 +98,13 @@ async function settings_view() {
       el(
         "section",
         {},
-        h2("URL"),
+        h2("Function URL"),
         url
           ? [
               el("p", {}, el("a", { id: "url", href: address, target: "_blank", rel: "noreferrer" }, address)),
               line(
                 small(
-                  `${url.AuthType === "NONE" ? "open to everybody" : "callers sign"}, ${url.InvokeMode === "BUFFERED" ? "answers come whole" : "answers are streamed"}`,
+                  `Auth type: ${url.AuthType}, invoke mode: ${url.InvokeMode}`,
                 ),
                 careful("Remove", async () => {
                   await ask("DELETE", url_path(name));
@@ -115,37 +115,37 @@ async function settings_view() {
           : form(
               [
                 [
-                  "Who may ask",
+                  "Auth type",
                   choice("auth", [
-                    ["NONE", "everybody"],
-                    ["AWS_IAM", "who signs with an access key"],
+                    ["NONE", "NONE (public)"],
+                    ["AWS_IAM", "AWS_IAM (signed requests)"],
                   ]),
                 ],
                 [
-                  "Answers",
+                  "Invoke mode",
                   choice("mode", [
-                    ["BUFFERED", "come whole"],
-                    ["RESPONSE_STREAM", "are streamed"],
+                    ["BUFFERED", "BUFFERED"],
+                    ["RESPONSE_STREAM", "RESPONSE_STREAM (response streaming)"],
                   ]),
                 ],
               ],
-              "Give it a URL",
+              "Create function URL",
               async (f) => {
                 await ask("POST", url_path(name), { AuthType: f.auth.value, InvokeMode: f.mode.value });
                 await draw();
               },
             ),
-        h2("Events in the background"),
+        h2("Asynchronous invocation"),
         form(
           [
             [
-              "Retries",
+              "Retry attempts",
               number("retries", queue.MaximumRetryAttempts ?? 2),
-              "after the first attempt has failed, a minute and two minutes later",
+              "The first retry waits one minute, and the second two minutes",
             ],
-            ["Oldest", number("age", queue.MaximumEventAgeInSeconds ?? 21600), "seconds; older ones are given up"],
-            ["After success", target("good", to.OnSuccess?.Destination), "a queue, topic, bus, bucket or function that gets a record"],
-            ["After failure", target("bad", to.OnFailure?.Destination)],
+            ["Maximum event age", number("age", queue.MaximumEventAgeInSeconds ?? 21600), "seconds; older events are discarded"],
+            ["On success", target("good", to.OnSuccess?.Destination), "Destination: ARN of a queue, topic, event bus or function"],
+            ["On failure", target("bad", to.OnFailure?.Destination), "Destination: as above, or an S3 bucket"],
           ],
           "Save",
           async (f) => {
@@ -162,9 +162,9 @@ async function settings_view() {
         form(
           [
             [
-              "Reserved",
+              "Reserved concurrency",
               number("reserved", concurrency.ReservedConcurrentExecutions, "none"),
-              "invocations at once that are kept for it, and its limit; 0 stops it",
+              "Guaranteed and maximum concurrent invocations; 0 throttles them all",
             ],
           ],
           "Save",
@@ -174,7 +174,7 @@ async function settings_view() {
             else await ask("PUT", path, { ReservedConcurrentExecutions: +f.reserved.value });
           },
         ),
-        h2("End"),
+        h2("Delete"),
         line(
           careful("Delete this function", async () => {
             await ask("DELETE", lambda + enc(name));
@@ -208,10 +208,10 @@ async function versions_view() {
     [
       ["Name", text("name", "", "live")],
       ["Version", choice("version", numbers)],
-      ["Beside it", choice("other", [["", "no other version"], ...numbers.filter((n) => n !== "$LATEST")])],
-      ["Its share", number("share", 10), "per cent of the calls, for the other version"],
+      ["Additional version", choice("other", [["", "none"], ...numbers.filter((n) => n !== "$LATEST")])],
+      ["Weight", number("share", 10), "Percentage of invocations that go to the additional version"],
     ],
-    "Set",
+    "Save alias",
     async (f) => {
       const alias = f.name.value.trim(),
         is_there = Aliases.some((a) => a.Name === alias);
@@ -233,7 +233,7 @@ async function versions_view() {
         "versions",
         Versions.toReversed().map((v) => tr(mono(v.Version), el("td", { className: "long" }, v.Description), td(v.LastModified.slice(0, 19).replace("T", " ")))),
       ),
-      h2("Publish what it is now"),
+      h2("Publish a new version"),
       publish,
     ),
     el(
@@ -247,8 +247,8 @@ async function versions_view() {
               tr(mono(a.Name), td(a.FunctionVersion + weights(a)), td(a.Description), td(careful("Remove", remove(a.Name)))),
             ),
           )
-        : quiet("An alias is a name for a version, which callers and triggers use. Publish a version, then name it here."),
-      h2("Set an alias"),
+        : quiet("No aliases yet. An alias is a named pointer to a version. Publish a version, then create an alias below."),
+      h2("Create or update an alias"),
       set,
     ),
   );

@@ -29,12 +29,12 @@ async function run(name, qualifier, kind, payload) {
     log: log ? decode(log) : "",
     version: r.headers.get("X-Amz-Executed-Version") ?? qualifier,
   };
-  it.said = !r.ok ? "refused" : r.headers.get("X-Amz-Function-Error") ? "failed" : kind === "Event" ? "accepted" : "succeeded";
+  it.said = !r.ok ? "rejected" : r.headers.get("X-Amz-Function-Error") ? "failed" : kind === "Event" ? "accepted" : "succeeded";
   runs.set(name, [it, ...(runs.get(name) ?? [])].slice(0, 50));
   return it;
 }
 
-const tone = (said) => (/fail|refused|dropped|error/.test(said) ? "bad" : /succeeded|accepted/.test(said) ? "good" : "warn");
+const tone = (said) => (/fail|refused|rejected|dropped|error/.test(said) ? "bad" : /succeeded|accepted/.test(said) ? "good" : "warn");
 
 function show_run(at, it) {
   fill(
@@ -50,11 +50,11 @@ function show_run(at, it) {
       ? it.execution
         ? execution_detail(it.execution)
         : event_detail(it.id)
-      : [el("pre", { id: "answer", tabIndex: 0, ariaLabel: "Answer" }), h2("Log"), el("pre", { id: "log", tabIndex: 0, ariaLabel: "Log" })],
+      : [el("pre", { id: "answer", tabIndex: 0, ariaLabel: "Response" }), h2("Log"), el("pre", { id: "log", tabIndex: 0, ariaLabel: "Log" })],
   );
   $("#execution", at)?.news();
   if ($("#answer", at)) show_text($("#answer", at), pretty(it.answer));
-  if ($("#log", at)) show_text($("#log", at), it.log || "It has logged nothing.");
+  if ($("#log", at)) show_text($("#log", at), it.log || "The function wrote no log output.");
 }
 
 async function sample_picker(event) {
@@ -77,11 +77,11 @@ async function sample_picker(event) {
         });
       },
     },
-    el("option", { value: "" }, "Take a sample event …"),
+    el("option", { value: "" }, "Load a sample event …"),
     names.length > 0 &&
       el(
         "optgroup",
-        { label: "kept by you" },
+        { label: "Saved events" },
         names.map((n) => el("option", { value: "k/" + n }, n)),
       ),
     [...groups].map(([service, list]) =>
@@ -92,7 +92,7 @@ async function sample_picker(event) {
       ),
     ),
   );
-  const forget = careful("Forget", () => {
+  const forget = careful("Delete saved event", () => {
     const all = kept();
     delete all[pick.value.slice(2)];
     keep(all);
@@ -104,8 +104,8 @@ async function sample_picker(event) {
 
 async function test_view() {
   const name = state.name,
-    out = el("section", { ariaLabel: "Answer" }),
-    past = el("section", { ariaLabel: "Runs" });
+    out = el("section", { ariaLabel: "Response" }),
+    past = el("section", { ariaLabel: "Recent invocations" });
   const versions = await qualifiers(name);
   const event = editor("  ", {
     id: "event",
@@ -116,15 +116,15 @@ async function test_view() {
     },
   });
   const kind = choice("kind", [
-    ["RequestResponse", "and wait for the answer"],
-    ["Event", "as an event, in the background"],
-    ["DryRun", "not: only check it"],
+    ["RequestResponse", "Synchronous (RequestResponse)"],
+    ["Event", "Asynchronous (Event)"],
+    ["DryRun", "Validate only (DryRun)"],
   ]);
   const qualifier = choice("qualifier", versions);
-  kind.ariaLabel = "How to invoke";
-  qualifier.ariaLabel = "Version";
+  kind.ariaLabel = "Invocation type";
+  qualifier.ariaLabel = "Version or alias";
   const again = (it) => async () => {
-    const later = setTimeout(() => fill(out, quiet("No answer yet. What a durable function waits for stands under ", el("a", { href: `#/${name}/events` }, "Events"), ".")), 1000);
+    const later = setTimeout(() => fill(out, quiet("No response yet. To see what a durable function is waiting for, open ", el("a", { href: `#/${name}/events` }, "Events"), ".")), 1000);
     show_run(out, await run(name, it.qualifier, it.kind, it.payload).finally(() => clearTimeout(later)));
     list();
     live();
@@ -134,13 +134,13 @@ async function test_view() {
     id: "go",
     title: "Ctrl+Enter",
   });
-  const label = el("input", { placeholder: "Name to keep it by", ariaLabel: "Name to keep it by", size: 18, maxLength: 60 });
+  const label = el("input", { placeholder: "Save as", ariaLabel: "Save as", size: 18, maxLength: 60 });
   function list() {
     const all = runs.get(name) ?? [];
     fill(
       past,
       all.length > 0 && [
-        h2("Runs"),
+        h2("Recent invocations"),
         rows(
           "runs",
           all.map((it) =>
@@ -155,7 +155,7 @@ async function test_view() {
                   event.value = it.payload;
                   event.oninput();
                 }),
-                plain("Run again", again(it)),
+                plain("Invoke again", again(it)),
               ),
             ),
           ),
@@ -164,7 +164,7 @@ async function test_view() {
     );
   }
   if (runs.has(name)) show_run(out, runs.get(name)[0]);
-  else out.append(quiet("The answer and the log come here. Write an event or take a sample, then press Ctrl+Enter."));
+  else out.append(quiet("The response and the log appear here. Write an event or load a sample, then press Ctrl+Enter."));
   list();
   return [
     el(
@@ -180,8 +180,8 @@ async function test_view() {
           "div",
           { className: "row" },
           label,
-          button("Keep this event", () => {
-            if (!label.value.trim()) throw new Error("An event is kept by a name: write one into the field.");
+          button("Save event", () => {
+            if (!label.value.trim()) throw new Error("Enter a name for the event.");
             keep({ ...kept(), [label.value.trim()]: event.value });
             draw();
           }),

@@ -9,7 +9,7 @@ const label_of = (kind) => state.kinds?.find((k) => k.kind === kind)?.label ?? k
 const source_of = (t) => t.Options.expression || t.SourceArn.split(":").slice(5).join(":") || t.Id;
 
 // What a field of a form is filled in with, and how it is read again: as JSON, "" when it is left out.
-const LINES = { list: "one a line", keyvalue: "NAME=VALUE, one a line" };
+const LINES = { list: "one per line", keyvalue: "NAME=VALUE, one per line" };
 function control(f, versions) {
   const name = f.name,
     standard = f.default === undefined ? "" : String(f.default),
@@ -60,14 +60,14 @@ function read_field(f, fields) {
   if (f.type === "integer") return text;
   if (f.type !== "json") return quoted(text);
   if (read(text) === undefined)
-    throw new Error(`${f.label} is no JSON: ${f.help ? `it is like ${f.help}` : "texts stand in double quotes"}`);
+    throw new Error(`${f.label} is not valid JSON. ${f.help ? `Hint: ${f.help}` : "Strings need double quotes."}`);
   return text; // as it was written: numbers may be longer than a script can hold
 }
 
 function trigger_form(versions) {
   const kinds = state.kinds,
     fields = el("div", { className: "form" });
-  const help = el("section", { className: "help", ariaLabel: "What would be made", ariaLive: "polite" });
+  const help = el("section", { className: "help", ariaLabel: "Preview", ariaLive: "polite" });
   const pick = choice(
     "kind",
     kinds
@@ -78,7 +78,7 @@ function trigger_form(versions) {
   );
   pick.id = "kind";
   const polled = kinds.filter(is_polled).map((k) => el("option", { value: k.kind }, k.label));
-  pick.append(el("optgroup", { label: "Polled, in batches" }, polled));
+  pick.append(el("optgroup", { label: "Event source mappings" }, polled));
   pick.value = trigger_form.kind ?? "schedule";
   let kind,
     turn = 0,
@@ -98,7 +98,7 @@ function trigger_form(versions) {
       .map((e) => kind.fields.find((f) => f.name === e.name).label);
     let told;
     if (missing.length > 0) {
-      fill(help, h2("What would be made"), el("p", { className: "mute" }, `It shows here once this is filled in: ${missing.join(", ")}.`));
+      fill(help, h2("Preview"), el("p", { className: "mute" }, `Fill in the required fields to see a preview: ${missing.join(", ")}.`));
       return;
     }
     try {
@@ -116,18 +116,20 @@ function trigger_form(versions) {
       match = told.match;
     fill(
       help,
-      h2("What would be made"),
+      h2("Preview"),
       told.isValid
         ? el(
             "p",
             {},
-            `${kind.label} invokes ${state.name}${kind.invocationType === "Event" ? " in the background" : ", and waits for its answer"}.`,
+            `${kind.label} invokes ${state.name}${kind.invocationType === "Event" ? " asynchronously" : " synchronously"}.`,
           )
         : el("p", { id: "wrong", className: "warn" }, told.error),
-      kind.permission === "policy" && told.isValid && el("p", { className: "mute" }, `The function's policy lets ${kind.principal} in.`),
-      told.isValid && el("p", { className: "mute" }, `After a failure, who tries again: ${kind.retries}.`),
+      kind.permission === "policy" &&
+        told.isValid &&
+        el("p", { className: "mute" }, `The function's resource policy will allow ${kind.principal} to invoke it.`),
+      told.isValid && el("p", { className: "mute" }, `Retries after a failure: ${kind.retries}.`),
       next?.length > 0 && [
-        h2("It fires"),
+        h2("Next run times"),
         el(
           "ol",
           { className: "mono" },
@@ -140,9 +142,9 @@ function trigger_form(versions) {
           { className: match.matches ? "good" : "warn" },
           match.matches
             ? "The sample matches."
-            : `The sample does not match: ${match.key ?? match.field} ${match.why ?? match.error ?? ""}${match.wanted ? `, wanted is ${JSON.stringify(match.wanted)}` : ""}.`,
+            : `The sample does not match: ${match.key ?? match.field} ${match.why ?? match.error ?? ""}${match.wanted ? `, expected ${JSON.stringify(match.wanted)}` : ""}.`,
         ),
-      told.command && [h2("The same by command"), el("pre", { id: "command" }, told.command), copy(() => told.command)],
+      told.command && [h2("Equivalent command"), el("pre", { id: "command" }, told.command), copy(() => told.command)],
     );
   }
   function show() {
@@ -154,7 +156,7 @@ function trigger_form(versions) {
       if (f.type === "bool") return el("div", { className: "wide" }, el("label", {}, c, f.label), f.help && small(f.help));
       return [
         el("label", { htmlFor: c.id }, f.label, f.required && el("span", { className: "mute" }, " *")),
-        el("div", {}, c, f.help && small(f.help), f.type === "date" && is_polled(kind) && small("in UTC, if it names no zone: 2026-01-01T12:00:00")),
+        el("div", {}, c, f.help && small(f.help), f.type === "date" && is_polled(kind) && small("For example 2026-01-01T12:00:00 (default time zone: UTC)")),
       ];
     };
     const first = kind.fields.filter((f) => f.required),
@@ -166,12 +168,12 @@ function trigger_form(versions) {
       fields,
       main.map(row),
       patterned && [
-        el("label", { htmlFor: "o-sample" }, "Would this match?"),
+        el("label", { htmlFor: "o-sample" }, "Sample event"),
         el(
           "div",
           {},
           el("textarea", { name: "sample", id: "o-sample", spellcheck: false }),
-          small("an event to try the pattern on; it is not kept"),
+          small("Used only to test the pattern; it is not saved"),
         ),
       ],
       el(
@@ -222,15 +224,15 @@ function occurrence(t) {
   const what = el("textarea", { id: "occurrence", spellcheck: false, rows: 4, value: JSON.stringify(guess, null, 2) }),
     told = el("p", { role: "status" });
   return [
-    h2(el("label", { htmlFor: what.id }, `What happens at ${label_of(t.Kind)}`)),
+    h2(el("label", { htmlFor: what.id }, `Simulate an event from ${label_of(t.Kind)}`)),
     what,
-    small(`It may have ${members.map((m) => m.name).join(", ")}.`),
+    small(`Available fields: ${members.map((m) => m.name).join(", ")}.`),
     line(
       button(
-        "Let it happen",
+        "Send event",
         async () => {
           const answer = await ask("POST", own + "occur/" + t.Kind, what.value);
-          told.textContent = `${plural(answer.Matched, "trigger")} matched.${answer.Status ? ` The answer is ${answer.Status} ${answer.Body}` : ""}`;
+          told.textContent = `${plural(answer.Matched, "trigger")} matched.${answer.Status ? ` Response: ${answer.Status} ${answer.Body}` : ""}`;
           live();
         },
         { className: "main" },
@@ -251,7 +253,7 @@ function trigger_row(t, happen) {
       el("small", { title: t.Id }, summary(t)),
       t.Warning && el("p", { className: "warn" }, t.Warning),
     ),
-    td(is_on ? "on" : el("b", { className: "warn" }, "off")),
+    td(is_on ? "enabled" : el("b", { className: "warn" }, "disabled")),
     td(
       `${t.Deliveries} sent`,
       t.Failures > 0 && el("span", { className: "bad" }, `, ${t.Failures} failed`),
@@ -262,7 +264,7 @@ function trigger_row(t, happen) {
         ? mapping_actions(t)
         : [
             kind_of(t).occurrence &&
-              plain("Let it happen …", () => {
+              plain("Simulate event …", () => {
                 fill(happen, occurrence(t));
                 $("#occurrence").focus();
               }),
@@ -292,7 +294,7 @@ async function triggers_view() {
             "triggers",
             all.map((t) => trigger_row(t, happen)),
           )
-        : quiet(`Nothing invokes ${name} by itself yet. Add a schedule, a bucket or a route below.`),
+        : quiet(`${name} has no triggers yet. Add one below, such as a schedule, an S3 bucket or an API Gateway route.`),
     );
   });
   await list.news();
