@@ -40,9 +40,9 @@ static int read_options(request *r, int argc, char **argv)
             return CLI_USAGE;
     for (c = 1; c < r->n_words; c++)
         if (!r->words[c][0])
-            return cli_usage("durable", "an empty argument after", r->words[c - 1]);
+            return cli_usage("durable", "unexpected empty argument after", r->words[c - 1]);
     if ((r->payload != NULL) + (r->error != NULL) + r->is_heartbeat > 1)
-        return cli_usage("durable", "one of --payload, --error and --heartbeat", NULL);
+        return cli_usage("durable", "give only one of --payload, --error and --heartbeat", NULL);
     return CLI_OK;
 }
 
@@ -57,7 +57,7 @@ static int ask(const request *r, const char *method, char *path, const char *bod
         return status;
     cli_http_message(reply, message, sizeof message);
     cli_tame(message);
-    cli_fail("durable", "the host answers %d%s%s", reply->status, message[0] ? ": " : "", message);
+    cli_fail("durable", "the server returned status %d%s%s", reply->status, message[0] ? ": " : "", message);
     free(reply->text);
     return CLI_FAILED;
 }
@@ -90,7 +90,7 @@ static int list(const request *r)
         return CLI_FAILED;
     if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) != 0) {
         free(reply.text);
-        return cli_fail("durable", "the answer is not JSON");
+        return cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
     }
     all = cli_member(lii_json_root(reply.body, reply.body_len), "Executions");
     while (lii_json_next(all, &at, &key, &one)) {
@@ -113,9 +113,9 @@ static int add_page(lii_buf *out, const cli_reply *reply, char marker[64])
     size_t n;
 
     if (lii_json_check(reply->body, reply->body_len, LII_JSON_DEPTH, NULL) != 0)
-        return cli_fail("durable", "the answer is not JSON");
+        return cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
     if (!cli_history_add(out, lii_json_root(reply->body, reply->body_len), &next))
-        return cli_fail("durable", "the answer is no history");
+        return cli_fail("durable", "the server's response is not an execution history");
     n = next.type == LII_JSON_STRING ? lii_json_text(next, marker, 63) : 0;
     marker[n < 64 ? n : 0] = '\0';
     return CLI_OK;
@@ -226,7 +226,7 @@ static int replay(const request *r)
             status = cli_fail("durable", "%s", text);
         }
     } else {
-        status = cli_fail("durable", "the answer is not JSON");
+        status = cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
     }
     free(reply.text);
     return status;
@@ -239,7 +239,7 @@ static int read_arn(request *r)
     const char *word = r->words[1], *lost = strstr(word, behind);
 
     if (strncmp(word, "arn:", 4) != 0)
-        return cli_fail("durable", "%s is no ARN of an execution: `lambdainvoke durable list` prints them", word);
+        return cli_fail("durable", "%s is not an execution ARN; run `lambdainvoke durable list` to see the ARNs", word);
     if (lost && strlen(word) + 7 < sizeof r->arn) {
         snprintf(r->arn, sizeof r->arn, "%.*s:$LATEST%s", (int)(lost - word), word, lost + 1);
         r->words[1] = r->arn;
@@ -259,27 +259,37 @@ static int run(int argc, char **argv)
     if (read_options(&r, argc, argv) != CLI_OK)
         return CLI_USAGE;
     if (r.n_words > 0 && strcmp(r.words[0], "answer") != 0 && (r.payload || r.is_heartbeat || (r.error && strcmp(r.words[0], "stop") != 0)))
-        return cli_usage("durable", r.error ? "--error is for answer and stop" : "--payload and --heartbeat are for answer", NULL);
+        return cli_usage("durable", r.error ? "--error applies only to `answer` and `stop`" : "--payload and --heartbeat apply only to `answer`", NULL);
     for (i = 0; r.n_words > 0 && i < sizeof verbs / sizeof verbs[0]; i++)
         if (strcmp(r.words[0], verbs[i].verb) == 0 && r.n_words >= verbs[i].least && r.n_words <= verbs[i].most)
             return verbs[i].has_arn && read_arn(&r) != CLI_OK ? CLI_FAILED : verbs[i].run(&r);
-    return cli_usage("durable", "list [FUNCTION], show ARN, answer CALLBACK, stop ARN, pause ARN, resume ARN, export ARN or replay FILE FUNCTION", NULL);
+    return cli_usage("durable", "expected a subcommand",
+                     "list [FUNCTION], show ARN, answer CALLBACK_ID, stop ARN, pause ARN, resume ARN, export ARN or replay FILE FUNCTION");
 }
 
 const cli_command cli_durable = {
-    "durable", "list | show | answer | stop | pause | resume | export | replay [argument ...]", "executions of durable functions of a running lambdainvoked",
-    "  list [FUNCTION]       state, start and ARN of each execution, the newest first, 1000 at most\n"
-    "  show ARN              a time line: what ran, slept and failed, what it waits for, and until when\n"
-    "  answer CALLBACK       with --payload TEXT (nothing), --error TEXT, or --heartbeat: the answer will come\n"
-    "  stop ARN              end it now; --error TEXT says why\n"
-    "  pause ARN             begin no more turns of it, while its waits and callbacks go on; resume ARN ends that\n"
-    "  export ARN            its history as JSON, as `aws lambda get-durable-execution-history` has it\n"
-    "  replay FILE FUNCTION  try such a history, ours or one of AWS, on the function of today; no step runs. It is one in C,\n"
-    "                        or in Python or Node with AWS's SDK\n"
+    "durable", "SUBCOMMAND [argument ...] [option ...]",
+    "inspect, control and replay durable executions",
+    "Works with the durable executions of a running lambdainvoked. list and replay need a server with --admin.\n"
     "\n"
+    "  list [FUNCTION]       print the status, start time and ARN of the newest 1000 executions\n"
+    "  show ARN              print a timeline of the execution's steps, waits and callbacks\n"
+    "  answer CALLBACK_ID    complete a callback successfully, or see --error and --heartbeat\n"
+    "  stop ARN              stop the execution\n"
+    "  pause ARN             stop invoking the function for this execution; its waits and callbacks continue\n"
+    "  resume ARN            resume a paused execution\n"
+    "  export ARN            print the history in the format of `aws lambda get-durable-execution-history`\n"
+    "  replay FILE FUNCTION  check that the function's current code (Python, Node.js or C) still matches a history\n"
+    "                        exported from this server or from AWS; no step is executed\n"
+    "\n"
+    "  --payload TEXT        answer: the callback's result (default: empty)\n"
+    "  --error TEXT          answer: fail the callback with this message; stop: the reason for stopping\n"
+    "  --heartbeat           answer: only send a heartbeat, and leave the callback open\n"
     CLI_SERVER_HELP
     "\n"
-    "`list` and `replay` need a host with --admin. Exit status: 0; 1 the host refuses, or the function makes other calls than\n"
-    "the history has: the first difference is named; 2 usage.\n",
+    "Example:\n"
+    "  lambdainvoke durable export \"$arn\" >order.json && lambdainvoke durable replay order.json Order\n"
+    "\n"
+    "Exit status: 0 on success, 1 if the request fails or replay finds a difference, 2 for a usage error.\n",
     run
 };

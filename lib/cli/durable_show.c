@@ -166,7 +166,7 @@ static void print_state(const line *l, const operation *o)
         printf("till ");
         cli_print_time(o->due);
     } else if (o->end == 0) {
-        printf(o->kind[0] == 's' ? "runs" : strcmp(o->kind, "child") == 0 ? "open" : "waits");
+        printf(o->kind[0] == 's' ? "running" : strcmp(o->kind, "child") == 0 ? "open" : "waiting");
     } else if (o->state[0] == 'd') {
         print_span(o->end - o->start);
         if (o->attempts > 1)
@@ -211,7 +211,7 @@ static int print_errors(const line *l)
     }
     for (all = n; n-- > 0;) {
         cli_print_text(said[n]->name.type == LII_JSON_STRING ? said[n]->name : said[n]->id, 40);
-        puts(said[n]->end == 0 && !l->is_over ? " has failed, and is tried again:" : " has failed:");
+        puts(said[n]->end == 0 && !l->is_over ? " failed and will be retried:" : " failed:");
         print_error(said[n]->error, 3);
     }
     return all > 0;
@@ -268,10 +268,10 @@ static void print(const line *l)
     has_failures = print_errors(l);
     if (l->error.type == LII_JSON_OBJECT) {
         if (has_failures)
-            puts("it ended with:");
+            puts("the execution ended with:");
         print_error(l->error, 12);
     } else if (l->turn_error.type == LII_JSON_OBJECT) {
-        puts("the last turn failed, and is repeated:");
+        puts("the last invocation failed and will be retried:");
         print_error(l->turn_error, 12);
     }
     if (!l->is_over)
@@ -292,7 +292,7 @@ int cli_time_line(const char *history, size_t len)
         n++;
     l.operations = calloc(n + 1, sizeof *l.operations);
     if (!l.operations)
-        return cli_fail("durable", "no memory");
+        return cli_fail("durable", "out of memory");
     lii_table_init(&l.by_id, &lii_malloc_allocator);
     for (at = 0; lii_json_next(events, &at, &key, &event);)
         take(&l, event);

@@ -50,7 +50,7 @@ static int print_list(const char *service)
     li_event_sample_each(list, &l);
     if (l.n_found == 0) {
         li_event_sample(NULL, service, LI_Z, "", 0, NULL, 0, nothing, NULL, &err);
-        return cli_fail("event", "%s; `lambdainvoke event` lists them", err.text);
+        return cli_fail("event", "%s; run `lambdainvoke event` to list all services", err.text);
     }
     return cli_flush("event");
 }
@@ -88,7 +88,7 @@ static int print_event(int argc, char **argv)
     int i, took, status = CLI_OK;
 
     if (!values)
-        return cli_fail("event", "no memory");
+        return cli_fail("event", "out of memory");
     for (i = 2; i < argc && status == CLI_OK; i++)
         status = cli_check_text("event", argv[i]);
     for (i = 2; i < argc && status == CLI_OK; i += took) {
@@ -96,7 +96,7 @@ static int print_event(int argc, char **argv)
         n++;
         if (took == 0)
             status = cli_usage("event",
-                               strncmp(argv[i], "--", 2) == 0 ? "a value is missing" : "neither name=value nor --name value",
+                               strncmp(argv[i], "--", 2) == 0 ? "this parameter requires a value" : "expected NAME=VALUE or --NAME VALUE, but got",
                                argv[i]);
     }
     if (status == CLI_OK && li_event_sample(NULL, argv[0], LI_Z, argv[1], LI_Z, values, n, print, NULL, &err) != LI_OK)
@@ -108,19 +108,23 @@ static int print_event(int argc, char **argv)
 static int run(int argc, char **argv)
 {
     if (argc > 1 && argv[1][0] == '-')
-        return cli_usage("event", "a service comes first", argv[1]);
+        return cli_usage("event", "the service must come before any option, as in `lambdainvoke event sqs receive-message`, but got", argv[1]);
     return argc < 3 ? print_list(argv[1]) : print_event(argc - 1, argv + 1);
 }
 
 const cli_command cli_event = {
-    "event", "[SERVICE [EVENT [NAME=VALUE | --NAME VALUE ...]]]", "a sample event of a service",
-    "Prints a sample event, one JSON document; the same arguments give the same bytes.\n"
-    "Without an event it lists the events of a service with their parameters and standard values, without a service all\n"
-    "events. Services, events, parameters and standard values are those of `sam local generate-event`, and more.\n"
+    "event", "[SERVICE [EVENT [NAME=VALUE | --NAME VALUE ...]]]",
+    "print a sample event of an AWS service",
+    "Prints a sample event as JSON. The same arguments always produce the same output. All services, events and\n"
+    "parameters of `sam local generate-event` are supported.\n"
     "\n"
+    "Without arguments, it lists all events. With only SERVICE, it lists that service's events with their\n"
+    "parameters and default values.\n"
+    "\n"
+    "Examples:\n"
     "  lambdainvoke event s3 put --bucket uploads --key 'my cat.jpg'\n"
     "  lambdainvoke event sqs receive-message body='{\"a\":1}' --count 10\n"
     "\n"
-    "Exit status: 0; 1 no such event or parameter, or a value that is not valid; 2 usage.\n",
+    "Exit status: 0 on success, 1 for an unknown event or parameter or an invalid value, 2 for a usage error.\n",
     run
 };

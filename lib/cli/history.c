@@ -50,7 +50,7 @@ int cli_history_end(lii_buf *out, lii_json_value next)
         lii_buf_add(out, next.ptr, next.len);
     }
     lii_buf_add_z(out, "}\n");
-    return out->status == LI_OK ? CLI_OK : cli_fail(command, "no memory");
+    return out->status == LI_OK ? CLI_OK : cli_fail(command, "out of memory");
 }
 
 /* A page; or an array of pages, as `jq -s` makes it, or of events, as --query Events does. 0: it is something else. */
@@ -76,7 +76,7 @@ static int say_wrong(const char *name, const char *text, size_t len, size_t at, 
     size_t i;
 
     if (at + wrong->offset >= len)
-        return cli_fail(command, "%s was cut off: the JSON in it has no end", name);
+        return cli_fail(command, "%s is truncated: its JSON ends unexpectedly", name);
     for (i = 0; i < at; i++)
         line += text[i] == '\n';
     return cli_fail(command, "%s: not JSON at byte %zu (line %u, column %u): %s", name, at + wrong->offset, line, (unsigned)wrong->column, wrong->reason);
@@ -100,7 +100,8 @@ static int join(const char *name, const char *text, size_t len, lii_buf *out)
                 return say_wrong(name, text, len, at, &wrong);
         }
         if (!add_document(out, lii_json_root(text + at, n), &next))
-            return cli_fail(command, "%s: it is no history: `aws lambda get-durable-execution-history --include-execution-data` prints one", name);
+            return cli_fail(command, "%s is not an execution history: save one with `aws lambda get-durable-execution-history --include-execution-data`",
+                            name);
     }
     return cli_history_end(out, next);
 }

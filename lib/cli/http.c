@@ -50,15 +50,15 @@ static int read_endpoint(transfer *t, const char *endpoint)
     unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 1;
 
     if (endpoint[blank])
-        return cli_fail(t->command, "\"%s\": white space at byte %zu; an endpoint is http://HOST:PORT", endpoint, blank);
+        return cli_fail(t->command, "\"%s\": the endpoint has white space at byte %zu; it must be http://HOST:PORT", endpoint, blank);
     if (mark && !is_tls && strncasecmp(endpoint, "http://", 7) != 0)
         return cli_fail(t->command, "%s: the endpoint must begin with http:// or https://", endpoint);
     if (memchr(host, '@', len))
         return cli_fail(t->command, "%s: the endpoint must not contain a user name; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", endpoint);
     if (port < 1 || port > 65535 || (colon && colon + 1 + strspn(colon + 1, "0123456789") != host + len))
-        return cli_fail(t->command, "%s: a port is 1 to 65535, as in http://127.0.0.1:9001", endpoint);
+        return cli_fail(t->command, "%s: the port must be between 1 and 65535, as in http://127.0.0.1:9001", endpoint);
     if (len == 0 || colon == host || snprintf(t->origin, ORIGIN, "http%s://%.*s", is_tls ? "s" : "", (int)len, host) >= ORIGIN)
-        return cli_fail(t->command, "%s: an endpoint is http://HOST:PORT", endpoint);
+        return cli_fail(t->command, "%s: the endpoint must be http://HOST:PORT", endpoint);
     return CLI_OK;
 }
 
@@ -283,6 +283,6 @@ char *cli_path(const char *command, const char *piece, ...)
     if (path.status == LI_OK)
         return lii_buf_take(&path, NULL);
     lii_buf_fini(&path);
-    cli_fail(command, "no memory");
+    cli_fail(command, "out of memory");
     return NULL;
 }

@@ -12,10 +12,10 @@ typedef struct cli_server {
 
 /* Their rows in a table of cli_option, and their lines in --help. */
 #define CLI_SERVER_OPTIONS(server) { "endpoint", &(server).endpoint, NULL }, { "ca-bundle", &(server).ca_bundle, NULL }
-#define CLI_SERVER_HELP                                                                                                            \
-    "  --endpoint URL        http://HOST:PORT or https://HOST:PORT (default: LAMBDAINVOKE_ENDPOINT, else http://127.0.0.1:9001)\n" \
-    "  --ca-bundle FILE      CA certificates that verify an https endpoint (default: AWS_CA_BUNDLE, else the system's)\n"          \
-    "Requests are signed if AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set; see lambdainvoke(1).\n"
+#define CLI_SERVER_HELP                                                                                                   \
+    "  --endpoint URL        the server's URL (default: LAMBDAINVOKE_ENDPOINT, else http://127.0.0.1:9001)\n"             \
+    "  --ca-bundle FILE      CA certificates that verify an https endpoint (default: AWS_CA_BUNDLE, else the system's)\n" \
+    "\nRequests are signed if AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set; see lambdainvoke(1).\n"
 
 typedef struct cli_reply {
     int status;

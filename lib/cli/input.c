@@ -117,7 +117,7 @@ char *cli_plain(const char *command, char *text, size_t *len)
     }
     free(text);
     if (!out) {
-        cli_fail(command, "no memory");
+        cli_fail(command, "out of memory");
         return NULL;
     }
     out[n] = '\0';
@@ -130,9 +130,9 @@ char *cli_plain(const char *command, char *text, size_t *len)
 int cli_check_text(const char *command, const char *word)
 {
     size_t at = lii_utf8_end(word, strlen(word));
-    char what[40];
+    char what[60];
 
-    snprintf(what, sizeof what, "not UTF-8 at byte %zu", at);
+    snprintf(what, sizeof what, "this argument is not UTF-8 at byte %zu", at);
     return word[at] ? cli_usage(command, what, word) : CLI_OK;
 }
 
@@ -230,7 +230,7 @@ int cli_flush(const char *command)
 {
     if (fflush(stdout) == 0 && !ferror(stdout))
         return CLI_OK;
-    return cli_fail(command, "standard output: %s", strerror(errno));
+    return cli_fail(command, "cannot write to standard output: %s", strerror(errno));
 }
 
 int cli_read_options(const char *command, const cli_option *options, int argc, char **argv)

@@ -28,13 +28,13 @@ static int read_options(request *r, int argc, char **argv, int *exit_status)
     if (first < 0)
         return *exit_status = CLI_USAGE;
     if (first + 1 != argc)
-        return *exit_status = cli_usage("invoke", first == argc ? "which function?" : "one function only", NULL);
+        return *exit_status = cli_usage("invoke", first == argc ? "missing function name" : "too many arguments; give one function name", NULL);
     if (r->type && strpbrk(r->type, "\r\n"))
-        return *exit_status = cli_usage("invoke", "--type is RequestResponse, Event or DryRun", NULL);
+        return *exit_status = cli_usage("invoke", "--type must be RequestResponse, Event or DryRun", NULL);
     if (r->type && !r->type[strspn(r->type, " \t")])     /* libcurl leaves out an empty header, so the server would not refuse it */
         return *exit_status = cli_fail("invoke", "--type must be RequestResponse, Event or DryRun, but is empty");
     if (r->payload && r->file)
-        return *exit_status = cli_usage("invoke", "--payload or --payload-file, not both", NULL);
+        return *exit_status = cli_usage("invoke", "--payload and --payload-file cannot be used together", NULL);
     r->function = argv[first];
     return 0;
 }
@@ -75,7 +75,7 @@ static int show(const request *r, cli_reply *reply)
         puts(execution);
     cli_http_message(reply, message, sizeof message);
     if (reply->status >= 300)
-        return cli_fail("invoke", "the host answers %d%s%s%s", reply->status, message[0] ? ": " : "", message,
+        return cli_fail("invoke", "the server returned status %d%s%s%s", reply->status, message[0] ? ": " : "", message,
                         strstr(message, "unqualified ARN") ? " Add --qualifier '$LATEST', a version or an alias." : "");
     if (cli_http_header(reply, "X-Amz-Function-Error", error, sizeof error))
         return cli_fail("invoke", "the function failed (%s)", error);
@@ -110,17 +110,21 @@ static int run(int argc, char **argv)
 }
 
 const cli_command cli_invoke = {
-    "invoke", "FUNCTION [option ...]", "call a function of a running lambdainvoked",
-    "Calls a function and prints its answer; for an event of a durable function, the ARN of its execution.\n"
+    "invoke", "FUNCTION [option ...]",
+    "invoke a function",
+    "Invokes a function on a running lambdainvoked and prints the response. An asynchronous invocation of a\n"
+    "durable function prints the ARN of the execution.\n"
     "\n"
-    "  --payload JSON       what it gets ({})\n"
-    "  --payload-file FILE  the same from a file; - is standard input\n"
-    "  --type T             RequestResponse, Event or DryRun\n"
-    "  --qualifier Q        version or alias\n"
-    "  --log                the end of its log on standard error\n"
-    "\n"
+    "  --payload JSON        the event (default: {})\n"
+    "  --payload-file FILE   read the event from FILE, or from standard input if FILE is -\n"
+    "  --type TYPE           RequestResponse (default), Event (asynchronous) or DryRun\n"
+    "  --qualifier NAME      version or alias to invoke\n"
+    "  --log                 print the last 4 KB of the function's log to standard error\n"
     CLI_SERVER_HELP
     "\n"
-    "The exit status is 1 when the host refuses or the function fails.\n",
+    "Example:\n"
+    "  lambdainvoke invoke hello --payload '{\"name\":\"you\"}' --log\n"
+    "\n"
+    "Exit status: 0 on success, 1 if the request or the function fails, 2 for a usage error.\n",
     run
 };

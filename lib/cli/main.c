@@ -9,14 +9,15 @@
 
 enum { MESSAGE = 16384 };
 
+/* In the order of --help: first the commands that contact a server, and from cli_event on those that do not. */
 static const cli_command *const commands[] = {
-    &cli_queue,
-    &cli_durable,
-    &cli_event,
     &cli_invoke,
     &cli_trigger,
+    &cli_durable,
+    &cli_event,
     &cli_schedule,
     &cli_match,
+    &cli_queue,
     NULL
 };
 
@@ -70,10 +71,14 @@ static int help(void)
 {
     size_t i;
 
-    printf("usage: lambdainvoke COMMAND [argument ...]\n\n");
+    printf("usage: lambdainvoke COMMAND [argument ...]\n"
+           "       lambdainvoke --help | --version\n\n"
+           "Commands for a running lambdainvoked server:\n");
     for (i = 0; commands[i] != NULL; i++)
-        printf("  %-10s %s\n", commands[i]->name, commands[i]->summary);
-    printf("\n  --help, --version\n`lambdainvoke COMMAND --help` says more about one.\n");
+        printf("%s  %-10s %s\n", commands[i] == &cli_event ? "\nCommands that need no server:\n" : "", commands[i]->name, commands[i]->summary);
+    printf("\nExample:\n"
+           "  lambdainvoke event s3 put | lambdainvoke invoke thumbnail --payload-file -\n\n"
+           "Run `lambdainvoke COMMAND --help` for the options of a command, or see lambdainvoke(1).\n");
     return cli_flush("help");
 }
 
@@ -100,7 +105,7 @@ int main(int argc, char **argv)
 
     arguments = argv;
     if (argc < 2)
-        return cli_usage(NULL, "a command is needed", NULL);
+        return cli_usage(NULL, "missing command", NULL);
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0)
         return help();
     if (strcmp(argv[1], "--version") == 0) {
@@ -109,7 +114,7 @@ int main(int argc, char **argv)
     }
     command = find(argv[1]);
     if (command == NULL)
-        return cli_usage(NULL, "no such command", argv[1]);
+        return cli_usage(NULL, "unknown command", argv[1]);
     if (asks_for_help(argc - 1, argv + 1))
         return help_of(command);
     return command->run(argc - 1, argv + 1);

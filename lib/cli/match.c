@@ -149,7 +149,7 @@ static lii_json_value read_line(const char *line, size_t len, size_t number)
 
     if (lii_json_check(line, len, LII_JSON_DEPTH, &error) != 0) {
         if (error.offset == len)
-            cli_fail("match", "line %zu ends before its JSON does: each line is a whole object", number);
+            cli_fail("match", "line %zu has incomplete JSON; put each object on a single line", number);
         else
             cli_fail("match", "line %zu is not JSON at byte %zu: %s", number, error.offset, error.reason);
         return root;
@@ -157,7 +157,7 @@ static lii_json_value read_line(const char *line, size_t len, size_t number)
     root = lii_json_root(line, len);
     if (lii_json_get(root, "pattern", LI_Z).type != LII_JSON_NONE && lii_json_get(root, "event", LI_Z).type != LII_JSON_NONE)
         return root;
-    cli_fail("match", "line %zu is no JSON object with members \"pattern\" and \"event\"", number);
+    cli_fail("match", "line %zu must be a JSON object with the members \"pattern\" and \"event\"", number);
     root.type = LII_JSON_NONE;
     return root;
 }
@@ -176,7 +176,7 @@ static int match_line(void *user, const char *line, size_t len, size_t number)
                take_text(lii_json_get(root, "event", LI_Z), &event) == 0) {
         compile_and_match(o, pattern, event);
     } else {
-        status = cli_fail("match", "no memory");
+        status = cli_fail("match", "out of memory");
     }
     free(pattern.owned);
     free(event.owned);
@@ -212,9 +212,9 @@ static int run(int argc, char **argv)
         else if (strcmp(argv[i], "--dialect") == 0 && i + 1 < argc && read_dialect(&o, argv[i + 1]) == 0)
             i++;
         else if (strcmp(argv[i], "--dialect") == 0)
-            return cli_usage("match", "--dialect takes eventbridge, mapping, pipes, sns-attributes or sns-body", argv[i + 1]);
+            return cli_usage("match", "--dialect must be eventbridge, mapping, pipes, sns-attributes or sns-body", argv[i + 1]);
         else
-            return cli_usage("match", "no such option", argv[i]);
+            return cli_usage("match", "unrecognized option", argv[i]);
     }
     status = cli_each_line("match", argv, n_files, match_line, &o);
     if (status == CLI_OK)
@@ -223,12 +223,19 @@ static int run(int argc, char **argv)
 }
 
 const cli_command cli_match = {
-    "match", "[FILE ...] [--dialect D] [--explain] [--strict]", "event patterns against events, a line each",
-    "Reads lines {\"pattern\": ..., \"event\": ...} from the files or standard input; either member may be a string that\n"
-    "holds raw JSON text. Prints true, false or \"error KIND\" for each line, in order.\n"
+    "match", "[FILE ...] [option ...]",
+    "test event patterns and filters against events",
+    "Reads lines of the form {\"pattern\": ..., \"event\": ...} from the files or standard input, and prints true,\n"
+    "false or \"error KIND\" for each line. The pattern and the event may also be strings that contain JSON.\n"
     "\n"
-    "  --dialect D   eventbridge (default), mapping, pipes, sns-attributes (events are {name: {Type, Value}}), sns-body\n"
-    "  --explain     after each verdict what became of each clause, or what is wrong with the pattern\n"
-    "  --strict      a path that a pattern names twice is an error\n",
+    "  --dialect NAME   pattern syntax: eventbridge (default), mapping (event source mapping filters), pipes,\n"
+    "                   sns-body, or sns-attributes (whose events are {\"NAME\": {\"Type\": ..., \"Value\": ...}})\n"
+    "  --explain        also print the result of each condition, or why the pattern is invalid\n"
+    "  --strict         reject a pattern that contains the same field twice\n"
+    "\n"
+    "Example:\n"
+    "  echo '{\"pattern\":{\"source\":[\"a\"]},\"event\":{\"source\":\"b\"}}' | lambdainvoke match --explain\n"
+    "\n"
+    "Exit status: 0 whether or not the events match, 1 for an unreadable file or line, 2 for a usage error.\n",
     run
 };

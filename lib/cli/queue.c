@@ -43,10 +43,10 @@ static int check(const char *path)
     if (status != LI_OK && status != LI_E_CORRUPT)
         return cli_fail("queue", "%s", err.text);
     if (r.schema > 0)
-        printf("%s: %llu events, %llu bytes; %llu settings; %llu damaged, %llu set aside; %llu frames at the log's end never committed; "
+        printf("%s: %llu events, %llu bytes; %llu settings; %llu damaged, %llu quarantined; %llu uncommitted WAL frames; "
                "schema %u%s\n", path, (unsigned long long)r.events, (unsigned long long)r.bytes, (unsigned long long)r.settings,
                (unsigned long long)r.damaged, (unsigned long long)r.quarantined, (unsigned long long)r.torn_frames, r.schema,
-               r.is_virtual ? ", of a virtual clock" : "");
+               r.is_virtual ? ", written with a virtual clock" : "");
     return end(status, &err);
 }
 
@@ -138,19 +138,25 @@ static int run(int argc, char **argv)
         return backup(file_of(argv[2]), argv[3]);
     if ((argc == 2 || argc == 3) && strcmp(argv[1], "schema") == 0)
         return schema(argc == 3 ? argv[2] : NULL);
-    return cli_usage("queue", "check FILE, export URI, import URI, backup FILE TO or schema is needed", NULL);
+    return cli_usage("queue", "expected a subcommand", "check FILE, export URI, import URI, backup FILE TO or schema");
 }
 
 const cli_command cli_queue = {
-    "queue", "check FILE | export URI | import URI [FILE ...] | backup FILE TO | schema [NAME]",
-    "events in a file or a database: looked over, moved, copied",
-    "check FILE       looks over structure, log and every row, and changes nothing; status 1 when something is damaged\n"
-    "export URI       prints what can be read as JSON lines, {\"event\": {...}} and {\"setting\": {...}}; status 1 when\n"
-    "                 something had to be left out. URI is a file, or postgresql://HOST/DATABASE\n"
-    "import URI       brings such lines, of files or standard input, into a file or a database: events with their ids,\n"
-    "                 times and counters, and settings that are not there yet. To import the same twice does no harm\n"
-    "backup FILE TO   copies it as of one moment, also while it is in use, when cp would miss what is in its log; TO must\n"
-    "                 not exist\n"
-    "schema [NAME]    prints the SQL that makes a database's tables, for who may make them when the host may not\n",
+    "queue", "SUBCOMMAND [argument ...]",
+    "check, back up, export and import a server's database",
+    "Works directly on the database of lambdainvoked --data or --queue. FILE is an SQLite file, such as\n"
+    "DIR/lambdainvoke.db. URI is such a file or postgresql://HOST/DATABASE.\n"
+    "\n"
+    "  check FILE             verify the structure, the write-ahead log and every row, without changing the file\n"
+    "  backup FILE TO         copy a consistent snapshot to the new file TO; unlike cp, this is safe while the server runs\n"
+    "  export URI             print all readable events and settings as JSON lines\n"
+    "  import URI [INPUT ...] import such lines from files or standard input; existing events and settings are skipped\n"
+    "  schema [NAME]          print the SQL that creates the PostgreSQL tables in the schema NAME, for an\n"
+    "                         administrator to run if the server's role may not create tables\n"
+    "\n"
+    "Example, which moves events and settings from SQLite to PostgreSQL:\n"
+    "  lambdainvoke queue export data/lambdainvoke.db | lambdainvoke queue import postgresql://localhost/lambda\n"
+    "\n"
+    "Exit status: 0 on success, 1 on failure or if check or export finds damaged data, 2 for a usage error.\n",
     run
 };

@@ -305,7 +305,7 @@ static int take_setting(importer *m, lii_json_value setting)
 static int take_line(void *user, const char *line, size_t len, size_t line_number)
 {
     lii_json_value root, event, setting;
-    lii_json_error bad = { 0, 0, 0, "an event or a setting of `queue export` is needed" };
+    lii_json_error bad = { 0, 0, 0, "expected an event or a setting in the format of `queue export`" };
     importer *m = user;
     int failed = -1;
 
@@ -322,7 +322,7 @@ static int take_line(void *user, const char *line, size_t len, size_t line_numbe
         }
     }
     if (failed)
-        return cli_fail("queue", "line %zu: %s", line_number, bad.reason ? bad.reason : "a member is missing or wrong");
+        return cli_fail("queue", "line %zu: %s", line_number, bad.reason ? bad.reason : "a required field is missing or invalid");
     if (m->status == LI_OK && (m->n == AT_ONCE || m->bytes.len > 8 << 20))
         m->status = put_events(m);
     return m->status == LI_OK ? CLI_OK : cli_fail("queue", "%s", m->err.text[0] ? m->err.text : li_strerror(m->status));
@@ -374,7 +374,7 @@ int queue_import(const char *uri, char **files, int n_files)
     }
     lii_table_fini(&m.known);
     lii_buf_fini(&m.bytes);
-    printf("%llu events and %llu settings imported, %llu were there already\n", (unsigned long long)m.n_events, (unsigned long long)m.n_settings,
+    printf("%llu events and %llu settings imported, %llu already existed\n", (unsigned long long)m.n_events, (unsigned long long)m.n_settings,
            (unsigned long long)m.n_known);
     return exit_status;
 }

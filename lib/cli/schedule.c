@@ -84,23 +84,23 @@ static int read_option(request *r, int option, const char *value)
         r->options.zone = li_z(value);
         return CLI_OK;
     case 'f':
-        return read_time(value, &r->from_s) == 0 ? CLI_OK : cli_usage("schedule", "--from: not an RFC 3339 time", value);
+        return read_time(value, &r->from_s) == 0 ? CLI_OK : cli_usage("schedule", "--from must be a time like 2026-01-01T00:00:00Z, but is", value);
     case 's':
-        return read_time(value, &r->options.start_s) == 0 ? CLI_OK : cli_usage("schedule", "--start: not an RFC 3339 time", value);
+        return read_time(value, &r->options.start_s) == 0 ? CLI_OK : cli_usage("schedule", "--start must be a time like 2026-01-01T00:00:00Z, but is", value);
     case 'e':
-        return read_time(value, &r->options.end_s) == 0 ? CLI_OK : cli_usage("schedule", "--end: not an RFC 3339 time", value);
+        return read_time(value, &r->options.end_s) == 0 ? CLI_OK : cli_usage("schedule", "--end must be a time like 2026-01-01T00:00:00Z, but is", value);
     case 'c':
         errno = 0;
         r->count = strtol(value, &end, 10);
         if (errno != 0 || end == value || *end != '\0' || r->count < 1 || r->count > COUNT_MAX)
-            return cli_usage("schedule", "--count: not a number from 1 to 1000000", value);
+            return cli_usage("schedule", "--count must be between 1 and 1000000, but is", value);
         return CLI_OK;
     case 'k':
         r->has_kind = 1;
         r->options.kind = strcmp(value, "scheduler") == 0 ? LI_SCHEDULE_SCHEDULER : LI_SCHEDULE_RULE;
         return r->options.kind == LI_SCHEDULE_SCHEDULER || strcmp(value, "rule") == 0
                    ? CLI_OK
-                   : cli_usage("schedule", "--kind: neither rule nor scheduler", value);
+                   : cli_usage("schedule", "--kind must be rule or scheduler, but is", value);
     case 'b':
         r->options.overlap = LI_OVERLAP_BOTH;
         return CLI_OK;
@@ -111,7 +111,7 @@ static int read_option(request *r, int option, const char *value)
         r->options.is_strict = 1;
         return CLI_OK;
     default:
-        return cli_usage("schedule", "the options are not right", NULL);
+        return cli_usage("schedule", "invalid options", NULL);
     }
 }
 
@@ -168,13 +168,13 @@ static int run(int argc, char **argv)
     r.count = COUNT_STANDARD;
     opterr = 0;
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
-        status = option == '?' ? cli_usage("schedule", "no such option, or it lacks its value", argv[optind - 1])
+        status = option == '?' ? cli_usage("schedule", "unrecognized option, or its value is missing", argv[optind - 1])
                                : read_option(&r, option, optarg);
         if (status != CLI_OK)
             return status;
     }
     if (optind + 1 != argc)
-        return cli_usage("schedule", optind == argc ? "an expression is needed" : "one expression at a time", NULL);
+        return cli_usage("schedule", optind == argc ? "missing schedule expression" : "too many arguments; put the expression in quotes", NULL);
     if (!r.has_kind)
         r.options.kind = kind_of(&r, argv[optind]);
     r.options.created_s = r.from_s;
@@ -182,19 +182,25 @@ static int run(int argc, char **argv)
 }
 
 const cli_command cli_schedule = {
-    "schedule", "EXPRESSION [--tz ZONE] [--from TIME] [--count N]", "the next times of a rate, cron or at expression",
-    "Prints the next times, one a line, in UTC; fewer than N when the schedule ends.\n"
+    "schedule", "EXPRESSION [option ...]",
+    "print the next run times of a rate, cron or at expression",
+    "Prints the next run times of an EventBridge schedule expression in UTC, one per line.\n"
+    "Times are given in RFC 3339 format, such as 2026-01-01T00:00:00Z.\n"
     "\n"
-    "  --tz ZONE      the zone of a cron or at expression, as Europe/Berlin; standard: UTC\n"
-    "  --from TIME    times strictly after it, as 2026-01-01T00:00:00Z; standard: now\n"
-    "  --count N      how many; standard: 5\n"
-    "  --kind KIND    rule or scheduler: whose grammar; standard: rule, unless there is at(, a zone, a start or an end\n"
-    "  --start TIME   no time before it, and the first of a rate\n"
-    "  --end TIME     no time after it\n"
-    "  --local        before each time the same as the zone's clocks show it\n"
-    "  --both         a time that a clock change makes happen twice runs twice\n"
-    "  --strict       refuse what the public grammar does not show\n"
+    "  --tz ZONE      time zone of a cron or at expression, such as Europe/Berlin (default: UTC)\n"
+    "  --from TIME    print only times after TIME (default: now)\n"
+    "  --count N      maximum number of times to print (default: 5)\n"
+    "  --local        also print each time in the time zone of --tz\n"
+    "  --kind KIND    use the syntax of an EventBridge `rule` or of EventBridge `scheduler` (default: scheduler\n"
+    "                 for at(), a time zone other than UTC, --start or --end, and otherwise rule)\n"
+    "  --start TIME   the schedule's StartDate, which is also the first run of a rate expression\n"
+    "  --end TIME     the schedule's EndDate\n"
+    "  --both         run twice if a local time occurs twice at the end of daylight saving time (default: once)\n"
+    "  --strict       reject cron syntax that AWS does not document, such as LW and L-3\n"
     "\n"
-    "Exit status: 0; 1 the expression or the zone is not valid; 2 usage.\n",
+    "Example:\n"
+    "  lambdainvoke schedule 'cron(0 9 ? * MON-FRI *)' --tz Europe/Vienna --local\n"
+    "\n"
+    "Exit status: 0 on success, 1 for an invalid expression or time zone, 2 for a usage error.\n",
     run
 };

@@ -39,7 +39,7 @@ static int read_options(request *r, int argc, char **argv, int *exit_status)
         (r->sample && !(r->sample = cli_json("trigger", "--sample", r->sample))))
         return *exit_status = CLI_USAGE;
     if (r->n_words == 0)
-        return *exit_status = cli_usage("trigger", "list, add, put, preview, remove, enable, disable, kinds or occur?", NULL);
+        return *exit_status = cli_usage("trigger", "missing subcommand: list, add, put, preview, remove, enable, disable, kinds or occur", NULL);
     return 0;
 }
 
@@ -84,7 +84,7 @@ static int refused(const cli_reply *reply)
     cli_http_message(reply, message, sizeof message);
     if (message[0])
         return cli_fail("trigger", "%s", message);
-    return cli_fail("trigger", "the host answers %d%s", reply->status, reply->status == 404 ? "; does it run with --admin?" : "");
+    return cli_fail("trigger", "the server returned status %d%s", reply->status, reply->status == 404 ? "; was it started with --admin?" : "");
 }
 
 static int ask(const request *r, const char *method, const char *path, const char *body, size_t len, cli_reply *reply)
@@ -106,7 +106,7 @@ static int write_spec(const request *r, int is_put, lii_buf *body)
     lii_json_writer w;
 
     if (r->options && lii_json_root(r->options, LI_Z).type != LII_JSON_OBJECT)
-        return cli_usage("trigger", "--options takes a JSON object, not", r->options);
+        return cli_usage("trigger", "--options must be a JSON object, but is", r->options);
     lii_json_begin(&w, body);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "Kind", r->words[1], LI_Z);
@@ -135,7 +135,7 @@ static int add(const request *r, int is_put)
     int status;
 
     if (is_put && (!r->id || r->is_form))
-        return cli_usage("trigger", "put takes --id, which says which trigger it is, and no --form", NULL);
+        return cli_usage("trigger", "put requires --id and does not accept --form", NULL);
     path = cli_path("trigger", is_put ? "/_lambdainvoke/triggers/" : "/_lambdainvoke/triggers", is_put ? r->id : NULL, NULL);
     if (!path)
         return CLI_FAILED;
@@ -246,7 +246,7 @@ static int kinds(const request *r, const char *kind)
 
 static int occur(const request *r)
 {
-    const char *json = cli_json("trigger", "the occurrence", r->words[2]);
+    const char *json = cli_json("trigger", "the source event", r->words[2]);
 
     return json ? ask_kind(r, "POST", "/_lambdainvoke/occur/", json) : CLI_USAGE;
 }
@@ -276,26 +276,35 @@ static int run(int argc, char **argv)
         return kinds(&r, r.words[1]);    /* getopt_long leaves a NULL behind the last word */
     if (is(&r, "occur", 3))
         return occur(&r);
-    return cli_usage("trigger", "not so", r.words[0]);
+    return cli_usage("trigger", "unknown subcommand, or wrong number of arguments for it", r.words[0]);
 }
 
 const cli_command cli_trigger = {
-    "trigger", "VERB [argument ...] [option ...]", "show, make and end triggers of a running lambdainvoked",
-    "  list [--function F]               a line each: id, kind, state, last result, function, source, options\n"
-    "  add KIND FUNCTION [--options JSON] [--id ID] [--disabled] [--form]\n"
-    "                                    prints the id. --form: as a console's form does, with the statement in the\n"
-    "                                    function's policy, and qualifier and enabled among the options\n"
-    "  put KIND FUNCTION --id ID [--options JSON] [--disabled]\n"
-    "                                    adds it, or changes the one of this id; the same again changes nothing\n"
-    "  preview KIND FUNCTION [as add] [--sample JSON]\n"
-    "                                    adds nothing: is it valid, the command that makes it, its next ten firings,\n"
-    "                                    would the sample match, and if not, the first key that failed\n"
-    "  remove ID, enable ID, disable ID\n"
-    "  kinds [KIND]                      the forms: which options a kind has; asks a host only with --endpoint\n"
-    "  occur KIND JSON                   something happened at the source\n"
+    "trigger", "SUBCOMMAND [argument ...] [option ...]",
+    "list, add, change and fire triggers",
+    "Manages the triggers (schedules, S3, SNS, API Gateway and others) of a lambdainvoked that runs with --admin.\n"
     "\n"
+    "  list [--function NAME]   print each trigger's ID, kind, state, last result, function, source and options\n"
+    "  add KIND FUNCTION        add a trigger and print its ID\n"
+    "  put KIND FUNCTION        add or update the trigger named by --id; repeating the command changes nothing\n"
+    "  preview KIND FUNCTION    validate a trigger without adding it, and print a schedule's next ten run times\n"
+    "  remove ID                delete a trigger\n"
+    "  enable ID, disable ID    turn a trigger on or off\n"
+    "  kinds [KIND]             print the options of each kind as JSON; contacts a server only with --endpoint\n"
+    "  occur KIND JSON          simulate a source event, such as an S3 upload, which fires the matching triggers\n"
+    "\n"
+    "  --options JSON        the trigger's options; lambdainvoke-triggers(7) lists them for each kind\n"
+    "  --id ID               the trigger's ID (default for add: generated)\n"
+    "  --disabled            create the trigger disabled\n"
+    "  --form                add and preview: act like the AWS console, which also grants the service permission in\n"
+    "                        the function's resource policy; --options may then contain qualifier and enabled\n"
+    "  --sample JSON         preview: test this event against the trigger's pattern\n"
     CLI_SERVER_HELP
     "\n"
-    "The host needs --admin. lambdainvoke-triggers(7) has the options of all kinds.\n",
+    "Examples:\n"
+    "  lambdainvoke trigger add schedule report --options '{\"expression\":\"rate(5 minutes)\"}'\n"
+    "  lambdainvoke trigger occur s3 '{\"bucket\":\"uploads\",\"key\":\"cat.jpg\"}'\n"
+    "\n"
+    "Exit status: 0 on success, 1 if the request fails, 2 for a usage error.\n",
     run
 };

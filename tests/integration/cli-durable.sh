@@ -99,11 +99,11 @@ for file in utf-16 mark events pages array; do
     fails $file-renamed 1 'event 2: StepStarted "charge" expected, got "bill"' "$cli" durable replay "$tmp/saved-$file" order-new
 done
 fails first 1 'the history goes on after event 5' "$cli" durable replay "$tmp/saved-first" order
-fails cut 1 'saved-cut was cut off' "$cli" durable replay "$tmp/saved-cut" order
+fails cut 1 'saved-cut is truncated' "$cli" durable replay "$tmp/saved-cut" order
 fails yaml 1 'saved-yaml is not JSON: save the history with --output json' "$cli" durable replay "$tmp/saved-yaml" order
 fails empty 1 'standard input is empty' sh -c '"$0" durable replay - order </dev/null' "$cli"
 fails second 1 'standard input: not JSON at byte 17 (line 2, column 3)' sh -c 'printf "{\"Events\": []}\n{ 1}" | "$0" durable replay - order' "$cli"
-fails no-history 1 'it is no history' sh -c 'echo "{}" | "$0" durable replay - order' "$cli"
+fails no-history 1 'is not an execution history' sh -c 'echo "{}" | "$0" durable replay - order' "$cli"
 fails nobody 1 'Function not found' "$cli" durable replay "$tmp/whole.json" nobody
 
 # what failed, in words that cannot steer a terminal
@@ -115,7 +115,7 @@ has message 'Card.Declined: no ?[31mmoney?[0m <b>left</b>' "$cli" durable show "
 # columns stay columns whatever the names are, also where nobody has set a language; and a long message is read without its history
 has names '' "$cli" invoke names --qualifier '$LATEST' --type Event
 arn=$(newest names)
-until_shown 'charge has failed, and is tried again:'
+until_shown 'charge failed and will be retried:'
 LC_ALL=C "$cli" durable show "$arn" | "${PYTHON:-python3}" -c '
 import sys, unicodedata
 lines = sys.stdin.buffer.read().decode().split("\n")
@@ -143,7 +143,7 @@ urllib.request.urlopen(sys.argv[1] + "/2015-03-31/functions", json.dumps({
 END
 has ends '' "$cli" invoke ends --qualifier '$LATEST' --type Event
 arn=$(newest ends)
-until_shown 'the last turn failed, and is repeated:'
+until_shown 'the last invocation failed and will be retried:'
 has status 'Runtime.ExitError: Error: Runtime exited with error: exit status 3' "$cli" durable show "$arn"
 fails process 1 'only the built-in Python and Node.js runtimes' "$cli" durable replay "$tmp/whole.json" ends
 
@@ -155,11 +155,11 @@ has stopped 'Error: not "today"' "$cli" durable show "$arn"
 has left 'left open' "$cli" durable show "$arn"
 for arn in $("$cli" durable list | cut -f 3); do "$cli" durable show "$arn"; done | awk 'length > 80' | grep . && { echo 'that is over 80 columns'; exit 1; }
 fails unknown 1 'does not exist' "$cli" durable show "$arn-"
-fails no-arn 1 'order is no ARN of an execution: `lambdainvoke durable list` prints them' "$cli" durable show order
+fails no-arn 1 'order is not an execution ARN; run `lambdainvoke durable list` to see the ARNs' "$cli" durable show order
 has unquoted "$(echo "$arn" | sed 's/.*\///')" "$cli" durable show "$(echo "$arn" | sed 's/\$LATEST//')"   # as a shell makes it of an ARN without quotes
-fails nothing 2 'an empty argument after: answer' "$cli" durable answer ''
+fails nothing 2 'unexpected empty argument after: answer' "$cli" durable answer ''
 fails unqualified 1 "Add --qualifier '\$LATEST', a version or an alias." "$cli" invoke order
 fails usage 2 'show ARN' "$cli" durable show
-fails whose 2 '--payload and --heartbeat are for answer' "$cli" durable stop x --payload 1
+fails whose 2 '--payload and --heartbeat apply only to `answer`' "$cli" durable stop x --payload 1
 fails both 2 'one of' "$cli" durable answer x --payload 1 --heartbeat
 echo "$checks checks"

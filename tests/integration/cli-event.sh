@@ -31,15 +31,15 @@ expect 0 '"Error": "a=b"' '' stepfunctions error 'error=a=b'
 expect 1 '' 'is it "s3"?' s4 put
 expect 1 '' 'is it "s3"?' s4
 expect 1 '' 'is it "sqs"?' SQS receive-message
-expect 1 '' 'is called "XYZ"; `lambdainvoke event` lists them' XYZ
+expect 1 '' 'is called "XYZ"; run `lambdainvoke event` to list all services' XYZ
 expect 2 '' 'not UTF-8 at byte 7' s3 put "$(printf 'key=caf\351')"
 expect 1 '' 's3 has no event "get"; it has batch-invocation, batch-invocation-v2, copy, delete' s3 get
 expect 1 '' 's3 put has no parameter "keys"; it has region, partition, bucket, key' s3 put keys=x
 expect 1 '' 'account-id: "1" is not 12 digits' sqs receive-message --account-id 1
 expect 1 '' 'querystringparameters: "x" is not a JSON object' apigateway aws-proxy querystringparameters=x
-expect 2 '' 'a value is missing: --key' s3 put --key
-expect 2 '' 'neither name=value nor --name value: key' s3 put key
-expect 2 '' 'a service comes first: --key' --key x
+expect 2 '' 'this parameter requires a value: --key' s3 put --key
+expect 2 '' 'expected NAME=VALUE or --NAME VALUE, but got: key' s3 put key
+expect 2 '' 'as in `lambdainvoke event sqs receive-message`, but got: --key' --key x
 expect 0 'usage: lambdainvoke event' '' --help
 # TRG-215: the same arguments, the same bytes
 "$cli" event sqs receive-message --count 100 >"$tmp/a"

@@ -48,11 +48,11 @@ is utf-16 "$(printf '{"b":"\303\251"}')" "$cli" invoke echo --payload-file "$tmp
 is marked-options '  "isValid": true,' sh -c '"$0" trigger preview custom echo --options "$1" | grep isValid' "$cli" "$mark"'{"source":"s"}'
 is upper-scheme '{}' "$cli" invoke echo --endpoint "HTTP://${LAMBDAINVOKE_ENDPOINT#http://}/"
 fails endpoint-blank 1 'white space at byte' "$cli" invoke echo --endpoint "$LAMBDAINVOKE_ENDPOINT "
-fails endpoint-port 1 'a port is 1 to 65535' "$cli" invoke echo --endpoint http://127.0.0.1:port
+fails endpoint-port 1 'the port must be between 1 and 65535' "$cli" invoke echo --endpoint http://127.0.0.1:port
 is event '' "$cli" invoke echo --type Event
 fails function-error 1 'the function failed (Unhandled)' "$cli" invoke fail --payload '{"errorType":"Boom"}'
-fails missing 1 'the host answers 404: Function not found' "$cli" invoke nowhere
-fails usage 2 'which function' "$cli" invoke
+fails missing 1 'the server returned status 404: Function not found' "$cli" invoke nowhere
+fails usage 2 'missing function name' "$cli" invoke
 fails no-host 1 'is lambdainvoked running there' "$cli" invoke echo --endpoint http://127.0.0.1:1
 
 is add one "$cli" trigger add custom echo --id one --options '{"source":"s"}'
@@ -69,7 +69,7 @@ fails kind 1 '"nope"; lambdainvoke-triggers(7) has them' "$cli" trigger add nope
 fails options 2 'not JSON at byte 1 ' "$cli" trigger add custom echo --options '{'
 fails options-comma 2 'byte 14 (line 1, column 15): the comma before this is one too many' "$cli" trigger add custom echo --options '{"source":"s",}'
 fails options-latin 2 'not UTF-8 at byte 14' "$cli" trigger add custom echo --options "$(printf '{"source":"caf\351"}')"
-fails options-list 2 'takes a JSON object' "$cli" trigger add custom echo --options '[]'
+fails options-list 2 'must be a JSON object' "$cli" trigger add custom echo --options '[]'
 # signs that URLs use are a part of what was typed
 fails remove-query 1 'no trigger has the id "one?x"' "$cli" trigger remove 'one?x'
 fails disable-part 1 'no trigger has the id "one#x"' "$cli" trigger disable 'one#x'
@@ -81,7 +81,7 @@ is put clock "$cli" trigger put schedule echo --id clock --options '{"expression
 is put-again clock "$cli" trigger put schedule echo --id clock --options '{"expression":"rate(2 minutes)"}'
 is put-other clock "$cli" trigger put schedule echo --id clock --options '{"expression":"rate(3 minutes)"}' --disabled
 is list-put 'clock	schedule	DISABLED		echo	arn:aws:events:us-east-1:000000000000:rule/clock	{"expression":"rate(3 minutes)"}' "$cli" trigger list
-fails put-nameless 2 'put takes --id' "$cli" trigger put schedule echo
+fails put-nameless 2 'put requires --id' "$cli" trigger put schedule echo
 fails put-nowhere 1 'function not found' "$cli" trigger put schedule nowhere --id other
 is remove-put '' "$cli" trigger remove clock
 fails remove-again 1 'no trigger' "$cli" trigger remove one

@@ -367,7 +367,7 @@ def moved(server, n=1000):
             f.write(before)
         run("import", server.uri("?schema=moved"), lines)
         check("as before in the database", run("export", server.uri("?schema=moved")) == before)
-        check("twice is once", f"0 events and 0 settings imported, {n + 1} were there" in run("import", server.uri("?schema=moved"), lines))
+        check("twice is once", f"0 events and 0 settings imported, {n + 1} already existed" in run("import", server.uri("?schema=moved"), lines))
         run("import", os.path.join(folder, "b.db"), lines)
         check("and back", run("export", os.path.join(folder, "b.db")) == before)
 

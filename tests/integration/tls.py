@@ -21,8 +21,8 @@ def wrong_starts(folder, cert, key):
     with open(rubbish, "w", encoding="utf-8") as out:
         out.write("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
     for arguments, status, text in (
-            (["--tls-cert", cert], 2, "--tls-cert FILE and --tls-key FILE belong together"),
-            (["--tls-key", key], 2, "--tls-cert FILE and --tls-key FILE belong together"),
+            (["--tls-cert", cert], 2, "--tls-cert FILE and --tls-key FILE must be used together"),
+            (["--tls-key", key], 2, "--tls-cert FILE and --tls-key FILE must be used together"),
             (["--tls-cert", folder + "/none", "--tls-key", key], 1, f"--tls-cert {folder}/none: No such file or directory"),
             (["--tls-cert", cert, "--tls-key", folder], 1, f"--tls-key {folder}: Is a directory"),
             (["--tls-cert", "/dev/null", "--tls-key", key], 1, "--tls-cert /dev/null: the file is empty"),

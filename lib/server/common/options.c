@@ -9,61 +9,90 @@
 
 #include "server/common/common.h"
 
-static const char help[] =
+/* In sections, because C99 limits a string literal to 4095 bytes. */
+static const char *const help[] = {
     "usage: lambdainvoked [option ...]\n"
-    "Serves the Lambda API on one address, with functions from modules of C handlers.\n"
+    "A local AWS Lambda server. It runs a SAM or CloudFormation project unmodified, or functions that you\n"
+    "deploy to it with the AWS CLI, an SDK or Terraform. Options marked * may be repeated.\n"
     "\n"
-    "  --listen ADDRESS:PORT   where to listen (127.0.0.1:9001); port 0 picks a free one\n"
-    "  --port-file FILE        write ADDRESS:PORT there once it listens\n"
-    "  --handlers FILE.so      load a module of handlers; may be given again\n"
-    "  --handlers-in-processes run them in processes of their own: a crash is an error of the function\n"
-    "  --allow-code            run functions whose code came over the API, in Python, Node, Go …; see lambdainvoked(8)\n"
-    "  --template FILE         run the functions of a SAM or CloudFormation template, with what calls them\n"
-    "  --parameter NAME=VALUE  of the template; may be given again\n"
-    "  --api-listen ADDR:PORT  where its APIs are: each has a port, from this one on (127.0.0.1:3000)\n"
-    "  --env-vars FILE         variables of its functions, in the form of `sam local`\n"
-    "  --config-env NAME       which part of samconfig.toml or .yaml has its parameters (default)\n"
-    "  --code ID=FOLDER        where the code of one of its functions is; may be given again\n"
-    "  --aws-credentials       give functions the AWS credentials of this environment\n"
-    "  --dry-run               only print what the template comes to, a JSON object a line\n"
-    "  --runtime NAME=COMMAND  how code of a runtime is run (java*='exec java … $_HANDLER'); may be given again\n"
-    "  --attach NAME=PORT      while a runtime that you start, as in a debugger, waits for work at this port, the function's\n"
-    "                          next invocation goes to it: AWS_LAMBDA_RUNTIME_API=127.0.0.1:PORT; may be given again\n"
-    "  --clock KIND            real, virtual (moves by POST /_lambdainvoke/clock) or virtual-auto\n"
-    "                          (moves by itself while clients wait)\n"
-    "  --queue URI             events in memory: or in sqlite:FILE[?sync=interval|none&quota=BYTES&cache=BYTES]\n"
-    "                          or, shared by any number of hosts, in postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE, where the\n"
-    "                          settings are, too: see lambdainvoke-cluster(7)\n"
-    "  --data DIR              settings, and events without --queue, in DIR: they are there after a restart\n"
-    "  --endpoint NAME=URI     where a service is (sqs=http://127.0.0.1:9324, docdb=mongodb://…), or what an ARN names; what has no place is never\n"
-    "                          called; may be given again\n"
-    "  --endpoint-keys FILE    what requests to them are signed with: the first profile of a file like ~/.aws/credentials\n"
-    "  --account N, --region R account of 12 digits (000000000000), region (us-east-1)\n"
-    "  --workers N             threads that run handlers on the real clock (number of processors)\n"
-    "  --programs N            programs of functions that run at once (1000)\n"
-    "  --set NAME=VALUE        a setting or limit of lambdainvoke-limits(7); may be given again\n"
-    "  --admin                 serve /_lambdainvoke/ beyond health and metrics; loopback only\n"
-    "  --auth sigv4            check signatures, by the keys of --credentials FILE, which is as ~/.aws/credentials\n"
-    "  --auth-skew SECONDS     between the clocks of clients and ours (300)\n"
-    "  --names NAME[,NAME]     by which clients call the host, beside localhost and the address of --listen\n"
-    "  --tls-cert FILE         serve HTTPS, with this certificate and those that vouch for it (PEM)\n"
-    "  --tls-key FILE          and its private key\n"
-    "  --no-auth               allow an address beyond loopback although nobody is authenticated\n"
-    "  --log text|json         how lines on standard error look (text)\n"
-    "  --log-level LEVEL       error, warning, info or debug, which has what functions say (info)\n";
+    "Examples:\n"
+    "  lambdainvoked --template template.yaml --admin    run a project, with hot reload and the web console\n"
+    "  lambdainvoked --allow-code --data ./data          accept deployments, and keep them across restarts\n"
+    "  lambdainvoked --template cdk.out --clock virtual --admin    test retries and schedules without waiting\n",
 
-static const char help_limits[] =
     "\n"
-    "How long clients may take, and what they may take up:\n"
-    "  --idle SECONDS          a connection that is silent (60)\n"
-    "  --head-time SECONDS     the head of a request, from its first byte (10)\n"
-    "  --head-bytes BYTES      the head of a request (16384), --line-bytes BYTES its first line (8192)\n"
-    "  --body-time SECONDS     a body without a new byte (30)\n"
-    "  --body-rate BYTES       a second, on average, of a body that takes longer than that (1024)\n"
-    "  --body-memory MB        bodies of all requests at once (a quarter of the memory)\n"
-    "  --connections N         at once (1024), --address-connections N of one address (64, and of this machine any number)\n"
-    "  --stop-time SECONDS     what runs when the host is told to end (15)\n"
-    "  --help, --version\n";
+    "Run a project:\n"
+    "  --template PATH          SAM or CloudFormation template, or a cdk.out or .serverless directory\n"
+    "  --parameter NAME=VALUE * set a template parameter\n"
+    "  --config-env NAME        samconfig environment to read parameters from (default: default)\n"
+    "  --env-vars FILE          override environment variables, in the JSON format of `sam local`\n"
+    "  --code ID=DIR *          run the function with this logical ID from DIR instead of its CodeUri\n"
+    "  --api-listen ADDR:PORT   first port for API Gateway APIs; each API gets its own (default: 127.0.0.1:3000)\n"
+    "  --aws-credentials        pass your AWS credentials to the functions, so that they can call real AWS\n"
+    "  --dry-run                check the template, print the resulting API calls as JSON lines, and exit\n",
+
+    "\n"
+    "Run and debug functions:\n"
+    "  --allow-code             run code that is uploaded through the Lambda API\n"
+    "  --runtime NAME=COMMAND * shell command that starts a runtime; NAME may be a pattern such as java*\n"
+    "  --attach NAME=PORT *     let a runtime that you start, for example in a debugger, serve the function NAME;\n"
+    "                           start it with AWS_LAMBDA_RUNTIME_API=127.0.0.1:PORT\n"
+    "  --programs N             maximum number of concurrent runtime processes (default: 1000)\n"
+    "  --handlers FILE.so *     load a shared library of C handlers\n"
+    "  --handlers-in-processes  run C handlers in child processes, so that a crash fails only the invocation\n"
+    "  --workers N              threads that run C handlers (default: the number of CPUs)\n"
+    "  --clock KIND             real (default); virtual, which advances only on POST /_lambdainvoke/clock; or\n"
+    "                           virtual-auto, which skips ahead while a client waits for a response\n",
+
+    "\n"
+    "Store data and connect to services:\n"
+    "  --data DIR               store functions, settings, queues and events in DIR (default: in memory only)\n"
+    "  --queue URI              where to store asynchronous events: memory:, sqlite:FILE, or\n"
+    "                           postgresql://[USER@]HOST[:PORT]/DATABASE to share them between servers\n"
+    "  --endpoint NAME=URI *    address of an external service, such as sqs=http://127.0.0.1:9324;\n"
+    "                           the server never contacts a service unless this option names it\n"
+    "  --endpoint-keys FILE     credentials for those services, in the format of ~/.aws/credentials\n"
+    "  --account ID             AWS account ID in ARNs (default: 000000000000)\n"
+    "  --region NAME            AWS region (default: us-east-1)\n"
+    "  --set NAME=VALUE *       change a setting or quota; see lambdainvoke-limits(7)\n",
+
+    "\n"
+    "Listen and authenticate:\n"
+    "  --listen ADDR:PORT       address of the Lambda API (default: 127.0.0.1:9001); port 0 picks a free port\n"
+    "  --port-file FILE         write ADDR:PORT to FILE when the server is ready\n"
+    "  --admin                  enable the web console and the admin routes (loopback addresses only)\n"
+    "  --auth sigv4             require requests to be signed with a key from --credentials\n"
+    "  --credentials FILE       accepted access keys, in the format of ~/.aws/credentials\n"
+    "  --auth-skew SECONDS      maximum clock skew of a signed request (default: 300)\n"
+    "  --no-auth                allow a non-loopback address without --auth\n"
+    "  --names NAME[,NAME...]   host names to accept in the Host header, besides localhost and that of --listen\n"
+    "  --tls-cert FILE          serve HTTPS with this certificate chain (PEM)\n"
+    "  --tls-key FILE           private key of the certificate (PEM)\n"
+    "\n"
+    "Log to standard error:\n"
+    "  --log text|json          log format (default: text)\n"
+    "  --log-level LEVEL        error, warning, info (default) or debug; debug includes function logs,\n"
+    "                           which --template also shows unless this option is given\n",
+
+    "\n"
+    "Timeouts and limits:\n"
+    "  --stop-time SECONDS      time for running work to finish during a graceful shutdown (default: 15)\n"
+    "  --idle SECONDS           timeout for idle connections (default: 60)\n"
+    "  --head-time SECONDS      timeout for receiving the request headers (default: 10)\n"
+    "  --head-bytes BYTES       maximum size of the request line and headers (default: 16384)\n"
+    "  --line-bytes BYTES       maximum size of the request line (default: 8192)\n"
+    "  --body-time SECONDS      maximum pause while receiving a request body (default: 30)\n"
+    "  --body-rate BYTES        minimum bytes per second of a body that takes longer than that (default: 1024)\n"
+    "  --body-memory MB         memory for all request bodies together (default: a quarter of available memory)\n"
+    "  --connections N          maximum number of connections (default: 1024)\n"
+    "  --address-connections N  maximum per client address (default: 64, and no limit for loopback)\n"
+    "\n"
+    "  --help                   print this help\n"
+    "  --version                print the version\n"
+    "\n"
+    "See lambdainvoked(8) for details, and lambdainvoke-routes(7) for the admin routes.\n",
+    NULL
+};
 
 enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, ATTACH, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ENDPOINT, ENDPOINT_KEYS, HELP, VERSION, NUMBER };
 
@@ -187,7 +216,7 @@ static int take_number(server_options *o, const struct number *n, const char *va
 
     if (read_number((unsigned *)(void *)((char *)o + n->at), value, n->lowest, n->highest) == 0)
         return 0;
-    snprintf(right, sizeof right, "--%s is %u to %u, not", n->name, n->lowest, n->highest);
+    snprintf(right, sizeof right, "--%s must be between %u and %u, but is", n->name, n->lowest, n->highest);
     return refuse(right, value);
 }
 
@@ -198,10 +227,10 @@ static int take_attached(server_options *o, const char *value)
     unsigned port;
 
     if (!mark || mark == value || read_number(&port, mark + 1, 1, UINT16_MAX) != 0)
-        return refuse("--attach takes NAME=PORT, not", value);
+        return refuse("--attach must be NAME=PORT, but is", value);
     grown = realloc(o->attached, (size_t)(o->n_attached + 1) * sizeof *grown);
     if (!grown)
-        return refuse("there is no memory for --attach", value);
+        return refuse("out of memory for --attach", value);
     o->attached = grown;
     o->attached[o->n_attached++] = value;
     return 0;
@@ -213,9 +242,9 @@ static int take_repeated(const char **values, int *n, int most, const char *opti
     char text[100];
 
     if (*n == most)
-        snprintf(text, sizeof text, "too many %s", option);
+        snprintf(text, sizeof text, "%s may be given at most %d times", option, most);
     else if (form && !strchr(value, '='))
-        snprintf(text, sizeof text, "%s takes %s, not", option, form);
+        snprintf(text, sizeof text, "%s must be %s, but is", option, form);
     else {
         values[(*n)++] = value;
         return 0;
@@ -231,12 +260,12 @@ static int take(server_options *o, int option, const char *value)
     static const char *const levels[] = { "", "error", "warning", "info", "debug", NULL }; /* by LI_LOG_* */
 
     if (is_misplaced_uri(option, value))
-        return refuse("only --queue and --endpoint take a URI, and there is no file of this name", value);
+        return refuse("only --queue and --endpoint take a URI, but another option was given one", value);
     switch (option) {
     case LISTEN:
-        return read_listen(o->address, &o->port, value) == 0 ? 0 : refuse("--listen takes ADDRESS:PORT, not", value);
+        return read_listen(o->address, &o->port, value) == 0 ? 0 : refuse("--listen must be ADDRESS:PORT, but is", value);
     case PORT:                   /* would be short for --port-file */
-        return refuse("the port is a part of --listen, as in 127.0.0.1:3000; not an option", "--port");
+        return refuse("--port is not an option; give the port with --listen, as in --listen 127.0.0.1:3000", NULL);
     case PORT_FILE:
         o->port_file = value;
         return 0;
@@ -250,7 +279,7 @@ static int take(server_options *o, int option, const char *value)
     case PARAMETER:
         return take_repeated(o->parameters, &o->n_parameters, MAX_PARAMETERS, "--parameter", "NAME=VALUE", value);
     case API_LISTEN:
-        return read_listen(o->api_address, &o->first_api_port, value) == 0 ? 0 : refuse("--api-listen takes ADDRESS:PORT, not", value);
+        return read_listen(o->api_address, &o->first_api_port, value) == 0 ? 0 : refuse("--api-listen must be ADDRESS:PORT, but is", value);
     case ENV_VARS:
         o->env_vars = value;
         return 0;
@@ -258,7 +287,7 @@ static int take(server_options *o, int option, const char *value)
         o->config_env = value;
         return 0;
     case CODE:
-        return take_repeated(o->codes, &o->n_codes, MAX_PARAMETERS, "--code", "ID=FOLDER", value);
+        return take_repeated(o->codes, &o->n_codes, MAX_PARAMETERS, "--code", "ID=DIR", value);
     case ENDPOINT:
         return take_repeated(o->endpoints, &o->n_endpoints, MAX_ENDPOINTS, "--endpoint", "NAME=URI", value);
     case ENDPOINT_KEYS:
@@ -268,7 +297,7 @@ static int take(server_options *o, int option, const char *value)
         return take_attached(o, value);
     case CLOCK:
         o->clock = find_word(clocks, value);
-        return o->clock >= 0 ? 0 : refuse("--clock is real, virtual or virtual-auto, not", value);
+        return o->clock >= 0 ? 0 : refuse("--clock must be real, virtual or virtual-auto, but is", value);
     case QUEUE:
         o->queue = value;
         return 0;
@@ -285,13 +314,13 @@ static int take(server_options *o, int option, const char *value)
         return take_repeated(o->settings, &o->n_settings, MAX_SETTINGS, "--set", NULL, value);
     case LOG:
         o->is_log_json = find_word(logs, value);
-        return o->is_log_json >= 0 ? 0 : refuse("--log is text or json, not", value);
+        return o->is_log_json >= 0 ? 0 : refuse("--log must be text or json, but is", value);
     case LOG_LEVEL:
         o->log_level = find_word(levels, value);
-        return o->log_level > 0 ? 0 : refuse("--log-level is error, warning, info or debug, not", value);
+        return o->log_level > 0 ? 0 : refuse("--log-level must be error, warning, info or debug, but is", value);
     case AUTH:
         o->is_signed = strcmp(value, "sigv4") == 0;
-        return o->is_signed ? 0 : refuse("--auth is sigv4, not", value);
+        return o->is_signed ? 0 : refuse("--auth must be sigv4, but is", value);
     case CREDENTIALS:
         o->credentials = value;
         return 0;
@@ -300,7 +329,7 @@ static int take(server_options *o, int option, const char *value)
         return 0;
     case NAMES:
         o->names = value;
-        return strlen(value) < 4000 ? 0 : refuse("--names has at most 4000 bytes", NULL);
+        return strlen(value) < 4000 ? 0 : refuse("--names must be shorter than 4000 bytes", NULL);
     case TLS_KEY:
         o->tls_key = value;
         return 0;
@@ -369,9 +398,9 @@ static int check_address(const server_options *o, const char *address)
     if (is_loopback(address))
         return -1;
     if (o->admin)
-        return refuse("--admin is for loopback addresses only, not", address);
+        return refuse("--admin requires a loopback address such as 127.0.0.1, but the address is", address);
     if (!o->no_auth && !o->is_signed)
-        return refuse("beyond loopback nobody is authenticated; give --auth sigv4, or --no-auth to listen there all the same", address);
+        return refuse("give --auth sigv4 (or --no-auth, which lets anyone in) to listen on a non-loopback address", address);
     return -1;
 }
 
@@ -385,9 +414,9 @@ static int check(const server_options *o)
     if (settings_check(o, &err) != LI_OK)
         return refuse("--set", err.text);
     if (o->is_signed != (o->credentials != NULL))
-        return refuse("--auth sigv4 and --credentials FILE belong together", NULL);
+        return refuse("--auth sigv4 and --credentials FILE must be used together", NULL);
     if (!o->tls_cert != !o->tls_key)
-        return refuse("--tls-cert FILE and --tls-key FILE belong together", NULL);
+        return refuse("--tls-cert FILE and --tls-key FILE must be used together", NULL);
     if (!o->template && (o->dry_run || o->n_parameters > 0))
         return refuse(o->dry_run ? "--dry-run needs --template FILE" : "--parameter needs --template FILE", NULL);
     why = o->credentials ? credentials_read(o->credentials) : NULL;
@@ -455,7 +484,8 @@ int options_read(server_options *o, int argc, char **argv)
             continue;
         }
         if (option == HELP) {
-            printf("%s%s", help, help_limits);
+            for (i = 0; help[i]; i++)
+                fputs(help[i], stdout);
             return 0;
         }
         if (option == VERSION) {
@@ -467,7 +497,7 @@ int options_read(server_options *o, int argc, char **argv)
     }
     stray = stray ? stray : argv[optind];
     if (stray)
-        return refuse_stray(strpbrk(stray, "./") ? "not an option; templates are named by --template" : "not an option", stray);
+        return refuse_stray(strpbrk(stray, "./") ? "unexpected argument (to run a template, use --template)" : "unexpected argument", stray);
     if (!o->log_level)           /* whoever works on functions wants to see what they say */
         o->log_level = o->template ? LOG_PROJECT : LI_LOG_INFO;
     return check(o);

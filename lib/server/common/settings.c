@@ -28,7 +28,7 @@ static li_status set(li_engine *engine, const char *text, li_error *err)
     value = text[len] ? strtoll(text + len + 1, &end, 10) : 0;
     if (text[len] && text[len + 1] && *end == '\0')
         return li_config_set(engine, name, value, err);
-    snprintf(err->text, sizeof err->text, "--set expects NAME=VALUE with an integer value, but got %.100s", text);
+    snprintf(err->text, sizeof err->text, "expected NAME=VALUE with an integer value, but got %.100s", text);
     return LI_E_INVALID;
 }
 

@@ -64,7 +64,7 @@ async function load (handler) {
   const [, file, names] = /^([^.]*)\.(.*)$/.exec(basename(handler))
   const path = resolve(dirname(handler), file)
   const found = ['.js', '.mjs', '.cjs'].map(end => path + end).find(existsSync)
-  if (!found) throw new Error(`there is no ${path}.js`)
+  if (!found) throw new Error(`cannot find the handler's file ${path}.js, .mjs or .cjs`)
   const module = await import(pathToFileURL(found))
   const find = from => names.split('.').reduce((at, name) => at?.[name], from)
   return find(module) ?? find(module.default)
@@ -84,7 +84,7 @@ try {
     logStreamName: process.env.AWS_LAMBDA_LOG_STREAM_NAME,
     getRemainingTimeInMillis: () => 900000
   })
-  if (!made?.Status) throw new TypeError('the handler is not durable: withDurableExecution makes it so')
+  if (!made?.Status) throw new TypeError('the handler is not durable: wrap it in withDurableExecution')
   answer({ Calls: calls, Status: made.Status })
 } catch (error) {
   fail(error)

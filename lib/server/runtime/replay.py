@@ -27,7 +27,7 @@ def run(name, event):
         with lock:
             calls.append([call.operation_id, *now, call.parent_id, getattr(call.sub_type, "value", call.sub_type)])
         if known.get(call.operation_id) != now:
-            raise exceptions.SuspendExecution("it is not in the history")
+            raise exceptions.SuspendExecution("the operation is not in the history")
 
     identifier.OperationIdentifier.validate_checkpoint = meet
     module, _, function = name.rpartition(".")
@@ -43,7 +43,7 @@ def run(name, event):
         tenant_id=None, client_context=None, identity=None, get_remaining_time_in_millis=lambda: 900000)
     answer = handler(given, context)
     if not isinstance(answer, dict) or "Status" not in answer:
-        raise TypeError("the handler is not durable: @durable_execution makes it so")
+        raise TypeError("the handler is not durable: decorate it with @durable_execution")
     return {"Calls": calls, "Status": answer["Status"]}
 
 
