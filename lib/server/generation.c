@@ -323,9 +323,10 @@ int generation_free(const server *s, generation *g, uint64_t deadline_ms)
             return 0;
     }
     li_runtimes_free(g->runtimes);
-    cJSON_Delete(g->made);
-    cJSON_Delete(g->changed);
-    cJSON_Delete(g->told);
+    map_free(g->made);
+    map_free(g->changed);
+    map_free(g->urls);
+    map_free(g->told);
     free(g);
     return 1;
 }

@@ -89,7 +89,7 @@ int main(int argc, char **argv)
 {
     static server s = {
         .context = { .lock = PTHREAD_MUTEX_INITIALIZER },
-        .runtimes = { .context = &s.context, .process_lock = PTHREAD_MUTEX_INITIALIZER },
+        .runtimes = { .context = &s.context, .process_lock = PTHREAD_MUTEX_INITIALIZER, .local_codes = { .allocator = &lii_malloc_allocator } },
         .http = { .context = &s.context, .runtimes = &s.runtimes, .run_lock = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER },
         .websockets = { .http = &s.http },
         .project = { .context = &s.context, .runtimes = &s.runtimes, .http = &s.http, .websockets = &s.websockets },

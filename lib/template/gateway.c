@@ -28,11 +28,20 @@ int lii_is_api(const char *type)
 
 lii_resource *lii_api_find(li_template *t, const char *id)
 {
+    const char *found;
     lii_resource *r;
 
-    for (r = t->resources; r && (!lii_is_api(r->type) || strcmp(lii_resource_arn(t, "%l", lii_resource_name(t, r)), id) != 0); r = r->next)
-        ;
-    return r;
+    if (!t->api_resources) {
+        t->api_resources = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+        for (r = t->resources; r; r = r->next) {
+            const char *its = lii_is_api(r->type) ? lii_resource_arn(t, "%l", lii_resource_name(t, r)) : NULL;
+
+            if (its && !lii_tree_get(t->api_resources, its))
+                lii_tree_put_text(&t->tree, t->api_resources, its, r->id);
+        }
+    }
+    found = lii_tree_text(t->api_resources, id);
+    return found ? lii_resource_find(t, found) : NULL;
 }
 
 /* The names of stages, by the id of their API: its own property, or a resource that refers to it. The first one counts. */
@@ -206,11 +215,10 @@ static void method_of_rest(li_template *t, lii_resource *r)
 /* The API that a property refers to. */
 static const char *protocol_of(li_template *t, const lii_node *api, const char *key)
 {
-    lii_resource *r;
+    lii_resource *r = lii_tree_is_scalar(api) ? lii_api_find(t, api->text) : NULL;
 
-    for (r = lii_tree_is_scalar(api) ? t->resources : NULL; r; r = r->next)
-        if (strncmp(r->type, "AWS::ApiGatewayV2::Api", 22) == 0 && strcmp(lii_resource_arn(t, "%l", lii_resource_name(t, r)), api->text) == 0)
-            return lii_tree_is(lii_value_get(t, r->properties, "ProtocolType"), "WEBSOCKET") ? "apigw-ws" : "apigw-http";
+    if (r && strcmp(r->type, "AWS::ApiGatewayV2::Api") == 0)
+        return lii_tree_is(lii_value_get(t, r->properties, "ProtocolType"), "WEBSOCKET") ? "apigw-ws" : "apigw-http";
     return strcmp(key, "$default") == 0 || strchr(key, ' ') ? "apigw-http" : "apigw-ws";
 }
 

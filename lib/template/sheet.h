@@ -69,6 +69,7 @@ struct li_template {
     lii_node *ids;               /* logical id → place in index */
     lii_node *functions;         /* name → place in index */
     lii_node *apis, *stages;     /* id → kind of trigger, name of the stage; NULL: there were none yet */
+    lii_node *api_resources;     /* API ID → logical ID; NULL: nobody has asked yet */
     lii_node *mocks;             /* API PATH → headers for OPTIONS; NULL: there were none yet */
     lii_call *calls, **last_call;
     lii_problem *problems, **last_problem;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/hash.h"
+#include "base/table.h"
 
 enum { BLOCK = 65536, INDEXED = 16 };
 
@@ -113,7 +113,7 @@ lii_node *lii_tree_new(lii_tree *tree, lii_kind kind, const char *text, const li
 
 static unsigned hash_of(const char *key)
 {
-    return (unsigned)(lii_fnv(LII_FNV_START, lii_slice(key, LI_Z)) >> 16);
+    return (unsigned)lii_hash(key, strlen(key));
 }
 
 static void index_one(lii_node *map, lii_node *node)

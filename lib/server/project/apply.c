@@ -73,16 +73,17 @@ static void remove_entry(work *w, const cJSON *entry)
 /* The newest first, since it may need what is older. */
 static void remove_unwanted(work *w, const char *call)
 {
-    cJSON *made = w->g->made, *entry = made->child ? made->child->prev : NULL, *before;
+    cJSON *made = w->g->made->object, *entry = made->child ? made->child->prev : NULL, *before;
 
     if (!w->wanted)
         return;
     for (; entry; entry = before) {
         before = entry == made->child ? NULL : entry->prev;
-        if (template_has(w->wanted, entry->string) || (call && strcmp(member_text(entry, "Call"), call) != 0))
+        if (map_get(w->wanted, entry->string) || (call && strcmp(member_text(entry, "Call"), call) != 0))
             continue;
         remove_entry(w, entry);
-        cJSON_Delete(cJSON_DetachItemViaPointer(made, entry));
+        template_note_url(w->g, entry, 0);
+        map_remove(w->g->made, entry->string);
     }
 }
 
@@ -163,10 +164,12 @@ static int make(work *w, const char *key, cJSON *entry, cJSON *input)
     if (strcmp(w->op->name, "AddFeed") == 0)
         return make_feed(w, key, entry, input);
     if (before && cJSON_Compare(before, input, 1) &&
-        !(strcmp(w->op->name, "PublishVersion") == 0 && template_has(w->changed, member_text(input, "FunctionName"))))
+        !(strcmp(w->op->name, "PublishVersion") == 0 && map_get(w->changed, member_text(input, "FunctionName"))))
         return 0;
     if (strcmp(w->op->name, "AddTrigger") == 0) {
-        remove_unwanted(w, "AddTrigger");        /* one route, one function: the old one goes just before the new one comes */
+        if (!w->has_removed_triggers)            /* one route, one function: the old one goes just before the new one comes */
+            remove_unwanted(w, "AddTrigger");
+        w->has_removed_triggers = 1;
         return make_trigger(w, key, entry, input);
     }
     sent = cJSON_Duplicate(input, 1);
@@ -176,7 +179,7 @@ static int make(work *w, const char *key, cJSON *entry, cJSON *input)
     if (a.status == 409 && w->op->change && !before)     /* it is there from a life that ended in the middle */
         result = strcmp(w->op->name, "CreateEventSourceMapping") == 0 ? 0 : (cJSON_Delete(a.body), make_ask(w, w->op->change, sent, "", &a));
     if (result == 0 && strcmp(w->op->name, "PublishVersion") == 0) {
-        cJSON_DeleteItemFromObjectCaseSensitive(w->changed, member_text(input, "FunctionName"));
+        map_remove(w->changed, member_text(input, "FunctionName"));
         if (before)
             forget_version(w, entry, input);
     }
@@ -198,7 +201,7 @@ static int needs_missing(const work *w, const cJSON *input)
     char name[100];
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
-    return template_has(w->missing, name);
+    return map_get(w->missing, name) != NULL;
 }
 
 /* A broker, a database, a queue of somebody else, a rule in more of SQL than is known here: not here, and no mistake. */
@@ -214,7 +217,7 @@ static int is_for_aws(const work *w, const cJSON *input)
     if (strcmp(w->call->name, "CreateEventSourceMapping") != 0)
         return 0;
     snprintf(key, sizeof key, "%s %.200s", strstr(arn, ":sqs:") ? "CreateQueue" : "CreateStream", name ? name + 1 : "");
-    return !template_has(w->g->made, key);
+    return !map_get(w->g->made, key);
 }
 
 /* What is elsewhere is looked for with each change of a file, and said once. */
@@ -225,12 +228,12 @@ static void say_wrong(work *w, const cJSON *input)
 
     snprintf(told, sizeof told, "%.90s %s", w->call->logical_id, w->why);
     if (strcmp(w->call->name, "CreateFunction") == 0)
-        cJSON_AddTrueToObject(w->missing, member_text(input, "FunctionName"));
+        map_add(w->missing, member_text(input, "FunctionName"));
     w->n_wrong += !is_elsewhere;
-    if (is_elsewhere && (w->g->is_trial || template_has(w->g->told, told)))
+    if (is_elsewhere && (w->g->is_trial || map_get(w->g->told, told)))
         return;
     if (is_elsewhere)
-        cJSON_AddTrueToObject(w->g->told, told);
+        map_add(w->g->told, told);
     fprintf(stderr, "%s:%u: %s: %s: %s: %s\n", w->path, w->call->line, is_elsewhere ? "warning" : "error", w->call->logical_id, w->call->name, w->why);
 }
 
@@ -241,19 +244,18 @@ static void look_at(work *w)
     int is_new, is_other;
 
     key = input ? make_key(w, input) : NULL;
-    if (!key || (w->missing->child && needs_missing(w, input))) {
+    if (!key || needs_missing(w, input)) {
         w->n_wrong += !key;
         cJSON_Delete(input);
         free(key);
         free(text);
         return;
     }
-    if (w->wanted && !template_has(w->wanted, key))      /* a server has just given it another name */
-        cJSON_AddTrueToObject(w->wanted, key);
-    entry = cJSON_GetObjectItemCaseSensitive(w->g->made, key);
+    map_add(w->wanted, key);     /* a server may just have given it another name */
+    entry = map_get(w->g->made, key);
     is_new = !entry;
     if (is_new) {
-        entry = cJSON_AddObjectToObject(w->g->made, key);
+        entry = map_add(w->g->made, key);
         cJSON_AddItemToObjectCS(entry, "Call", cJSON_CreateStringReference(w->op->name));
     }
     if (strcmp(w->call->name, "CreateFunctionUrlConfig") == 0)
@@ -264,10 +266,11 @@ static void look_at(work *w)
         if (is_other)
             note_changed(w, input);
         entry_keep_input(w, entry, input, text);
+        template_note_url(w->g, entry, 1);
     } else {
         say_wrong(w, input);
         if (is_new)
-            cJSON_DeleteItemFromObjectCaseSensitive(w->g->made, key);
+            map_remove(w->g->made, key);
         cJSON_Delete(input);
         free(text);
     }
@@ -282,7 +285,7 @@ static void want(work *w)
     key = input ? make_key(w, input) : NULL;
     free(text);
     if (key)
-        cJSON_AddTrueToObject(w->wanted, key);
+        map_add(w->wanted, key);
     cJSON_Delete(input);
     free(key);
 }
@@ -299,16 +302,6 @@ static void for_each(work *w, void (*each)(work *w))
     }
 }
 
-static int has_urls(const cJSON *made)
-{
-    const cJSON *entry;
-
-    cJSON_ArrayForEach(entry, made)
-        if (member_text(entry, "Url")[0])
-            return 1;
-    return 0;
-}
-
 /* ---- from one start to the next: what was made stands beside the functions, in the folder of --data */
 
 static void name_file(const project *proj, char out[PATH_MAX])
@@ -316,7 +309,7 @@ static void name_file(const project *proj, char out[PATH_MAX])
     snprintf(out, PATH_MAX, "%s/template.json", proj->context->options.data);
 }
 
-static cJSON *read_made(const project *proj)
+static json_map *read_made(const project *proj)
 {
     char path[PATH_MAX], *text;
     const char *why;
@@ -327,7 +320,7 @@ static cJSON *read_made(const project *proj)
     text = proj->context->options.data ? template_read_file(path, &len, &why) : NULL;
     made = text ? cJSON_ParseWithLength(text, len) : NULL;
     free(text);
-    return made ? made : cJSON_CreateObject();
+    return map_new(made);
 }
 
 /* Written beside its place and moved there. */
@@ -341,7 +334,7 @@ static void keep_made(const project *proj, const generation *g)
         return;
     name_file(proj, path);
     snprintf(beside, sizeof beside, "%s.part", path);
-    text = cJSON_PrintUnformatted(g->made);
+    text = cJSON_PrintUnformatted(g->made->object);
     file = fopen(beside, "we");
     is_persistent = text && file && fputs(text, file) >= 0 && fflush(file) == 0 && fsync(fileno(file)) == 0;
     if (file)
@@ -354,30 +347,39 @@ static void keep_made(const project *proj, const generation *g)
 li_status template_apply(project *proj, generation *g, li_error *err)
 {
     work w = { .proj = proj, .g = g, .is_start = !g->made };
+    const cJSON *entry;
 
     if (proj->templates.n_stacks == 0)
         return LI_OK;
-    if (!g->made)
-        g->made = g->is_trial ? cJSON_CreateObject() : read_made(proj);
-    cJSON_Delete(g->changed);
-    g->changed = cJSON_CreateObject();
-    g->told = g->told ? g->told : cJSON_CreateObject();
+    if (!g->made) {
+        g->made = g->is_trial ? map_new(NULL) : read_made(proj);
+        g->urls = map_new(NULL);
+        g->told = map_new(NULL);
+        MAP_FOR_EACH(entry, g->made)
+            template_note_url(g, entry, 1);
+    }
+    if (!g->made || !g->urls) {
+        snprintf(err->text, sizeof err->text, "out of memory");
+        return LI_E_NOMEM;
+    }
+    map_free(g->changed);
+    g->changed = map_new(NULL);
     proj->n_looks++;
-    w.changed = cJSON_CreateObject();
-    w.missing = cJSON_CreateObject();
-    if (g->made->child) {
-        w.wanted = cJSON_CreateObject();
+    w.changed = map_new(NULL);
+    w.missing = map_new(NULL);
+    if (g->made->object->child) {
+        w.wanted = map_new(NULL);
         for_each(&w, want);
     }
     for_each(&w, look_at);
     w.is_second = 1;
-    if (w.n_wrong == 0 && has_urls(g->made))     /* functions may have the URL of others among their variables */
+    if (w.n_wrong == 0 && g->urls->object->child)     /* functions may have the URL of others among their variables */
         for_each(&w, look_at);
     if (w.n_wrong == 0)
         remove_unwanted(&w, NULL);
-    cJSON_Delete(w.wanted);
-    cJSON_Delete(w.missing);
-    cJSON_Delete(w.changed);
+    map_free(w.wanted);
+    map_free(w.missing);
+    map_free(w.changed);
     keep_made(proj, g);
     if (w.n_wrong == 0)
         return LI_OK;
@@ -410,8 +412,9 @@ int template_try(project *proj)
         status = template_apply(proj, &g, &err);
     li_api_free(g.api);
     li_engine_free(g.engine);
-    cJSON_Delete(g.made);
-    cJSON_Delete(g.changed);
-    cJSON_Delete(g.told);
+    map_free(g.made);
+    map_free(g.changed);
+    map_free(g.urls);
+    map_free(g.told);
     return status == LI_OK ? 0 : -1;
 }

@@ -177,7 +177,7 @@ int make_feed(work *w, const char *key, cJSON *entry, cJSON *input)
     feed *f;
 
     snprintf(queue, sizeof queue, "CreateQueue %.200s", name ? name + 1 : "");
-    if (!strstr(target, ":sns:") && !template_has(w->g->made, queue)) {
+    if (!strstr(target, ":sns:") && !map_get(w->g->made, queue)) {
         snprintf(w->why, sizeof w->why, strstr(target, ":apigateway:") ? "only Lambda integrations are supported, not %s" : "%s is not in this template",
                  target);
         return -1;

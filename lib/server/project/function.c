@@ -129,7 +129,7 @@ int make_coded(work *w, cJSON *entry, cJSON *input)
                  : is_function                       ? send_function(w, entry, input, is_new_code ? packed : NULL, known)
                                                      : send_layer(w, entry, input, packed ? packed : "");
         note_changed(w, input);
-        cJSON_AddTrueToObject(w->changed, member_text(input, is_function ? "FunctionName" : "LayerName"));
+        map_add(w->changed, member_text(input, is_function ? "FunctionName" : "LayerName"));
     }
     if (result == 0) {
         describe_entry(entry, &location, location.text[0] && packed ? packed : text);

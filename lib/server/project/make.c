@@ -62,8 +62,8 @@ void note_changed(work *w, const cJSON *input)
     if (w->is_start)             /* all of it is new, and all is told */
         return;
     snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
-    if (name[0] && !template_has(w->g->changed, name))
-        cJSON_AddTrueToObject(w->g->changed, name);
+    if (name[0] && !map_get(w->g->changed, name))
+        map_add(w->g->changed, name);
 }
 
 /* ---- requests */

@@ -45,7 +45,7 @@ int template_print(const server_options *o);     /* --dry-run; returns the exit 
 int template_load(project *proj);                /* replaces proj->templates without freeing them; -1: they are unchanged */
 int template_try(project *proj);                 /* applies the templates to a temporary engine; 0 or -1 */
 li_status template_apply(project *proj, generation *g, li_error *err);
-void project_print_summary(const project *proj, const cJSON *only);      /* only: the names of functions; NULL: all */
+void project_print_summary(const project *proj, const json_map *only);      /* only: the names of functions; NULL: all */
 
 /* ---- watch.c */
 int watch_start(project *proj);                  /* returns a descriptor to poll, or -1 */
@@ -87,6 +87,7 @@ int variables_read(const char *path, cJSON **out);               /* 0 or -1 */
 
 /* ---- resolve.c */
 int template_has(const cJSON *map, const char *name);
+void template_note_url(generation *g, const cJSON *entry, int exists);   /* for references to the function URL of an entry */
 /* The input of a call, with local addresses, layers and versions. *text is the same as JSON, for the caller to free, or NULL. */
 cJSON *template_resolve(const project *proj, const generation *g, const li_template_call *call, char **text);
 char *template_localize(const project *proj, const generation *g, const char *text);     /* the caller frees it */
@@ -133,11 +134,12 @@ typedef struct work {
     const li_template_call *call;
     const char *path;            /* of the call's template */
     const operation *op;
-    cJSON *wanted;               /* the keys of all resources in the templates; NULL: this is the first apply, so nothing is removed */
-    cJSON *changed;              /* functions whose code or configuration has changed */
-    cJSON *missing;              /* functions that could not be created */
+    json_map *wanted;            /* the keys of all resources in the templates; NULL: this is the first apply, so nothing is removed */
+    json_map *changed;           /* functions whose code or configuration has changed */
+    json_map *missing;           /* functions that could not be created */
     const cJSON *sent;           /* the entry of the function that was created last, or NULL */
     int is_start;                /* the first apply to this generation */
+    int has_removed_triggers;    /* those that are not wanted are gone */
     int is_second;               /* the second pass over the same templates */
     size_t n_wrong;
     char why[1000];

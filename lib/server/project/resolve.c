@@ -1,6 +1,7 @@
 /* resolve.c - completes the input of a template's call with what only the server knows: the local addresses of APIs and function URLs, the
  * current versions of layers and functions, and the variables of --env-vars. apply.c calls it for each call. */
 #include <ctype.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,31 +9,49 @@
 
 #include "server/project/project.h"
 
-/* cJSON's own question takes Hello for hello. What came last is asked for most. */
+/* cJSON_HasObjectItem ignores case. */
 int template_has(const cJSON *map, const char *name)
 {
-    if (map && map->child && strcmp(map->child->prev->string, name) == 0)
-        return 1;
     return cJSON_GetObjectItemCaseSensitive(map, name) != NULL;
 }
 
 /* ---- addresses of AWS become those of here */
 
+enum { URL_KEY = 300 };
+
+static const char *url_key(const char *id, size_t len, char key[URL_KEY])
+{
+    size_t i;
+
+    for (i = 0; i < len && i < URL_KEY - 1; i++)
+        key[i] = (char)tolower((unsigned char)id[i]);
+    key[i] = '\0';
+    return key;
+}
+
+void template_note_url(generation *g, const cJSON *entry, int exists)
+{
+    const char *id = member_text(entry, "LogicalId"), *url = member_text(entry, "Url");
+    char key[URL_KEY];
+
+    if (!url[0])
+        return;
+    url_key(id, strlen(id), key);
+    if (exists)
+        entry_set(map_add(g->urls, key), "Url", url);
+    else if (strcmp(member_text(map_get(g->urls, key), "Url"), url) == 0)
+        map_remove(g->urls, key);
+}
+
 /* hellourl of a function Hello, or the id of a URL that is a resource of its own. */
 static const char *find_url(const generation *g, const char *id, size_t len)
 {
-    const cJSON *entry;
+    char key[URL_KEY];
+    const cJSON *url = map_get(g->urls, url_key(id, len, key));
 
-    cJSON_ArrayForEach(entry, g->made)
-    {
-        const char *name = member_text(entry, "LogicalId");
-        size_t n = strlen(name);
-
-        if (strcmp(member_text(entry, "Call"), "CreateFunctionUrlConfig") == 0 && n <= len && strncasecmp(name, id, n) == 0 &&
-            (n == len || (len == n + 3 && strncasecmp(id + n, "url", 3) == 0)))
-            return member_text(entry, "Url");
-    }
-    return "";
+    if (!url && len > 3 && strncasecmp(id + len - 3, "url", 3) == 0)
+        url = map_get(g->urls, url_key(id, len - 3, key));
+    return member_text(url, "Url");
 }
 
 /* The local address of a URL of AWS; NULL: it stays as it is. *end: what follows it. */
@@ -139,7 +158,7 @@ static void choose_layers(const generation *g, cJSON *input)
         const cJSON *entry;
 
         snprintf(key, sizeof key, "PublishLayerVersion %.*s", mark ? (int)strcspn(mark + 7, ":") : 0, mark ? mark + 7 : "");
-        entry = cJSON_GetObjectItemCaseSensitive(g->made, key);
+        entry = map_get(g->made, key);
         if (entry)
             cJSON_ReplaceItemInArray(layers, i++, cJSON_CreateString(member_text(entry, "Id")));
         else
@@ -153,7 +172,7 @@ static void choose_version(const generation *g, cJSON *input)
     const char *version;
 
     snprintf(key, sizeof key, "PublishVersion %.200s", member_text(input, "FunctionName"));
-    version = member_text(cJSON_GetObjectItemCaseSensitive(g->made, key), "Id");
+    version = member_text(map_get(g->made, key), "Id");
     if (strcmp(member_text(input, "FunctionVersion"), "$LATEST") != 0)
         cJSON_ReplaceItemInObjectCaseSensitive(input, "FunctionVersion", cJSON_CreateString(version[0] ? version : "$LATEST"));
 }
@@ -183,7 +202,7 @@ static void find_stream(const generation *g, cJSON *input)
     if (!table || !strstr(table, "/stream/"))
         return;
     snprintf(key, sizeof key, "CreateTable %.*s", (int)strcspn(table + 7, "/"), table + 7);
-    id = member_text(cJSON_GetObjectItemCaseSensitive(g->made, key), "Id");
+    id = member_text(map_get(g->made, key), "Id");
     if (id[0])
         cJSON_ReplaceItemInObjectCaseSensitive(input, "EventSourceArn", cJSON_CreateString(id));
 }

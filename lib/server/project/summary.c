@@ -105,35 +105,29 @@ static void print_trigger(const project *proj, const char *address, const cJSON 
     printf(strcmp(member_text(input, "State"), "DISABLED") == 0 ? " (disabled)\n" : "\n");
 }
 
-static int calls(const cJSON *entry, const char *function)
+/* For each function, references to the entries of its triggers, mappings and URLs. */
+static json_map *list_callers(const json_map *made)
 {
-    const char *name = member_text(cJSON_GetObjectItemCaseSensitive(entry, "Input"), "FunctionName");
-    size_t len = strlen(function);
+    json_map *callers_of = map_new(NULL);
+    cJSON *entry;
 
-    return strncmp(name, function, len) == 0 && (name[len] == ':' || name[len] == '\0');
+    MAP_FOR_EACH(entry, made) {
+        const char *name = member_text(cJSON_GetObjectItemCaseSensitive(entry, "Input"), "FunctionName");
+        char function[200];
+
+        snprintf(function, sizeof function, "%.*s", (int)strcspn(name, ":"), name);
+        cJSON_AddItemReferenceToObject(map_add(callers_of, function), "", entry);
+    }
+    return callers_of;
 }
 
-/* All that is no function, to be freed: most are functions, which call nothing. NULL is its end. */
-static const cJSON **list_callers(const cJSON *made)
+static void print_callers(const project *proj, const char *address, const json_map *callers_of, const char *function)
 {
-    const cJSON **list = calloc((size_t)cJSON_GetArraySize(made) + 1, sizeof(void *)), *entry;
-    size_t n = 0;
+    const cJSON *list = map_get(callers_of, function), *entry;
 
-    cJSON_ArrayForEach(entry, made)
-        if (list && strcmp(member_text(entry, "Call"), "CreateFunction") != 0)
-            list[n++] = entry;
-    return list;
-}
-
-static void print_callers(const project *proj, const char *address, const cJSON *const *callers_of, const char *function)
-{
-    const cJSON *entry;
-
-    while (callers_of && (entry = *callers_of++) != NULL) {
+    cJSON_ArrayForEach(entry, list) {
         const char *call = member_text(entry, "Call");
 
-        if (!calls(entry, function))
-            continue;
         if (strcmp(call, "AddTrigger") == 0)
             print_trigger(proj, address, entry);
         else if (strcmp(call, "CreateFunctionUrlConfig") == 0)
@@ -144,7 +138,7 @@ static void print_callers(const project *proj, const char *address, const cJSON 
 }
 
 /* only: names of functions, NULL: all. */
-static void print_function(const project *proj, const char *address, const cJSON *const *callers_of, const cJSON *entry, const cJSON *only)
+static void print_function(const project *proj, const char *address, const json_map *callers_of, const cJSON *entry, const json_map *only)
 {
     const char *note = member_text(entry, "Note");
     char name[200], handler[200], runtime[60];
@@ -153,7 +147,7 @@ static void print_function(const project *proj, const char *address, const cJSON
     entry_read(entry, "FunctionName", name, sizeof name);
     entry_read(entry, "Handler", handler, sizeof handler);
     entry_read(entry, "Runtime", runtime, sizeof runtime);
-    if (only && !template_has(only, name))
+    if (only && !map_get(only, name))
         return;
     if (strncmp(handler, "c:", 2) == 0)
         printf("%s: C handler %s\n", name, handler + 2);
@@ -166,19 +160,19 @@ static void print_function(const project *proj, const char *address, const cJSON
         printf("    curl -d '{}' %s/2015-03-31/functions/%s/invocations\n", address, name);
 }
 
-void project_print_summary(const project *proj, const cJSON *only)
+void project_print_summary(const project *proj, const json_map *only)
 {
     const li_template_call *call;
     call_cursor at = { 0, 0 };
     const cJSON *entry;
-    const cJSON **callers_of = list_callers(proj->context->current->made);
+    json_map *callers_of = list_callers(proj->context->current->made);
     const char *address = proj->context->url;
     char *text;
 
-    cJSON_ArrayForEach(entry, proj->context->current->made)
+    MAP_FOR_EACH(entry, proj->context->current->made)
         if (strcmp(member_text(entry, "Call"), "CreateFunction") == 0)
             print_function(proj, address, callers_of, entry, only);
-    free(callers_of);
+    map_free(callers_of);
     while (!only && (call = template_next(&proj->templates, &at)) != NULL)
         if (strcmp(call->name, "Output") == 0 && (text = template_localize(proj, proj->context->current, call->input)) != NULL) {
             cJSON *input = cJSON_Parse(text);

@@ -124,7 +124,7 @@ static void renew(project *proj)
         want(w, strcat(build, "/build"));
     cJSON_ArrayForEach(each, proj->templates.files)
         want_folder_of(w, each->string);
-    cJSON_ArrayForEach(each, proj->context->current->made)
+    MAP_FOR_EACH(each, proj->context->current->made)
     {
         code = local_code_find(proj->runtimes, member_text(each, member_text(each, "CodeSha256")[0] ? "CodeSha256" : "Id"));
         if (code && code->folder[0] && !strstr(code->folder, "/.aws-sam/") && strcmp(code->folder, last) != 0)
@@ -231,7 +231,7 @@ static void tell(const project *proj, int is_new_template)
         project_print_summary(proj, proj->context->current->changed);
         return;
     }
-    cJSON_ArrayForEach(function, proj->context->current->changed)
+    MAP_FOR_EACH(function, proj->context->current->changed)
         printf("%s: code reloaded\n", function->string);
     fflush(stdout);
 }

@@ -74,17 +74,9 @@ static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
 
 /* ---- code that a template names */
 
-static const local_code *find_locked(const runtimes *all, const char *key)
-{
-    const local_code *c;
-
-    for (c = all->local_codes; c && strcmp(c->key, key) != 0; c = c->next)
-        ;
-    return c;
-}
-
 int local_code_add(runtimes *all, const char *key, const char *folder, const char *packages, const char *missing)
 {
+    li_status status = LI_OK;
     size_t sizes[] = { strlen(key) + 1, strlen(folder) + 1, strlen(packages) + 1, strlen(missing) + 1 };
     local_code *c = malloc(sizeof *c + sizes[0] + sizes[1] + sizes[2] + sizes[3]);
 
@@ -95,14 +87,11 @@ int local_code_add(runtimes *all, const char *key, const char *folder, const cha
     c->missing = memcpy(c->packages + sizes[2], missing, sizes[3]);
     memcpy(c->key, key, sizes[0]);
     pthread_mutex_lock(&all->process_lock);
-    if (find_locked(all, key)) {   /* a package says where it is run, so that equal ones have one place */
+    if (lii_table_get(&all->local_codes, key, sizes[0] - 1) ||           /* a package names its folder, so equal keys have equal folders */
+        (status = lii_table_put(&all->local_codes, c->key, sizes[0] - 1, c, NULL)) != LI_OK)
         free(c);
-    } else {
-        c->next = all->local_codes;
-        all->local_codes = c;
-    }
     pthread_mutex_unlock(&all->process_lock);
-    return 0;
+    return status == LI_OK ? 0 : -1;
 }
 
 const local_code *local_code_find(runtimes *all, const char *key)
@@ -110,7 +99,7 @@ const local_code *local_code_find(runtimes *all, const char *key)
     const local_code *c;
 
     pthread_mutex_lock(&all->process_lock);
-    c = find_locked(all, key);
+    c = lii_table_get(&all->local_codes, key, strlen(key));
     pthread_mutex_unlock(&all->process_lock);
     return c;
 }

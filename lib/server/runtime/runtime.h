@@ -18,7 +18,6 @@ typedef struct runtime_connection runtime_connection;
 
 /* Code that a template names, by the hash of its package or the ARN of its layer. It may run without --allow-code. */
 typedef struct local_code {
-    struct local_code *next;
     char *folder, *packages, *missing;           /* as in code_location of project/project.h */
     char key[];
 } local_code;
@@ -48,7 +47,7 @@ typedef struct runtimes {
 
     pthread_mutex_t process_lock;                /* guards the following */
     li_processes *processes;                     /* NULL: no process has been started yet */
-    local_code *local_codes;                     /* they are never freed */
+    lii_table local_codes;                       /* by key; they are never freed */
     char code_folder[4096];                      /* the folder of unpacked code that is removed when the server exits */
 
     struct worker_kind *worker_kinds;            /* handlers of --handlers-in-processes; only the main loop uses the list */

@@ -1,0 +1,60 @@
+/* map.c - a JSON object with a hash index. cJSON searches an object linearly, which is too slow for the thousands of resources that a
+ * template may have. project/ keeps its state in these maps. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/common/common.h"
+
+json_map *map_new(cJSON *object)
+{
+    json_map *map = calloc(1, sizeof *map);
+    cJSON *member;
+
+    if (!map) {
+        cJSON_Delete(object);
+        return NULL;
+    }
+    map->object = cJSON_IsObject(object) ? object : (cJSON_Delete(object), cJSON_CreateObject());
+    lii_table_init(&map->index, &lii_malloc_allocator);
+    if (!map->object || lii_table_reserve(&map->index, (size_t)cJSON_GetArraySize(map->object)) != LI_OK) {
+        map_free(map);
+        return NULL;
+    }
+    cJSON_ArrayForEach(member, map->object)
+        lii_table_put(&map->index, member->string, strlen(member->string), member, NULL);
+    return map;
+}
+
+void map_free(json_map *map)
+{
+    if (!map)
+        return;
+    lii_table_fini(&map->index);
+    cJSON_Delete(map->object);
+    free(map);
+}
+
+cJSON *map_get(const json_map *map, const char *key)
+{
+    return map ? lii_table_get(&map->index, key, strlen(key)) : NULL;
+}
+
+cJSON *map_add(json_map *map, const char *key)
+{
+    cJSON *member = map_get(map, key);
+
+    if (member || !map || lii_table_reserve(&map->index, 1) != LI_OK)
+        return member;
+    member = cJSON_AddObjectToObject(map->object, key);
+    if (member)
+        lii_table_put(&map->index, member->string, strlen(key), member, NULL);
+    return member;
+}
+
+void map_remove(json_map *map, const char *key)
+{
+    cJSON *member = map ? lii_table_remove(&map->index, key, strlen(key)) : NULL;
+
+    if (member)
+        cJSON_Delete(cJSON_DetachItemViaPointer(map->object, member));
+}
