@@ -93,6 +93,21 @@ static void put_many(void *arg, size_t n)
     q.ops->flush(q.self);
 }
 
+/* A host whose last heartbeat is older than half its TTL answers LI_E_BUSY until the next one is committed, because others may have taken
+ * it for dead. That can happen on a busy machine. An engine asks again, and so does this. */
+static size_t take_some(const li_queue *queue, uint32_t number, size_t max, li_lease *leases)
+{
+    uint64_t deadline = bench_now_ns() + UINT64_C(60000000000);
+    li_status status;
+    size_t n;
+
+    while ((status = queue->ops->take(queue->self, number, now_ms(NULL), UINT64_MAX, max, leases, &n)) == LI_E_BUSY && bench_now_ns() < deadline)
+        usleep(10000);
+    if (status != LI_OK || n == 0)
+        die(status != LI_OK ? li_strerror(status) : "an event that was put cannot be taken");
+    return n;
+}
+
 static void take(void *arg, size_t n)
 {
     size_t batch = *(const size_t *)arg, i, k, taken;
@@ -100,8 +115,7 @@ static void take(void *arg, size_t n)
     li_lease leases[MOST];
 
     for (i = 0; i < n; i += taken) {
-        if (q.ops->take(q.self, lane, now_ms(NULL), UINT64_MAX, batch, leases, &taken) != LI_OK || taken == 0)
-            die("nothing to take");
+        taken = take_some(&q, lane, batch, leases);
         for (k = 0; k < taken; k++)
             tokens[k] = leases[k].token;
         q.ops->ack(q.self, tokens, taken);
@@ -256,8 +270,7 @@ static void bench_death(void)
         if (dead.ops->put(dead.self, &e, 1, done, NULL, NULL) != LI_OK)
             die("a put is refused");
         dead.ops->flush(dead.self);
-        if (dead.ops->take(dead.self, number, now_ms(NULL), UINT64_MAX, 1, leases, &n) != LI_OK || n != 1)
-            die("nothing to take");
+        take_some(&dead, number, 1, leases);
         atomic_store(&is_woken, 0);
         began = bench_now_ns();
         dead.ops->drive(dead.self, 0);

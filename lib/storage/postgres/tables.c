@@ -4,6 +4,17 @@
 
 #include "storage/postgres/postgres.h"
 
+/* event_due is a partial index, although no lane is NULL, so that only statements which name a lane can use it. After the table was
+ * vacuumed while empty, the planner takes both indexes for equally cheap, and would scan all of event_due for each key that it looks up.
+ * Tables of release 0.2 have a whole index, which this replaces. Hosts of 0.2 use either form, so the version stays the same. */
+static const char partial_index[] =
+    "DO $$ BEGIN\n"
+    "    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('@.event_due') AND indpred IS NULL) THEN\n"
+    "        DROP INDEX @.event_due;\n"
+    "        CREATE INDEX event_due ON @.event (lane, due, key) WHERE lane IS NOT NULL;\n"
+    "    END IF;\n"
+    "END $$;\n";
+
 /* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a default, nothing is
  * taken away, and a later version locks one table alone, or it could wait for a host that waits for it. An administrator may run all of
  * it again.
@@ -32,7 +43,7 @@ static const struct {
     "    starts smallint NOT NULL DEFAULT 0, failures smallint NOT NULL DEFAULT 0, lost smallint NOT NULL DEFAULT 0,\n"
     "    outcome smallint NOT NULL DEFAULT 0, is_entered boolean NOT NULL DEFAULT false, payload bytea NOT NULL, tail bytea,\n"
     "    record bytea) WITH (fillfactor = 50, autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 100000);\n"
-    "CREATE INDEX IF NOT EXISTS event_due ON @.event (lane, due, key);\n"
+    "CREATE INDEX IF NOT EXISTS event_due ON @.event (lane, due, key) WHERE lane IS NOT NULL;\n"
     "CREATE TABLE IF NOT EXISTS @.aside (LIKE @.event, at timestamptz NOT NULL DEFAULT now());\n"
     "CREATE TABLE IF NOT EXISTS @.idempotency (lane integer NOT NULL, key bytea NOT NULL, id uuid NOT NULL, accepted bigint NOT NULL,\n"
     "    PRIMARY KEY (lane, key));\n"
@@ -68,7 +79,8 @@ static const struct {
     "END $$;\n" },
     /* an older library may use newer tables as long as its version is not below oldest */
     { 2, "ALTER TABLE @.meta ADD COLUMN IF NOT EXISTS oldest integer NOT NULL DEFAULT 1;\n"
-    "UPDATE @.meta SET version = 2 WHERE version < 2;\n" }
+    "UPDATE @.meta SET version = 2 WHERE version < 2;\n" },
+    { 2, partial_index }
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
 
@@ -168,6 +180,13 @@ static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
     return status;
 }
 
+/* The tables work with either index. A role that does not own them leaves this to the administrator, and a busy table to the next start. */
+static void replace_index(lii_pg *q)
+{
+    if (run(q, "BEGIN; SET LOCAL lock_timeout = '2s'", NULL) == LI_OK)
+        PQclear(PQexec(q->commit.conn, run(q, partial_index, NULL) == LI_OK ? "COMMIT" : "ROLLBACK"));
+}
+
 li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
 {
     int version, oldest;
@@ -182,6 +201,8 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
                         q->place, version, LII_PG_SCHEMA);
     while (may_make && version < LII_PG_SCHEMA && status == LI_OK)
         status = bring_up_to(q, ++version, err);
+    if (may_make && version == LII_PG_SCHEMA && status == LI_OK)
+        replace_index(q);
     return status == LI_OK ? try_statements(q, err) : status;
 }
 

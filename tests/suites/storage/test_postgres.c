@@ -205,6 +205,34 @@ static li_status write_setting(li_store *store, const char *value)
     return store->ops->write(store->self, &change, 1, NULL);
 }
 
+/* The second time, the schema has the index of release 0.2, which opening it replaces. */
+START_TEST(test_events_are_found_by_their_key_after_the_empty_table_was_vacuumed)
+{
+    PGconn *conn = PQconnectdb(pg_uri(&server, ""));
+    lives w = { .n = 900 + _i };
+    PGresult *plan;
+    li_queue queue;
+    char sql[600];
+
+    ck_assert_int_eq(open_schema(&w, "5000", &queue, NULL), LI_OK);
+    snprintf(sql, sizeof sql, "SET search_path = s%d_%d; SET enable_seqscan = off; SET enable_bitmapscan = off; %s", (int)getpid(), w.n,
+             _i ? "DROP INDEX event_due; CREATE INDEX event_due ON event (lane, due, key)" : "");
+    PQclear(PQexec(conn, sql));
+    queue.ops->free(queue.self);
+    ck_assert_int_eq(open_schema(&w, "100", &queue, NULL), LI_OK);
+    PQclear(PQexec(conn, "INSERT INTO event (lane, id, accepted, due, payload) SELECT 1, gen_random_uuid(), 1, 1, 'x' FROM generate_series(1, 5000)"));
+    PQclear(PQexec(conn, "DELETE FROM event"));
+    PQclear(PQexec(conn, "VACUUM (TRUNCATE false, ANALYZE) event"));
+    plan = PQexec(conn, "EXPLAIN (FORMAT JSON) DELETE FROM event WHERE key = ANY(ARRAY(SELECT key FROM event WHERE lane = 1 ORDER BY due, key LIMIT 9))");
+    ck_assert_msg(PQntuples(plan) == 1, "%s", PQresultErrorMessage(plan));
+    check_contains(PQgetvalue(plan, 0, 0), "\"event_pkey\"");
+    check_contains(PQgetvalue(plan, 0, 0), "\"event_due\"");
+    PQclear(plan);
+    PQfinish(conn);
+    queue.ops->free(queue.self);
+}
+END_TEST
+
 /* A pooler gives each transaction any session of the server's, and only some of them have what we prepared. */
 START_TEST(test_rel_4_statements_that_a_pooler_lost_are_sent_again)
 {
@@ -474,6 +502,7 @@ Suite *suite_postgres(void)
     tcase_add_test(tcase, test_rel_15_hosts_that_share_a_queue_keep_the_contract);
     tcase_add_loop_test(tcase, test_rel_15_a_shared_queue_that_breaks_a_rule_is_found, 0, 4);
     tcase_add_test(tcase, test_rel_55_hosts_whose_clocks_are_an_hour_apart_run_each_others_events);
+    tcase_add_loop_test(tcase, test_events_are_found_by_their_key_after_the_empty_table_was_vacuumed, 0, 2);
     tcase_add_test(tcase, test_rel_18_names_and_keys_of_any_bytes_are_kept);
     tcase_add_test(tcase, test_rel_4_a_statement_that_fails_when_it_is_sent_whole_is_not_sent_again);
     tcase_add_test(tcase, test_inv_305_reserved_concurrency_is_one_number_for_all_hosts);
