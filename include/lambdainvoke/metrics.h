@@ -69,6 +69,10 @@ LI_API li_status li_metrics_histogram(li_engine *engine, const char *name, size_
 LI_API li_status li_metrics_text(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len),
                                  void *user);
 
+/* The same text without the functions whose metrics are all zero, because nothing has invoked them. Each function adds about 2 KB to the
+ * text, so use this with thousands of functions. Errors: LI_E_NOMEM. Threads: any. Since 0.3. */
+LI_API li_status li_metrics_text_active(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len), void *user);
+
 /* Count on from where another engine stands, whose place this one takes: its counters, of all and of each function, move here and begin
  * anew there. It may run on meanwhile, and be asked again before it is freed.
  * Errors: LI_E_INVALID they are one engine. Threads: any. Since 0.2. */

@@ -283,7 +283,14 @@ static void add_utilizations(lii_buf *text, const li_metrics *total, const row *
     }
 }
 
-li_status li_metrics_text(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len), void *user)
+static int is_idle(const li_metrics *metrics)
+{
+    static const li_metrics idle = LI_METRICS_INIT;
+
+    return memcmp(&metrics->invocations, &idle.invocations, sizeof idle - sizeof idle.size) == 0;
+}
+
+static li_status write_text(li_engine *engine, int with_idle, void (*write)(void *user, const char *text, size_t text_len), void *user)
 {
     li_function *function;
     li_metrics total;
@@ -302,7 +309,8 @@ li_status li_metrics_text(li_engine *engine, void (*write)(void *user, const cha
     rows = lii_calloc(&engine->allocator, cap + 1, sizeof *rows);
     for (i = 0; rows && n < cap && (function = lii_function_next_locked(engine, &i)) != NULL;) {
         rows[n].name = function->name;
-        of_function_locked(function, &rows[n++].metrics);
+        of_function_locked(function, &rows[n].metrics);
+        n += with_idle || !is_idle(&rows[n].metrics);
     }
     pthread_mutex_unlock(&engine->lock);
     if (!rows)
@@ -328,4 +336,14 @@ li_status li_metrics_text(li_engine *engine, void (*write)(void *user, const cha
     lii_buf_fini(&text);
     lii_free(&engine->allocator, rows);
     return status;
+}
+
+li_status li_metrics_text(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len), void *user)
+{
+    return write_text(engine, 1, write, user);
+}
+
+li_status li_metrics_text_active(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len), void *user)
+{
+    return write_text(engine, 0, write, user);
 }

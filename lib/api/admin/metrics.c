@@ -15,6 +15,7 @@ typedef struct writer {
     lii_buf *out;
     li_engine *engine;
     int32_t which;
+    int with_idle;               /* functions and mappings that have done nothing are listed too */
 } writer;
 
 static void add_text(void *user, const char *text, size_t len)
@@ -48,6 +49,8 @@ static void add_histogram(writer *w, const char *function)
     if (li_metrics_get(w->engine, function, LI_Z, &m) != LI_OK ||
         li_metrics_histogram(w->engine, function, LI_Z, w->which, counts, LI_HISTOGRAM_BUCKETS) != LI_OK)
         return;                  /* it was removed just now */
+    if (function && !w->with_idle && m.invocations == 0 && m.async_event_attempts == 0)
+        return;
     if (function)
         snprintf(of, sizeof of, "function=\"%s\"", function);
     for (i = 0; i < LI_HISTOGRAM_BUCKETS; i++) {
@@ -116,6 +119,7 @@ typedef struct mapping_row {
     lii_buf *out;
     const char *name;
     size_t at;                   /* of the count in li_mapping_info */
+    int with_idle;
 } mapping_row;
 
 static void add_mapping(void *user, const li_mapping_info *info)
@@ -123,11 +127,13 @@ static void add_mapping(void *user, const li_mapping_info *info)
     const mapping_row *row = user;
     uint64_t value;
 
+    if (!row->with_idle && info->polled == 0)
+        return;
     memcpy(&value, (const char *)info + row->at, sizeof value);
     lii_buf_addf(row->out, "lambdainvoke_%s{mapping=\"%s\",function=\"%s\"} %llu\n", row->name, info->uuid, info->function, (unsigned long long)value);
 }
 
-static void add_mappings(lii_buf *out, li_engine *engine)
+static void add_mappings(lii_buf *out, li_engine *engine, int with_idle)
 {
     static const struct {
         const char *name, *type, *help;
@@ -140,7 +146,7 @@ static void add_mappings(lii_buf *out, li_engine *engine)
         MAPPINGS("mapping_batches_total", "counter", "batches that functions were given", invoked),
         MAPPINGS("mapping_failed_batches_total", "counter", "of them those that ended in an error", failed)
     };
-    mapping_row row = { out, NULL, 0 };
+    mapping_row row = { out, NULL, 0, with_idle };
     size_t i;
 
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -159,9 +165,20 @@ static li_status add_more(void *user, const char *text, size_t len)
 
 static void get_metrics(lii_request *request)
 {
-    writer w = { &request->out, request->engine, 0 };
+    writer w = { &request->out, request->engine, 0, 1 };
+    char functions[16] = "all";
+    li_status status;
 
-    li_metrics_text(request->engine, add_text, &request->out);
+    if (lii_request_query(request, "functions", functions, sizeof functions) < 0 || (strcmp(functions, "all") != 0 && strcmp(functions, "invoked") != 0)) {
+        lii_reply_invalid(request, "The parameter functions must be all or invoked.");
+        return;
+    }
+    w.with_idle = strcmp(functions, "all") == 0;
+    status = (w.with_idle ? li_metrics_text : li_metrics_text_active)(request->engine, add_text, &request->out);
+    if (status != LI_OK) {
+        lii_reply_status(request, status, NULL);
+        return;
+    }
     for (; w.which < (int32_t)(sizeof histograms / sizeof histograms[0]); w.which++) {
         add_head(&w, "");
         add_histogram(&w, NULL);
@@ -169,7 +186,7 @@ static void get_metrics(lii_request *request)
         li_function_each(request->engine, NULL, 0, SIZE_MAX, add_function, &w);
     }
     add_executions(&request->out, request->engine);
-    add_mappings(&request->out, request->engine);
+    add_mappings(&request->out, request->engine, w.with_idle);
     if (request->api->options.metrics)
         request->api->options.metrics(request->api->options.user, add_more, &request->out);
     lii_reply_raw(request, 200, "text/plain; version=0.0.4", request->out.len ? request->out.data : "", request->out.len);

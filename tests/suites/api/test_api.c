@@ -678,6 +678,22 @@ START_TEST(test_the_clock_moves_and_queues_journal_metrics_and_outcomes_show_it)
 }
 END_TEST
 
+START_TEST(test_metrics_can_leave_out_functions_that_were_never_invoked)
+{
+    ask("POST", INVOKE("echo"), "{}");
+    ask("GET", "/_lambdainvoke/metrics", NULL);
+    check_contains(got.body, "{function=\"scripted\"} 0\n");
+    ask("GET", "/_lambdainvoke/metrics?functions=invoked", NULL);
+    check_contains(got.body, "lambdainvoke_invocations_total 1\n");
+    check_contains(got.body, "lambdainvoke_function_invocations_total{function=\"echo\"} 1\n");
+    check_contains(got.body, "lambdainvoke_function_duration_seconds_count{function=\"echo\"} 1\n");
+    ck_assert_ptr_null(strstr(got.body, "scripted"));
+    ask("GET", "/_lambdainvoke/metrics?functions=some", NULL);
+    ck_assert_int_eq(got.status, 400);
+    check_contains(got.body, "must be all or invoked");
+}
+END_TEST
+
 START_TEST(test_functions_are_listed_in_order_of_name_with_their_counts)
 {
     ask("POST", INVOKE("echo"), "{}");
@@ -1030,6 +1046,7 @@ Suite *suite_api(void)
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_the_clock_moves_and_queues_journal_metrics_and_outcomes_show_it);
     tcase_add_test(t, test_functions_are_listed_in_order_of_name_with_their_counts);
+    tcase_add_test(t, test_metrics_can_leave_out_functions_that_were_never_invoked);
     tcase_add_test(t, test_trg_214_a_sample_event_is_made_by_its_route_with_the_parameters_of_the_query);
     tcase_add_test(t, test_messages_can_be_sent_to_a_local_queue);
     tcase_add_test(t, test_a_local_queue_is_made_by_put_and_stays_as_it_was_made);
