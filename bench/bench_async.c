@@ -284,8 +284,6 @@ static void driven(void)
 {
     bench_case cases[2] = { { .name = "copy and call", .run = run_floor, .n = 1 << 17 },
                             { .name = "driven", .run = run_driven, .n = 1 << 15 } };
-    char left[48], right[64];
-    double ns;
     int rounds;
     ours o;
 
@@ -293,10 +291,7 @@ static void driven(void)
     cases[1].arg = &o;
     rounds = bench_run(cases, 2);
     engine_close(&o);
-    ns = bench_median(&cases[1], rounds);
-    snprintf(left, sizeof left, "%.0f ns, %.1f M/s", ns, 1000 / ns);
-    snprintf(right, sizeof right, "copy and call %.0f ns", bench_median(&cases[0], rounds));
-    bench_row("P5b", "event of 1 KB, driven, virtual clock, M events a second", left, right, 1000 / ns, -8);
+    bench_compare_row("P5b", "event of 1 KB, driven, virtual clock", &cases[1], &cases[0], rounds, 4);
 }
 
 static void threaded(size_t chunk, double limit)

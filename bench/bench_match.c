@@ -1,5 +1,6 @@
 /* bench_match.c - events against 10 to 100,000 patterns of each kind: beside event-ruler (through Java, when it is there), beside
  * fewer patterns, beside other kinds; memory and time to build. The events and rules are made here, the same each time. */
+#include <cjson/cJSON.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -193,7 +194,7 @@ static const li_allocator_ops count_ops = { sizeof(li_allocator_ops), 1, 0, "cou
 
 typedef struct loaded {
     li_pattern_set *set;
-    double build_ns, bytes_a_rule;
+    double build_ns, parse_ns, bytes_a_rule;
     size_t at;
 } loaded;
 
@@ -204,7 +205,7 @@ static void load(loaded *l, int of, size_t n)
 {
     li_allocator allocator = { &count_ops, NULL };
     char (*rules)[RULE_SIZE] = malloc(n * sizeof *rules);
-    double ns[BUILDS];
+    double ns[BUILDS], parse_ns[BUILDS];
     size_t i, before;
     uint64_t begin;
     int k;
@@ -223,7 +224,12 @@ static void load(loaded *l, int of, size_t n)
             if (li_pattern_set_add(l->set, i, rules[i], LI_Z, NULL) != LI_OK)
                 fail(rules[i]);
         ns[k] = (double)(bench_read_ns(CLOCK_THREAD_CPUTIME_ID) - begin);
+        begin = bench_read_ns(CLOCK_THREAD_CPUTIME_ID);
+        for (i = 0; i < n; i++)
+            cJSON_Delete(cJSON_Parse(rules[i]));
+        parse_ns[k] = (double)(bench_read_ns(CLOCK_THREAD_CPUTIME_ID) - begin);
     }
+    l->parse_ns = bench_middle(parse_ns, BUILDS);
     l->build_ns = bench_middle(ns, BUILDS);
     l->bytes_a_rule = (double)(n_bytes - before) / (double)n;
     l->at = 0;
@@ -512,7 +518,7 @@ static void print_ours(bench_case cases[KINDS][SIZES], const bench_case *floor, 
         snprintf(what, sizeof what, "memory a pattern, 100000: %s", kinds[of].name);
         print_row(what, all[of][4].bytes_a_rule, "B", 200, "at most", 1);
         snprintf(what, sizeof what, "adding 100000 patterns: %s", kinds[of].name);
-        print_row(what, all[of][4].build_ns / 1e6, "ms", 200, "at most", 1);
+        print_row(what, all[of][4].build_ns / 1e6, "ms", all[of][4].parse_ns / 1e6, "cJSON parses them in", 3);
     }
 }
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # run.sh LIBRARY PROGRAM... - run benches one after the other, print their rows, and write them into README.md beside this file;
-# at the end, which rows fall short. The last row is the size of the shared library, stripped.
+# at the end, which rows fall short and which programs failed. The last row is the size of the shared library, stripped.
 #
 # README.md has a place for the rows of each program, from <!-- NAME --> to <!-- end -->. With BENCH_ROUNDS set they are only
 # printed: that is a quick look.
@@ -28,8 +28,10 @@ report() # NAME: print $dir/rows, and put them into their place
 }
 
 echo "$head"
+failed=
+: > "$dir/all"
 for program in "$@"; do
-    "$program" > "$dir/out" || { cat "$dir/out"; echo "$program failed" >&2; exit 1; }
+    "$program" > "$dir/out" || { cat "$dir/out"; failed="$failed ${program##*/}"; continue; }
     sed 's/^/| /; s/$/ |/' "$dir/out" > "$dir/rows"
     report "${program##*/}"
 done
@@ -43,3 +45,4 @@ awk -F' *[|] *' '
     $7 == "absent" { absent = absent "\n  " what ": " $3 }
     $7 == "ok" { ok++ }
     END { printf "\n%d rows ok, %d short%s%s\n", ok, n, (n ? ":" short : ""), (absent ? "\nnot measured:" absent : "") }' "$dir/all"
+[ -z "$failed" ] || { echo "failed:$failed" >&2; exit 1; }
