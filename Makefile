@@ -1,6 +1,6 @@
 # Makefile - builds, checks and installs liblambdainvoke. `make help` lists the targets.
 #
-# CC, CXX, AR, CFLAGS, CXXFLAGS, CPPFLAGS, LDFLAGS, PREFIX, DESTDIR, LIBDIR, INCLUDEDIR, BINDIR, MANDIR and UNITDIR are yours.
+# CC, CXX, AR, CFLAGS, CXXFLAGS, CPPFLAGS, LDFLAGS, PREFIX, DESTDIR, LIBDIR, INCLUDEDIR, BINDIR, MANDIR, DOCDIR and UNITDIR are yours.
 #   V=1                     shows each command
 #   BUILD=DIR               where everything made goes
 #   SAN=address,undefined   builds and checks with sanitizers, in a directory of its own inside BUILD
@@ -16,6 +16,7 @@ LIBDIR ?= $(PREFIX)/lib
 INCLUDEDIR ?= $(PREFIX)/include
 BINDIR ?= $(PREFIX)/bin
 MANDIR ?= $(PREFIX)/share/man
+DOCDIR ?= $(PREFIX)/share/doc/lambdainvoke
 # For the service of the host; empty where there is no systemd.
 UNITDIR ?= $(if $(wildcard /usr/lib/systemd/system /lib/systemd/system),$(PREFIX)/lib/systemd/system)
 CFLAGS ?= -O2 -g
@@ -203,6 +204,8 @@ D_INCLUDE := $(DESTDIR)$(INCLUDEDIR)
 D_LIB := $(DESTDIR)$(LIBDIR)
 D_BIN := $(DESTDIR)$(BINDIR)
 D_MAN := $(DESTDIR)$(MANDIR)
+D_GUIDE := $(DESTDIR)$(DOCDIR)/guide
+GUIDE_FILES := $(wildcard man/guide/*)
 D_UNIT := $(if $(and $(HOST),$(UNITDIR)),$(DESTDIR)$(UNITDIR))
 D_MANS := $(patsubst %,$(D_MAN)/man%,$(sort $(subst .,,$(suffix $(MAN)))))
 INSTALLED_SO := $(CORE_SO) $(PARTS_SO) $(call part_so,$(MERGED))
@@ -222,18 +225,19 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 	$(Q)install -m 644 $(CMAKE_FILES) $(D_LIB)/cmake/lambdainvoke
 	$(Q)install -m 755 $(HOST) $(CLI) $(D_BIN)
 	$(if $(D_UNIT),$(Q)mkdir -p $(D_UNIT) && sed 's|@BINDIR@|$(BINDIR)|' lib/packaging/lambdainvoked.service > $(D_UNIT)/lambdainvoked.service)
+	$(Q)mkdir -p $(D_GUIDE) && install -m 644 $(GUIDE_FILES) $(D_GUIDE)
 	$(Q)for page in $(MAN); do s=$${page##*.}; install -m 644 $$page $(D_MAN)/man$$s || exit 1; \
 	    for f in $$($(call man_links,$$page)); do echo ".so man$$s/$${page##*/}" > $(D_MAN)/man$$s/$$f.$$s; done; done
 
 uninstall: ## remove what install put there
 	$(Q)rm -f $(patsubst include/%,$(D_INCLUDE)/%,$(HEADERS)) $(patsubst %,$(D_LIB)/%,$(notdir $(CORE_A) $(PARTS_A) $(MERGED_LINKS)) $(SO_NAMES)) \
 	    $(patsubst %,$(D_LIB)/pkgconfig/%,$(PC_NAMES)) $(patsubst $(O)/%,$(D_LIB)/cmake/lambdainvoke/%,$(CMAKE_FILES)) $(D_BIN)/lambdainvoked $(D_BIN)/lambdainvoke \
-	    $(patsubst %,%/lambdainvoked.service,$(D_UNIT))
+	    $(patsubst %,%/lambdainvoked.service,$(D_UNIT)) $(patsubst man/guide/%,$(D_GUIDE)/%,$(GUIDE_FILES))
 	$(Q)for page in $(MAN); do s=$${page##*.}; rm -f $(D_MAN)/man$$s/$${page##*/}; \
 	    for f in $$($(call man_links,$$page)); do rm -f $(D_MAN)/man$$s/$$f.$$s; done; done
-	@rmdir $(D_INCLUDE)/lambdainvoke/contract $(D_INCLUDE)/lambdainvoke $(D_LIB)/cmake/lambdainvoke $(D_LIB)/cmake 2>/dev/null || true
+	@rmdir $(D_INCLUDE)/lambdainvoke/contract $(D_INCLUDE)/lambdainvoke $(D_LIB)/cmake/lambdainvoke $(D_LIB)/cmake $(D_GUIDE) $(DESTDIR)$(DOCDIR) 2>/dev/null || true
 	@case '$(DESTDIR)$(PREFIX)' in /usr|/usr/local) ;; *) rmdir $(D_UNIT) $(patsubst %/,%,$(dir $(D_UNIT))) $(D_INCLUDE) $(D_LIB)/pkgconfig $(D_LIB) $(D_BIN) \
-	    $(D_MANS) $(D_MAN) $(DESTDIR)$(PREFIX)/share 2>/dev/null || true ;; esac
+	    $(D_MANS) $(D_MAN) $(DESTDIR)$(PREFIX)/share/doc $(DESTDIR)$(PREFIX)/share 2>/dev/null || true ;; esac
 	@[ -z '$(DESTDIR)' ] || (cd '$(DESTDIR)' && rmdir -p $(PREFIX:/%=%)) 2>/dev/null || true
 
 man: $(CLI) ## make the manual pages again from the headers and man/examples

@@ -37,6 +37,7 @@ python3             command -v python3
 '
 clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
 all_needs="
+iproute2            command -v ip
 postgresql          ls /usr/lib/postgresql/*/bin/postgres
 pgbouncer           test -x /usr/sbin/pgbouncer
 valgrind            command -v valgrind

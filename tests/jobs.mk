@@ -8,9 +8,10 @@ SUITE_JOBS := $(addprefix suite/,$(SUITES))
 # examples/host serves until it is stopped, so integration/example_host runs it.
 PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/host,$(EXAMPLE_PROGS)))
 SCRIPT_JOBS := $(foreach folder,house compat integration packages,$(call scripts,$(folder)))
+GUIDE_JOBS := $(patsubst man/guide/%.md,guide/%,$(sort $(wildcard man/guide/*.md)))
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
 
-# A job is in exactly one of four groups. Jobs that start a server, or that mostly wait for the disk, are named here.
+# A job is in exactly one of five groups. Jobs that start a server, or that mostly wait for the disk, are named here.
 GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws kafka sqlite_copies sqlite_faults sqlite_file) \
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_full durable_hosts full_disk s3 shutdown_postgres \
 	template_server) compat/database, \
@@ -19,7 +20,7 @@ GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
 SMOKE_JOB := integration/host
 GROUP_integration := $(filter-out $(GROUP_servers) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
 GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS))
-GROUP_all := $(GROUP_packages) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
+GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
 
 # Scripts and suites get these variables.
 RUN = @BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' SAN='$(SAN)' CC='$(CC)' CXX='$(CXX)' CFLAGS='$(CFLAGS)' MAKE='$(MAKE_COMMAND)' \
@@ -42,6 +43,25 @@ $(addprefix job/,$(LEFT_OUT_JOBS)): job/left-out/%:
 $(addprefix job/,$(GROUP_packages)): $(if $(SAN),,single)
 job/packages/install job/packages/deb: private LOCK = flock $(RESULTS)/install.lock
 
+# Guides run with an installed copy. Those that import the Python or Node package get that too.
+GUIDES := $(O)/guides
+page_of = $(if $(filter README,$(1)),README.md,man/guide/$(1).md)
+pages_with = $(patsubst %.md,job/guide/%,$(notdir $(shell grep -lE $(1) README.md $(wildcard man/guide/*.md))))
+$(addprefix job/,$(GUIDE_JOBS)): job/guide/%: $(if $(SAN),,guide-prefix)
+	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$*)
+$(call pages_with,'lambda_engine'): $(if $(SAN),,$(GUIDES)/python)
+$(call pages_with,'lambdainvoke-.*\.tgz') job/packages/node: $(if $(SAN),,$(if $(and $(shell command -v npm),$(NODE_INCLUDE)),node))
+
+.PHONY: guide-prefix
+guide-prefix: all
+	+$(Q)rm -rf $(GUIDES)/root && flock $(RESULTS)/install.lock $(MAKE) -s --no-print-directory PREFIX=/usr/local DESTDIR='$(abspath $(GUIDES))/root' install && \
+	    ln -sfn root/usr/local $(GUIDES)/prefix
+$(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(wildcard examples/python/*.py examples/python/src/*.py examples/python/src/*/*.py)
+	$(call say,PY,$@)
+	+$(Q)rm -rf $@ && $(MAKE) -s --no-print-directory PYTHON_DIR='$(GUIDES)/python-source' python-source && mkdir $@ && \
+	    { ! $(PYTHON_NOW) -c 'import cffi, setuptools' 2>/dev/null || \
+	    CFLAGS=-O0 $(PYTHON_NOW) -m pip install -q --disable-pip-version-check --no-build-isolation --no-deps --target $@ $(abspath $(GUIDES))/python-source; }
+
 # ---- the targets
 
 # Many tests wait for a process, a socket or the disk, so two jobs for each processor keep the machine busy. make -jN takes precedence.
@@ -54,7 +74,7 @@ run_jobs = results=$$(mktemp -d) && trap 'rm -rf "$$results"' EXIT && \
 	$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$(JOBS)) RESULTS="$$results" $(addprefix job/,$(1)) && \
 	sh tests/run.sh "$$results" $(words $(1))
 
-.PHONY: check check-integration check-servers check-packages check-all
+.PHONY: check check-integration check-servers check-packages check-guides check-all
 check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
 	+@$(call run_jobs,$(call chosen,$(GROUP_quick) $(if $(T),$(filter suite/%,$(GROUP_servers)))))
 
@@ -67,5 +87,8 @@ check-servers: ## the tests that start real servers or wait for the disk; T=NAME
 check-packages: ## the packages for Python, Node, Debian and CMake, and the single file; T=NAME
 	+@$(call run_jobs,$(call chosen,$(GROUP_packages)))
 
-check-all: ## check, check-integration, check-servers and check-packages, with one total
+check-guides: ## the commands of the README and of the guides in man/guide; T=NAME
+	+@$(call run_jobs,$(call chosen,$(GUIDE_JOBS)))
+
+check-all: ## check, check-integration, check-servers, check-packages and check-guides, with one total
 	+@$(call run_jobs,$(call chosen,$(GROUP_all)))
