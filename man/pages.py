@@ -533,18 +533,17 @@ def semantics():
 
 
 def operations_page():
-    """What of AWS Lambda's own API is there, by the tables of routes."""
+    """The operations of the Lambda API, from the route tables. One that shares its route with another assigns its own name."""
     folder = os.path.join("lib", "api", "lambda")
-    routes = {name: re.findall(r'(?:\{ |MISSING\()"(?:GET|POST|PUT|DELETE)", (?!"/_)[^,]+, "(\w+)"', read(folder, name))
-              for name in os.listdir(os.path.join(ROOT, folder))}
+    pattern = r'(?:(?:\{ |MISSING\()"(?:GET|POST|PUT|DELETE)", (?!"/_)[^,]+, |->operation = )"(\w+)"'
+    routes = {name: re.findall(pattern, read(folder, name)) for name in os.listdir(os.path.join(ROOT, folder))}
     missing = sorted(routes.pop("missing.c"))
     page = ['.\\" Made by man/pages.py from lib/api/lambda', ".Dd " + DATE, ".Dt LAMBDAINVOKE-OPERATIONS 7", ".Os", ".Sh NAME",
-            ".Nm lambdainvoke-operations", ".Nd operations of AWS Lambda that are there", ".Sh DESCRIPTION",
-            "Clients of AWS, as its CLI and SDKs, find these operations in", ".Xr lambdainvoked 8",
-            "and in programs that serve", ".Xr lambdainvoke-api 3 :",
+            ".Nm lambdainvoke-operations", ".Nd supported operations of the AWS Lambda API", ".Sh DESCRIPTION",
+            ".Xr lambdainvoked 8", "and programs that serve", ".Xr lambdainvoke-api 3", "support these operations:",
             ", ".join(sorted(set(sum(routes.values(), [])))) + ".", ".Pp",
-            "These answer 501, NotImplementedException, with their name:", ", ".join(missing) + ".",
-            ".Sh SEE ALSO", ".Xr lambdainvoke-api 3 ,", ".Xr lambdainvoked 8"]
+            "The following operations are not supported, and return status 501 (NotImplementedException):", ", ".join(missing) + ".",
+            ".Sh SEE ALSO", ".Xr lambdainvoke-api 3 ,", ".Xr lambdainvoke-routes 7 ,", ".Xr lambdainvoked 8"]
     write("lambdainvoke-operations.7", page)
 
 
