@@ -1,4 +1,4 @@
-# Man pages: every header has one, mandoc and groff find nothing to say, and they are what man/pages.py makes of the headers.
+# The manual has a page for every header and lists every option, route and operation. It passes mandoc and groff, and the generated pages are current.
 tools=
 for header in include/lambdainvoke/*.h; do
     topic=$(basename "$header" .h)
@@ -6,13 +6,48 @@ for header in include/lambdainvoke/*.h; do
     [ "$topic" != lambdainvoke ] || page=man/lambdainvoke.3
     [ -f "$page" ] || { echo "$header has no $page"; exit 1; }
 done
-# lambdainvoked(8) has every flag, and every route of the engine's own up to its first name.
-for flag in $(sed -n 's/^    { "\([a-z][a-z-]*\)", .*/\1/p; s/^    "  --\([a-z-]*\).*/\1/p' lib/server/common/options.c | sort -u); do
-    grep -q "Fl -$flag\\b" man/lambdainvoked.8 || { echo "man/lambdainvoked.8 has no --$flag"; exit 1; }
+
+# Each list below is taken from the code. An empty one means that its pattern no longer fits the code.
+found() { grep . || { echo "tests/house/man.sh finds no $1 in the code" >&2; return 1; }; }
+section() { sed -n "/^\.S[hs] $2\$/,/^\.$3 /p" "$1"; }
+
+# Every option of the server has an entry in lambdainvoked(8) and a line in --help. --port exists only to print advice.
+options=$(sed -n 's/^ *{ "\([a-z-]*\)", .*/\1/p' lib/server/common/options.c | grep -vx port | found 'server option') || exit 1
+for option in $options; do
+    grep -qE "^\.It Fl -$option( |\$)" man/lambdainvoked.8 || { echo "man/lambdainvoked.8 has no --$option"; exit 1; }
+    grep -q "^    \"  --$option " lib/server/common/options.c || { echo "lambdainvoked --help has no --$option"; exit 1; }
 done
-for route in $(sed -n 's|^    { "[A-Z]*", "\(/_lambdainvoke/[a-z0-9-]*\).*|\1|p' lib/api/admin/*.c | sort -u); do
-    grep -q "$route\\b" man/lambdainvoked.8 || { echo "man/lambdainvoked.8 has no $route"; exit 1; }
+
+# Every command of the CLI has a section in lambdainvoke(1), which lists all of its options.
+cli_options() { grep -oE '\{ "[a-z-]+", (&|NULL, &|[a-z]+_argument)|"--[a-z-]+"\) == 0' "$1" | sed 's/^[^a-z]*//; s/".*//'; }
+check_cli_section() {
+    text=$(section man/lambdainvoke.1 "$1" 'S[hs]')
+    [ -n "$text" ] || { echo "man/lambdainvoke.1 has no section \"$1\""; exit 1; }
+    for option in $(cli_options "$2"); do
+        printf '%s\n' "$text" | grep -qE "^\.It .*Fl -$option( |\$)" || { echo "man/lambdainvoke.1 has no --$option under \"$1\""; exit 1; }
+    done
+}
+commands=$(sed -n 's/^    &cli_\([a-z]*\),$/\1/p' lib/cli/main.c | found 'CLI command') || exit 1
+for name in $commands; do
+    check_cli_section "$name" "lib/cli/$name.c"
 done
+cli_options lib/cli/http.h | found 'CLI option' >/dev/null || exit 1
+check_cli_section 'Connecting to a server' lib/cli/http.h
+
+# lambdainvoke-routes(7) has exactly the /_lambdainvoke routes of the code, each in the section that says whether it needs --admin.
+for access in OPEN:PUBLIC ADMIN:ADMIN; do
+    served=$(sed -n "s|^ *{ \"\([A-Z]*\)\", \"\(/_lambdainvoke/[^\"]*\)\".* LII_${access%:*} },\$|\1 \2|p" $(find lib -name '*.c') | found route) || exit 1
+    listed=$(section man/lambdainvoke-routes.7 "${access#*:} ROUTES" Sh | sed -n 's|^\.It Li \([A-Z]* /_lambdainvoke/[^?]*\).*|\1|p' | sed 's|/[A-Z][A-Z]*|/{}|g')
+    bad=$(printf '%s\n' "$served" "$listed" | sort | uniq -u)
+    [ -z "$bad" ] || { echo "the code and the ${access#*:} ROUTES of man/lambdainvoke-routes.7 differ in: $bad"; exit 1; }
+done
+
+# lambdainvoke-operations(7) has every operation of the Lambda API, including those that share a route and set their name themselves.
+operations=$(grep -hE 'LII_OPEN|MISSING\(|operation = ' lib/api/lambda/*.c | grep -v '"/_' | grep -oE '"[A-Z][a-z][A-Za-z]*"' | tr -d '"' | found operation) || exit 1
+for operation in $operations; do
+    grep -qw "$operation" man/lambdainvoke-operations.7 || { echo "man/lambdainvoke-operations.7 has no $operation"; exit 1; }
+done
+
 if command -v mandoc >/dev/null; then
     tools="$tools mandoc"
     bad=$(mandoc -T lint -W warning man/*.[1-8] 2>&1)

@@ -8,7 +8,7 @@ command -v curl >/dev/null || { echo 'curl is missing'; exit 77; }
 python3 -c 'import awslambdaric, aws_durable_execution_sdk_python' 2>/dev/null || { echo "AWS's SDK for durable functions is missing: make all-deps"; exit 77; }
 tmp=$(mktemp -d) host=
 trap '[ -z "$host" ] || kill $host; wait; rm -rf "$tmp"' EXIT
-sed -n '/^\.Sh DURABLE FUNCTIONS/,/^\.Ed/p' "$root/man/lambdainvoked.8" | sed '1,/^\.Bd/d; /^\.Ed/d; s/\\e$/\\/' |
+sed -n '/^\.Ss Skip the two-week wait/,/^\.Ed/p' "$root/man/lambdainvoked.8" | sed '1,/^\.Bd/d; /^\.Ed/d; s/\\e$/\\/' |
     sed 's/^\(lambdainvoked .*\) &$/start \1/; s/^sleep .*/wait_for_port/; s/^at=.*/at=http:\/\/$(cat port); export LAMBDAINVOKE_ENDPOINT=$at/' >"$tmp/commands"
 grep -q '^start lambdainvoked .*--clock virtual' "$tmp/commands" || { echo 'lambdainvoked(8) has no such commands'; exit 1; }
 start() { "$BUILD/$@" --listen 127.0.0.1:0 --port-file port >log 2>&1 & host=$!; }
