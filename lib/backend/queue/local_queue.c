@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/error.h"
+#include "base/list.h"
 #include "base/options.h"
 #include "base/slice.h"
 
@@ -86,6 +87,7 @@ li_status lii_local_queue_create(const lii_local_host *host, const li_local_queu
     lii_table_init(&q->locked.receipts, host->allocator);
     lii_table_init(&q->locked.groups, host->allocator);
     lii_table_init(&q->locked.dedups, host->allocator);
+    lii_table_init(&q->locked.listeners, host->allocator);
     *queue = q;
     return LI_OK;
 }
@@ -111,7 +113,13 @@ void lii_local_queue_destroy(li_local_queue *queue)
     lii_table_fini(&queue->locked.receipts);
     lii_table_fini(&queue->locked.groups);
     lii_table_fini(&queue->locked.dedups);
-    lii_free(queue->host.allocator, queue->locked.listeners);
+    lii_table_fini(&queue->locked.listeners);
+    while (queue->locked.first_listener) {
+        lii_local_listener *l = queue->locked.first_listener;
+
+        queue->locked.first_listener = l->next;
+        lii_free(queue->host.allocator, l);
+    }
     pthread_cond_destroy(&queue->dedup_written);
     pthread_mutex_destroy(&queue->lock);
     lii_free(queue->host.allocator, queue);
@@ -145,45 +153,59 @@ li_status lii_local_queue_renew(li_local_queue *queue, li_local_queue *created, 
 
 void lii_local_notify(li_local_queue *q)
 {
-    size_t i = 0, n;
+    lii_local_listener *next = NULL;
 
     do {
-        lii_local_listener l = { NULL, NULL };
+        lii_local_listener l = { NULL, NULL, NULL, NULL };
 
         pthread_mutex_lock(&q->lock);
-        n = q->locked.n_listeners;
-        if (i < n)
-            l = q->locked.listeners[i];
+        next = next ? next : q->locked.first_listener;
+        if (next)
+            l = *next;
         pthread_mutex_unlock(&q->lock);
         if (l.on_change)
             l.on_change(l.user);
-    } while (++i < n);
+        next = l.next;
+    } while (next);
+}
+
+/* NULL: out of memory. */
+static lii_local_listener *add_listener_locked(li_local_queue *q, void *user)
+{
+    lii_local_listener *l = q->locked.unused_listeners;
+
+    if (lii_table_reserve(&q->locked.listeners, 1) != LI_OK)
+        return NULL;
+    if (l)
+        q->locked.unused_listeners = l->next_unused;
+    else if ((l = lii_zalloc(q->host.allocator, sizeof *l)) != NULL)
+        LII_LIST_ADD(q->locked.first_listener, q->locked.last_listener, l);
+    else
+        return NULL;
+    l->user = user;
+    lii_table_put(&q->locked.listeners, (const char *)&l->user, sizeof l->user, l, NULL);
+    return l;
 }
 
 li_status li_local_queue_listen(li_local_queue *queue, void (*on_change)(void *user), void *user)
 {
-    lii_local_listener *l, *unused = NULL;
-    size_t i;
+    lii_local_listener *l;
 
     if (*queue->host.mark == 0)
         return LI_E_FORKED;
     pthread_mutex_lock(&queue->lock);
-    for (i = queue->locked.n_listeners; i-- > 0;) {
-        l = &queue->locked.listeners[i];
-        if (l->user == user)
-            l->on_change = NULL;
-        if (!l->on_change)
-            unused = l;
+    l = (on_change ? lii_table_get(&queue->locked.listeners, (const char *)&user, sizeof user)
+                   : lii_table_remove(&queue->locked.listeners, (const char *)&user, sizeof user));
+    if (on_change && !l)
+        l = add_listener_locked(queue, user);
+    if (l)
+        l->on_change = on_change;
+    if (l && !on_change) {
+        l->next_unused = queue->locked.unused_listeners;
+        queue->locked.unused_listeners = l;
     }
-    if (on_change && !unused &&
-        (l = lii_realloc(queue->host.allocator, queue->locked.listeners, (queue->locked.n_listeners + 1) * sizeof *l)) != NULL) {
-        queue->locked.listeners = l;
-        unused = &l[queue->locked.n_listeners++];
-    }
-    if (unused)
-        *unused = (lii_local_listener){ on_change, user };
     pthread_mutex_unlock(&queue->lock);
-    return !on_change || unused ? LI_OK : LI_E_NOMEM;
+    return !on_change || l ? LI_OK : LI_E_NOMEM;
 }
 
 /* ---- inspecting */

@@ -17,7 +17,8 @@
 #include "backend/queue/local_message.h"
 
 typedef struct lii_local_listener {
-    void (*on_change)(void *user);       /* NULL: the entry is free */
+    struct lii_local_listener *next, *next_unused;
+    void (*on_change)(void *user);       /* NULL: the entry is unused */
     void *user;
 } lii_local_listener;
 
@@ -54,8 +55,8 @@ struct li_local_queue {
         size_t peeked_index;
         size_t n_pins;
         lii_local_message *retired;      /* deleted while the queue was pinned, and not yet freed */
-        lii_local_listener *listeners;
-        size_t n_listeners;
+        lii_local_listener *first_listener, *last_listener, *unused_listeners;   /* entries are freed only with the queue */
+        lii_table listeners;             /* those in use, by their user pointer */
     } locked;
     lii_local_host host;
     atomic_ullong visibility_timeout_ms;

@@ -46,6 +46,7 @@ void lii_stream_release(li_local_stream *s)
         return;
     lii_stream_drop_shards(s);
     lii_buf_fini(&s->trimmed);
+    lii_table_fini(&s->groups_by_name);
     for (g = s->groups; g; g = next) {
         next = g->next;
         lii_free(s->allocator, g);
@@ -109,6 +110,7 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
     pthread_mutex_init(&s->lock, NULL);
     atomic_init(&s->refs, 1);
     s->allocator = allocator;
+    lii_table_init(&s->groups_by_name, allocator);
     s->engine = engine;
     s->kind = kind;
     lii_buf_init(&s->trimmed, allocator);

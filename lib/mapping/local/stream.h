@@ -94,6 +94,8 @@ struct li_local_stream {
     size_t n_shards;
     lii_stream_reader *readers;
     lii_consumer_group *groups;             /* the newest first */
+    lii_table groups_by_name;
+    size_t n_idle_groups;              /* those without a reader */
 };
 
 size_t lii_write_digits(uint64_t number, char out[24]);     /* NUL-terminated; returns the length */

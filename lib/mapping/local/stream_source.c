@@ -47,8 +47,8 @@ void lii_reader_close(void *self)
     *r->link = r->next;
     if (r->next)
         r->next->link = r->link;
-    if (r->group)
-        r->group->n_readers--;
+    if (r->group && --r->group->n_readers == 0)
+        r->stream->n_idle_groups++;
     pthread_mutex_unlock(&r->stream->lock);
 }
 

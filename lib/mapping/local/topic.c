@@ -147,40 +147,42 @@ static li_status topic_describe(void *self, const li_source_lane *lane, const li
     return status;
 }
 
-/* Free the consumer groups without a reader, except for those among the newest GROUPS_KEPT. */
+/* Free the consumer groups without a reader, except for the newest GROUPS_KEPT of them. */
 static void forget_groups(li_local_stream *topic)
 {
     lii_consumer_group **link = &topic->groups, *g;
     size_t n = 0;
 
-    while ((g = *link) != NULL) {
-        if (++n <= GROUPS_KEPT || g->n_readers > 0) {
+    while (topic->n_idle_groups > GROUPS_KEPT && (g = *link) != NULL) {
+        if (g->n_readers > 0 || ++n <= GROUPS_KEPT) {
             link = &g->next;
             continue;
         }
         *link = g->next;
+        topic->n_idle_groups--;
+        lii_table_remove(&topic->groups_by_name, g->name, strlen(g->name));
         lii_free(topic->allocator, g);
     }
 }
 
 lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *name)
 {
-    lii_consumer_group *g = topic->groups;
+    lii_consumer_group *g = lii_table_get(&topic->groups_by_name, name, strlen(name));
     size_t i;
 
-    while (g && strcmp(g->name, name) != 0)
-        g = g->next;
     if (!g) {
-        g = lii_calloc(topic->allocator, 1, sizeof *g + topic->n_shards * sizeof g->committed[0]);
-        if (!g)
+        if (lii_table_reserve(&topic->groups_by_name, 1) != LI_OK ||
+            !(g = lii_calloc(topic->allocator, 1, sizeof *g + topic->n_shards * sizeof g->committed[0])))
             return NULL;
         snprintf(g->name, sizeof g->name, "%s", name);
         for (i = 0; i < topic->n_shards; i++)
             g->committed[i] = UINT64_MAX;
         g->next = topic->groups;
         topic->groups = g;
+        topic->n_idle_groups++;
+        lii_table_put(&topic->groups_by_name, g->name, strlen(g->name), g, NULL);
     }
-    g->n_readers++;
+    topic->n_idle_groups -= g->n_readers++ == 0;
     forget_groups(topic);
     return g;
 }
