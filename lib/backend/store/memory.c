@@ -1,5 +1,6 @@
-/* memory.c - the store in memory: tables by name, rows sorted by the bytes of their key. */
+/* memory.c - the store in memory: tables by name, and rows in a hash table. They are sorted by key when they are listed. */
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <lambdainvoke/store.h>
@@ -8,8 +9,10 @@
 #include "base/error.h"
 #include "base/options.h"
 #include "base/slice.h"
+#include "base/table.h"
 
 typedef struct row {
+    size_t at;                   /* in the rows of its table */
     size_t key_len;
     size_t value_len;
     char bytes[];                /* key, value */
@@ -17,7 +20,9 @@ typedef struct row {
 
 typedef struct table {
     struct table *next;
+    lii_table by_key;
     row **rows;
+    int is_sorted;
     size_t n_rows;
     size_t cap_rows;             /* room for every row that a write in progress may add */
     size_t name_len;
@@ -33,34 +38,12 @@ typedef struct memory_store {
     } locked;
 } memory_store;
 
-static int compare(const row *r, li_slice key)
+static int compare(const void *a, const void *b)
 {
-    size_t n = r->key_len < key.len ? r->key_len : key.len;
-    int order = n ? memcmp(r->bytes, key.ptr, n) : 0;
+    const row *x = *(row *const *)a, *y = *(row *const *)b;
+    int order = memcmp(x->bytes, y->bytes, x->key_len < y->key_len ? x->key_len : y->key_len);
 
-    return order ? order : r->key_len < key.len ? -1 : r->key_len > key.len;
-}
-
-/* Where the key is, or would be. 1: it is there. */
-static int find_row(const table *t, li_slice key, size_t *at)
-{
-    size_t low = 0, high = t->n_rows;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = compare(t->rows[middle], key);
-
-        if (order == 0) {
-            *at = middle;
-            return 1;
-        }
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *at = low;
-    return 0;
+    return order ? order : x->key_len < y->key_len ? -1 : x->key_len > y->key_len;
 }
 
 static table *find_table(const memory_store *s, li_slice name)
@@ -89,14 +72,13 @@ static li_status store_get(void *self, li_slice name, li_slice key,
     memory_store *s = self;
     li_status status = LI_E_NOT_FOUND;
     char *copy = NULL;
-    size_t at, len = 0;
+    size_t len = 0;
+    const row *r;
     table *t;
 
     pthread_rwlock_rdlock(&s->lock);
     t = find_table(s, name);
-    if (t && find_row(t, key, &at)) {
-        const row *r = t->rows[at];
-
+    if (t && (r = lii_table_get(&t->by_key, key.ptr, key.len)) != NULL) {
         len = r->value_len;
         copy = lii_copy_text(&s->allocator, r->bytes + r->key_len, len);
         status = copy ? LI_OK : LI_E_NOMEM;
@@ -114,6 +96,7 @@ static table *table_new(memory_store *s, li_slice name)
 
     if (!t)
         return NULL;
+    lii_table_init(&t->by_key, &s->allocator);
     t->name_len = name.len;
     if (name.len)
         memcpy(t->name, name.ptr, name.len);
@@ -145,6 +128,8 @@ static li_status reserve(memory_store *s, table *t, size_t more)
     size_t cap = t->cap_rows ? t->cap_rows : 8;
     row **rows;
 
+    if (lii_table_reserve(&t->by_key, more) != LI_OK)
+        return LI_E_NOMEM;
     if (t->cap_rows - t->n_rows >= more)
         return LI_OK;
     while (cap < t->n_rows + more)
@@ -180,24 +165,21 @@ static li_status prepare_locked(memory_store *s, const li_store_change *changes,
 static void apply_locked(memory_store *s, const li_store_change *c, row *fresh)
 {
     table *t = find_table(s, c->table);
-    size_t at;
-    int is_there = t && find_row(t, c->key, &at);
+    void *old = NULL;
 
-    if (c->is_removal) {
-        if (!is_there)
-            return;
-        lii_free(&s->allocator, t->rows[at]);
-        memmove(t->rows + at, t->rows + at + 1, (t->n_rows - at - 1) * sizeof(row *));
-        t->n_rows--;
-        return;
+    if (!c->is_removal) {
+        lii_table_put(&t->by_key, fresh->bytes, fresh->key_len, fresh, &old);
+        fresh->at = old ? ((row *)old)->at : t->n_rows++;
+        t->rows[fresh->at] = fresh;
+        t->is_sorted &= old != NULL;
+    } else if (t && (old = lii_table_remove(&t->by_key, c->key.ptr, c->key.len)) != NULL) {
+        size_t at = ((row *)old)->at;
+
+        t->rows[at] = t->rows[--t->n_rows];
+        t->rows[at]->at = at;
+        t->is_sorted = 0;
     }
-    if (is_there) {
-        lii_free(&s->allocator, t->rows[at]);
-    } else {
-        memmove(t->rows + at + 1, t->rows + at, (t->n_rows - at) * sizeof(row *));
-        t->n_rows++;
-    }
-    t->rows[at] = fresh;
+    lii_free(&s->allocator, old);
 }
 
 static li_status store_write(void *self, const li_store_change *changes, size_t n, li_error *err)
@@ -226,8 +208,14 @@ static li_status store_each(void *self, li_slice name, int32_t (*each)(void *use
     table *t;
     size_t i;
 
-    pthread_rwlock_rdlock(&s->lock);
+    pthread_rwlock_wrlock(&s->lock);
     t = find_table(s, name);
+    if (t && !t->is_sorted && t->n_rows > 0) {
+        qsort(t->rows, t->n_rows, sizeof(row *), compare);
+        for (i = 0; i < t->n_rows; i++)
+            t->rows[i]->at = i;
+        t->is_sorted = 1;
+    }
     for (i = 0; t && i < t->n_rows; i++) {
         const row *r = t->rows[i];
 
@@ -257,6 +245,7 @@ static void store_free(void *self)
         s->locked.tables = t->next;
         for (i = 0; i < t->n_rows; i++)
             lii_free(&allocator, t->rows[i]);
+        lii_table_fini(&t->by_key);
         lii_free(&allocator, t->rows);
         lii_free(&allocator, t);
     }
