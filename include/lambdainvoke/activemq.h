@@ -1,10 +1,10 @@
-/* activemq.h - let mappings poll queues of ActiveMQ, as those of Amazon MQ do. This is the part liblambdainvoke-activemq.
+/* activemq.h - use ActiveMQ queues as event sources, as with Amazon MQ. This is the optional library liblambdainvoke-activemq.
  *
- * A mapping takes one batch at a time, over AMQP 1.0. Its messages are acknowledged when the function has succeeded. After a failure they go
- * back to the broker and come again, with redelivered true; one that has failed six times goes to the broker's dead-letter queue. Do not rely
- * on the order of messages. Text and bytes messages reach the function, others are acknowledged and left out.
+ * A mapping processes one batch at a time, over AMQP 1.0. The messages are acknowledged when the function succeeds. After a failure, the broker
+ * delivers them again with redelivered set to true, and after six failures it moves them to its dead-letter queue. The order of messages is not
+ * guaranteed. Only text and bytes messages reach the function; others are acknowledged and skipped.
  *
- * The broker wants to hear from its clients while a function runs: each mapping that is enabled has a thread for that. */
+ * Each enabled mapping has a thread, which keeps the connection alive while the function runs. */
 #ifndef LAMBDAINVOKE_ACTIVEMQ_H
 #define LAMBDAINVOKE_ACTIVEMQ_H
 
@@ -18,27 +18,28 @@ extern "C" {
 typedef struct li_activemq_options {
     size_t size;
     li_slice host;               /* required */
-    li_slice queue;              /* up to 255 bytes; required */
-    li_slice user, password;     /* empty: none */
-    li_slice broker_arn;         /* eventSourceArn of events */
-    li_slice ca_file;            /* PEM: who may have signed the broker's certificate; empty: whom the system trusts */
+    li_slice queue;              /* the name of the queue, up to 255 bytes; required */
+    li_slice user, password;     /* optional */
+    li_slice broker_arn;         /* the eventSourceArn of events */
+    li_slice ca_file;            /* a PEM file of trusted CA certificates (default: the system's) */
     const li_allocator *allocator; /* borrowed for the source's life; NULL: malloc */
-    uint32_t port;               /* of AMQP 1.0; default 5672 */
-    int32_t is_tls;              /* 1: encrypted, to a broker whose certificate has the host's name */
+    uint32_t port;               /* the AMQP 1.0 port (default: 5672) */
+    int32_t is_tls;              /* 1: use TLS, and verify the host name in the broker's certificate */
 } li_activemq_options;
 #define LI_ACTIVEMQ_OPTIONS_INIT \
     { sizeof(li_activemq_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, NULL, 5672u, 0 }
 LI_API li_status li_activemq_options_init(li_activemq_options *options, size_t size);
 
-/* Make the source of a queue, for li_mapping_spec. Nothing is connected before its mapping is made and enabled.
- *   options  borrowed for the call      source  out
- * Errors: LI_E_VALIDATION host, queue or port; LI_E_NOMEM. Threads: any. Spec: ESM-120..124. Since 0.2. */
+/* Create the event source of a queue, for li_mapping_spec.source. It connects only when its mapping is created and enabled.
+ *   options  borrowed for the call
+ *   source   receives the source
+ * Errors: LI_E_VALIDATION the host, queue or port is invalid; LI_E_NOMEM. Threads: any. Spec: ESM-120..124. Since 0.2. */
 LI_API li_status li_activemq_source_new(const li_activemq_options *options, li_source *source, li_error *err);
 
-/* The part, for a host's places of services. Its service is "mq", at activemq://[USER:PASSWORD@]HOST[:PORT], or at amqp+ssl://HOST:PORT as
- * Amazon MQ names it, with ?cacertfile=FILE for certificates that the system does not trust. Mappings of a broker's ARN that say their Queues
- * are then read from there. Several HOST[:PORT], with commas between, are tried in turn: a broker and the one that stands by. Without a user in
- * the URI the endpoint's key and secret are user and password. */
+/* Get this library's description, for li_engine_connect. It provides the service "mq". An endpoint is activemq://[USER:PASSWORD@]HOST[:PORT], or
+ * amqp+ssl://HOST:PORT as on Amazon MQ. Add ?cacertfile=FILE if the system does not trust the broker's certificate. Mappings that have a
+ * broker's ARN and Queues then read from that endpoint. For active/standby brokers, list the hosts with commas; they are tried in order. If the
+ * URI has no user, the endpoint's key and secret are the user name and password. */
 LI_API const li_part *li_part_activemq(void);
 
 #ifdef __cplusplus

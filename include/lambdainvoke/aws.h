@@ -1,7 +1,7 @@
-/* aws.h - let mappings and destinations of an engine reach AWS services, or servers that speak like them, at places that you name.
+/* aws.h - use SQS, Kinesis and DynamoDB as event sources, and SQS, SNS, S3 and EventBridge as destinations, on AWS or a compatible server.
  *
- * This is the part liblambdainvoke-aws: link with pkg-config lambdainvoke-aws. It stands on libcurl, and has one thread an engine for all
- * requests, from the first one on.
+ * This is the optional library liblambdainvoke-aws: link with pkg-config lambdainvoke-aws, and name the endpoints with li_engine_connect. It
+ * uses libcurl, and starts one thread for each engine at the first request.
  *
  * These connectors have never been run against real AWS. They are tested against stand-in servers, and against mocks that follow botocore's
  * service models.
@@ -38,7 +38,7 @@
 extern "C" {
 #endif
 
-/* The part: its connect takes endpoints of the services that its member services lists. Static. Threads: any; pure.
+/* Get this library's description, for li_engine_connect. Its member services lists the services that it supports. Static. Threads: any; pure.
  * Spec: ESM-70..83, 90..94, 260..265. Since 0.2. */
 LI_API const li_part *li_part_aws(void);
 

@@ -37,7 +37,7 @@ typedef struct li_record {
     const li_record_attribute *attributes; /* dead letter: RequestID, ErrorCode, ErrorMessage; else none */
     size_t n_attributes;
     li_slice trace;             /* X-Amzn-Trace-Id to carry on, with its lineage; empty: none */
-    li_slice folder;            /* of its object in a bucket; empty: aws/lambda/async/FUNCTION (INV-235, ESM-203). Since 0.2 */
+    li_slice folder;            /* the key prefix in an S3 bucket (default: aws/lambda/async/FUNCTION; INV-235, ESM-203). Since 0.2 */
     char *error;                /* may be NULL; before it reports a failure, a destination may describe it here as a C string. Since 0.3 */
     size_t error_size;          /* of that buffer. Since 0.3 */
 } li_record;

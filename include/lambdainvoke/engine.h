@@ -128,9 +128,8 @@ LI_API const char *li_engine_get_partition(const li_engine *engine);
 LI_API const char *li_engine_get_region(const li_engine *engine);
 LI_API const char *li_engine_get_account(const li_engine *engine);
 
-/* Whether what is accepted can be kept: LI_OK, or why the queue refuses events just now, with its reason in err. Asked again, it
- * looks again. For the health of a host. Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO it has failed; LI_E_FORKED.
- * Threads: any. Spec: REL-25. Since 0.2. */
+/* Check whether the queue can store events now, for a server's health check. Each call checks again, and err receives the reason.
+ * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk has failed; LI_E_FORKED. Threads: any. Spec: REL-25. Since 0.2. */
 LI_API li_status li_engine_check(li_engine *engine, li_error *err);
 
 /* Settings and limits, one table (lambdainvoke-limits(7)): name, default, lowest, highest.

@@ -12,10 +12,10 @@ extern "C" {
 #endif
 
 enum { LI_DONE = 0, LI_PENDING = 1, LI_FAILED = 2 }; /* what a handler or run answers */
-enum { LI_GONE = 3 }; /* run alone: the environment has ended while nobody used it. It is retired, and initialised again */
+enum { LI_GONE = 3 }; /* returned by run if the environment exited while it was idle. The engine then initializes a new one */
 
-/* The thread that answers a pending invocation may tell its caller: no lock of yours is held then that a caller takes. It saves a worker's
- * turn where the engine has workers. Since 0.2. */
+/* A capability: the thread that completes a pending invocation holds no lock that a caller could take. The engine may then notify the caller on
+ * that thread, which saves a switch to a worker. Since 0.2. */
 enum { LI_EXECUTOR_TELLS = 1 };
 
 /* One environment is used by one thread at a time; different environments by many. None may be called under a lock of
@@ -30,8 +30,8 @@ typedef struct li_executor_ops {
     int32_t (*run)(void *self, li_invocation *invocation, void *environment);       /* required; LI_DONE, …PENDING, …FAILED */
     void (*cancel)(void *self, li_invocation *invocation, void *environment);       /* deadline passed; NULL: flag only */
     void (*retire)(void *self, void *environment, int32_t reason);                  /* required; LI_RETIRE_* */
-    /* For those whose init answers LI_PENDING: its limit has passed, or there is no memory to wait. Once this returns, init is gone
-     * and li_init_complete must not be called; environment is what init gave, and yours to end. Since 0.2. */
+    /* Cancels an init that returned LI_PENDING, after its timeout or when memory runs out. Once this returns, init is invalid and
+     * li_init_complete must not be called. environment is the value that init set, and you must free it. Since 0.2. */
     void (*cancel_init)(void *self, li_init *init, void *environment);
 } li_executor_ops;
 
@@ -42,11 +42,12 @@ typedef struct li_executor {
     void *self;
 } li_executor;
 
-/* Have all functions that are bound to "SCHEME:…" run by an executor: those that a store brought back, that are made over the API, and
- * that are registered from now on.
- *   scheme    2 to 32 characters, no colon, not "poll"
- *   executor  copied; its self lives as long as the engine
- * Errors: LI_E_INVALID scheme, or a method is missing; LI_E_CONFLICT it has one already; LI_E_NOMEM. Threads: any. Since 0.2. */
+/* Register an executor for all functions whose binding is "SCHEME:…". This includes stored functions, those that are created through the API,
+ * and those that are registered later.
+ *   scheme    2 to 32 characters without a colon, and not "poll"
+ *   executor  copied; its self must live as long as the engine
+ * Errors: LI_E_INVALID the scheme is invalid, or a method is missing; LI_E_CONFLICT the scheme already has an executor; LI_E_NOMEM. Threads:
+ *         any. Since 0.2. */
 LI_API li_status li_executor_register(li_engine *engine, const char *scheme, size_t scheme_len, const li_executor *executor,
                                       li_error *err);
 

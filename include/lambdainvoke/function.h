@@ -31,18 +31,19 @@ LI_API void li_init_fail(li_init *init, const char *error_type, const char *mess
 LI_API void li_init_simulate(li_init *init, uint64_t duration_ns);
 LI_API const char *li_init_get_function_name(const li_init *init);
 
-/* Fail with a document of the runtime's own, which the caller gets unchanged; or say that the runtime's process has ended with this
- * status (negative: killed by that signal). Errors: LI_E_JSON, LI_E_NOMEM. Spec: INV-147, INV-413. Since 0.2. */
+/* Fail an initialization with the runtime's own error document, which the caller receives unchanged. Or report that the runtime process has
+ * exited with this status; a negative status is the signal that killed it. Errors: LI_E_JSON, LI_E_NOMEM. Spec: INV-147, INV-413. Since 0.2. */
 LI_API li_status li_init_fail_document(li_init *init, const char *document, size_t len);
 LI_API void li_init_exit(li_init *init, int32_t status);
 
-/* Add to the log of the call that waits for an init: why it fails often stands only there. As li_invocation_log.
- * Errors: LI_E_NOMEM. Threads: any, until the init has ended. Since 0.2. */
+/* Write to the log of the invocation that waits for this initialization, in the same way as li_invocation_log. That log is often the only place
+ * that shows why a cold start failed.
+ * Errors: LI_E_NOMEM. Threads: any, until the initialization has ended. Since 0.2. */
 LI_API li_status li_init_log(li_init *init, const char *text, size_t text_len);
 
-/* End an init of an executor that answered LI_PENDING, once: with LI_DONE, or LI_FAILED after one of the above. A virtual clock waits
- * for it. It takes no lock of yours and calls nothing back.
- * Returns: 1; 0: too late, cancel_init is being called. The environment is yours to end after LI_FAILED and after 0.
+/* Complete an initialization for which an executor returned LI_PENDING. Call it once, with LI_DONE, or with LI_FAILED after one of the functions
+ * above. A virtual clock waits for it. It calls no callback.
+ * Returns: 1, or 0 if it is too late because cancel_init is being called. After LI_FAILED or 0, you must free the environment.
  * Threads: any. Since 0.2. */
 LI_API int32_t li_init_complete(li_init *init, int32_t verdict);
 
@@ -51,7 +52,7 @@ enum {
     LI_RUN_WORKER = 2   /* on the engine's threads; a caller gets its time-out at the deadline */
 };
 enum { LI_FUNCTION_RAW = 1,      /* flags: payloads are any bytes, not JSON */
-       LI_FUNCTION_DURABLE = 2 }; /* it runs in turns, and sleeps between them (durable.h); since 0.2 */
+       LI_FUNCTION_DURABLE = 2 }; /* a durable function (durable.h); since 0.2 */
 
 /* What the log of an invocation looks like (LogFormat). With JSON the lines of the service are the telemetry objects
  * platform.start, platform.runtimeDone and platform.report, one a line, and both kinds are kept from a level on: start and the
@@ -96,8 +97,8 @@ typedef struct li_function_spec {
     int32_t application_log_level; /* LI_LEVEL_*, with JSON alone; 0: INFO */
     int32_t system_log_level;      /* LI_LEVEL_DEBUG to _WARN, with JSON alone; 0: INFO */
     uint32_t reserved;             /* 0 */
-    li_slice attributes;           /* a JSON object of what the engine does not use, as Runtime and Environment; {NULL, 0}: none */
-    void (*release)(void *user);   /* called when user is not needed any more; NULL: it lives as long as the engine */
+    li_slice attributes;           /* a JSON object of settings that the engine only stores, such as Runtime and Environment; optional */
+    void (*release)(void *user);   /* called when user is no longer needed; NULL: user lives as long as the engine */
 } li_function_spec;
 #define LI_FUNCTION_SPEC_INIT                                                                          \
     { sizeof(li_function_spec), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, NULL, NULL, NULL,  \
@@ -131,7 +132,7 @@ LI_API li_status li_function_create(li_engine *engine, const li_function_spec *s
 LI_API li_status li_handler_register(li_engine *engine, const char *symbol, size_t symbol_len, li_handler handler,
                                      li_init_handler init, li_fini_handler fini, void *user);
 
-/* Whether somebody runs what is bound to this: "c:orders" a handler that is registered, "proc:" the executor of the scheme. 1 or 0.
+/* Check whether a binding has something to run it: a registered handler for "c:orders", or an executor for "proc:". Returns 1 or 0.
  * Threads: any. Since 0.2. */
 LI_API int32_t li_handler_is_there(li_engine *engine, const char *binding, size_t binding_len);
 
@@ -155,17 +156,20 @@ enum {
 };
 LI_API li_status li_function_update(li_engine *engine, const li_function_spec *spec, uint32_t mask, li_error *err);
 
-/* Tell a function's attributes, or those of a version, which are the ones that it was published with.
- *   told  called once before this returns, with a JSON object that ends with the call: {} when there are none
- * Errors: as li_function_describe; LI_E_INVALID told is NULL. Threads: any. Since 0.2. */
+/* Get the attributes of a function, or those with which a version was published.
+ *   told  called once before this returns, with a JSON object that is valid only during the callback; {} if there are no attributes
+ * Errors: those of li_function_describe; LI_E_INVALID told is NULL. Threads: any. Since 0.2. */
 LI_API li_status li_function_get_attributes(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                             size_t qualifier_len, void (*told)(void *user, const char *json, size_t len), void *user,
                                             li_error *err);
 
-/* Annotations are a JSON object of the function itself, as its tags: they belong to no version, change no revision, stay when it is
- * registered again, and go when it is removed. Set replaces all of them; {NULL, 0} or {}: none.
- *   name  name or unqualified ARN      json  up to 65,536 bytes, as for attributes
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION no object, qualified name; LI_E_TOO_LARGE; those of the store. Threads: any. Since 0.2. */
+/* Set or get the annotations of a function, a JSON object in which the API stores tags, for example. Annotations belong to no version and do not
+ * change the revision. They remain when the function is registered again, and are deleted with it. Setting replaces all of them, and an empty
+ * value or {} removes them.
+ *   name  a name or an unqualified ARN
+ *   json  up to 65,536 bytes
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION json is not an object, or the name has a qualifier; LI_E_TOO_LARGE; errors of the store. Threads: any.
+ *         Since 0.2. */
 LI_API li_status li_function_annotate(li_engine *engine, const char *name, size_t name_len, li_slice json, li_error *err);
 LI_API li_status li_function_get_annotations(li_engine *engine, const char *name, size_t name_len,
                                              void (*told)(void *user, const char *json, size_t len), void *user, li_error *err);
@@ -214,8 +218,8 @@ typedef struct li_function_info {
     uint32_t reserved;           /* 0 */
 } li_function_info;
 
-/* What is initialised: the settings of the version (info->size is set by you), its attributes, a JSON object that lives as long as init,
- * and the word of li_invocation_get_initialization_type. Threads: those of init. Since 0.2. */
+/* Describe what is being initialized: the configuration of the version (set info->size first), its attributes as a JSON object that lives as
+ * long as init, and the initialization type, as li_invocation_get_initialization_type returns it. Threads: those of init. Since 0.2. */
 LI_API li_status li_init_describe(const li_init *init, li_function_info *info);
 LI_API const char *li_init_get_attributes(const li_init *init, size_t *len);
 LI_API const char *li_init_get_initialization_type(const li_init *init);
@@ -225,8 +229,8 @@ LI_API const char *li_init_get_initialization_type(const li_init *init);
 LI_API li_status li_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                       size_t qualifier_len, li_function_info *info, li_error *err);
 
-/* Its flags alone, LI_FUNCTION_*, as fast as a call finds it; 0: there is no such function, or it has none. name as for li_function_describe.
- * Threads: any. Since 0.2. */
+/* Get only the flags of a function, LI_FUNCTION_*, which is much faster than describing it. Returns 0 if the function does not exist. name is as
+ * for li_function_describe. Threads: any. Since 0.2. */
 LI_API uint32_t li_function_get_flags(li_engine *engine, const char *name, size_t name_len);
 
 /* All functions in order of name, starting after the name `after` ({NULL, 0}: from the first), at most max of them.

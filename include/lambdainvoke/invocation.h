@@ -73,8 +73,8 @@ LI_API li_status li_invocation_exit(li_invocation *invocation, int32_t status);
  * Threads: the handler's, before it returns. Since 0.1. */
 LI_API void li_invocation_simulate(li_invocation *invocation, uint64_t duration_ns);
 
-/* Give a pending invocation more time, as while somebody looks at it in a debugger; an hour at most with each call; or one
- * whose handler is about to answer LI_PENDING. Errors: LI_E_STATE it is settled. Threads: any. Since 0.2. */
+/* Extend the timeout of a pending invocation, for example while it is stopped in a debugger. Each call adds at most one hour. A handler may also
+ * call it just before it returns LI_PENDING. Errors: LI_E_STATE the invocation has ended. Threads: any. Since 0.2. */
 LI_API li_status li_invocation_extend(li_invocation *invocation, uint64_t ms);
 
 /* For an executor whose environment has responded to its last invocation, but has not asked for the next one: say in run, before it
@@ -93,8 +93,8 @@ LI_API int32_t li_invocation_resume(li_invocation *invocation, int32_t verdict);
  * 0: it does not (the standard for handlers that go pending in process). Threads: any. Since 0.1. */
 LI_API void li_invocation_hold_clock(li_invocation *invocation, int32_t hold);
 
-/* Say how much memory at most its environment has taken so far, for the report of its log; without this, the memory of this process
- * counts. For executors, before the answer. Threads: any, one at a time. Spec: INV-145. Since 0.2. */
+/* Set Max Memory Used in the REPORT line of the log (default: the memory of this process). An executor calls it before it responds. Threads:
+ * any, one at a time. Spec: INV-145. Since 0.2. */
 LI_API void li_invocation_set_memory_used(li_invocation *invocation, uint64_t bytes);
 
 /* Share an invocation beyond its completion. Threads: any. Since 0.1. */
@@ -112,14 +112,14 @@ LI_API void li_invocation_release(li_invocation *invocation);
 LI_API li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t wait_ms,
                          li_invocation **invocation);
 
-/* The same without a thread that waits.
- *   taken  called once, from any thread, perhaps before this returns, with an invocation, or NULL when the engine is freed; it may
+/* Wait for the next invocation as li_next does, but without blocking a thread.
+ *   taken  called once, from any thread and possibly before this returns. It receives an invocation, or NULL when the engine is freed. It may
  *          call the engine
- * Errors: as li_next; LI_E_NOMEM. taken is not called then. Threads: any. Since 0.2. */
+ * Errors: those of li_next; LI_E_NOMEM. After an error, taken is not called. Threads: any. Since 0.2. */
 LI_API li_status li_next_begin(li_engine *engine, const char *name, size_t name_len,
                                void (*taken)(void *user, li_invocation *invocation), void *user);
-/* Do not wait any more: the last li_next_begin of this function with this user. Errors: LI_E_NOT_FOUND taken was called, or is being
- * called. Threads: any. Since 0.2. */
+/* Cancel the last li_next_begin that was made for this function with this user.
+ * Errors: LI_E_NOT_FOUND taken has been called or is being called. Threads: any. Since 0.2. */
 LI_API li_status li_next_cancel(li_engine *engine, const char *name, size_t name_len, void *user);
 
 /* Answer one taken by li_next; the handle is gone afterwards, also on error.

@@ -26,8 +26,8 @@ typedef struct li_local_queue_options {
     uint64_t max_message_bytes;      /* default 1048576 */
     uint64_t max_receive_count;      /* 0: no redrive. Beyond it, a FIFO queue without a dead-letter queue deletes a message */
     li_slice dead_letter_queue;      /* name of another local queue of the same kind; {NULL, 0}: none */
-    uint64_t delay_ms;               /* of each message without a delay of its own; up to 900000. Since 0.2 */
-    uint64_t is_change;              /* 1: a queue that is there gets these options; 0: it is a LI_E_CONFLICT. Since 0.2 */
+    uint64_t delay_ms;               /* DelaySeconds in milliseconds, up to 900000. Since 0.2 */
+    uint64_t is_change;              /* 1: update an existing queue; 0: fail with LI_E_CONFLICT. Since 0.2 */
     uint32_t is_fifo;                /* 1: a FIFO queue. Since 0.3 */
     uint32_t is_content_based;       /* 1: in a FIFO queue, the default deduplication ID is the SHA-256 of the body. Since 0.3 */
 } li_local_queue_options;
@@ -67,7 +67,7 @@ LI_API void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_l
 LI_API li_status li_local_queue_send(li_local_queue *queue, const char *body, size_t body_len,
                                      const li_record_attribute *attributes, size_t n_attributes, li_id *id);
 
-/* The same, and nobody can receive it before that time has passed, whatever the delay of its queue. Since 0.2. */
+/* Send a message that becomes visible after delay_ms. This takes precedence over the delay of the queue. Since 0.2. */
 LI_API li_status li_local_queue_send_later(li_local_queue *queue, uint64_t delay_ms, const char *body, size_t body_len,
                                            const li_record_attribute *attributes, size_t n_attributes, li_id *id);
 
@@ -135,7 +135,7 @@ LI_API li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_loc
 LI_API uint64_t li_local_queue_visible(li_local_queue *queue);
 LI_API uint64_t li_local_queue_count(li_local_queue *queue);
 
-/* Messages that were sent for later, and whose time has not come. Threads: any. Since 0.2. */
+/* Count the messages whose delay has not passed (ApproximateNumberOfMessagesDelayed). Threads: any. Since 0.2. */
 LI_API uint64_t li_local_queue_delayed(li_local_queue *queue);
 
 /* When the next hidden message becomes visible (Unix ms of the engine); UINT64_MAX: none is hidden. Since 0.1. */
@@ -149,7 +149,7 @@ LI_API li_status li_local_queue_listen(li_local_queue *queue, void (*on_change)(
 /* Delete all messages, and forget the deduplication IDs. Threads: any. Since 0.1. */
 LI_API void li_local_queue_purge(li_local_queue *queue);
 
-/* name, visibility time-out and delay (since 0.2) of the queue; text lives as long as the queue. */
+/* Get the name, the visibility timeout and (since 0.2) the delay of a queue. The name lives as long as the queue. */
 LI_API const char *li_local_queue_get_name(const li_local_queue *queue);
 LI_API uint64_t li_local_queue_get_visibility_timeout_ms(const li_local_queue *queue);
 LI_API uint64_t li_local_queue_get_delay_ms(const li_local_queue *queue);

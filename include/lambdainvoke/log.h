@@ -13,7 +13,7 @@ extern "C" {
 
 enum { LI_LOG_ERROR = 1, LI_LOG_WARN = 2, LI_LOG_INFO = 3, LI_LOG_DEBUG = 4 };
 
-enum { LI_LOGGER_NO_HANDLERS = 1 }; /* caps: lines of handlers are not wanted, and cost nothing. Since 0.2 */
+enum { LI_LOGGER_NO_HANDLERS = 1 }; /* caps: the logger does not want function logs, so they are not produced. Since 0.2 */
 /* caps: also report every failed invocation with its cause, at LI_LOG_ERROR, and every throttled synchronous invocation, at
  * LI_LOG_WARN. The cause includes the error message of the handler. Since 0.3 */
 enum { LI_LOGGER_FAILURES = 2 };

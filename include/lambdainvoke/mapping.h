@@ -1,9 +1,7 @@
-/* mapping.h - poll a queue or another source, and hand its records to a function in batches. AWS calls this an event
- * source mapping.
+/* mapping.h - create event source mappings, which poll a queue or a stream and invoke a function with batches of records.
  *
- * Mappings are kept in the engine's store, with the positions of their sources. Those of a durable one poll again after a
- * restart, from the engine's first step on. What only the program has, a source of its own or the reader of filters, it gives
- * by making the mapping again: until then that one is listed and fetches nothing. */
+ * Mappings and their checkpoints are saved in the engine's store. With a persistent store, they resume polling at the engine's first step after
+ * a restart. If a mapping reads a source of your own, create it again at each start; until then it is listed but fetches nothing. */
 #ifndef LAMBDAINVOKE_MAPPING_H
 #define LAMBDAINVOKE_MAPPING_H
 
@@ -29,31 +27,30 @@ typedef struct li_mapping_spec {
     uint32_t response_types;      /* LI_MAPPING_* */
     int32_t is_disabled;          /* 1: made disabled */
     const li_filter_ops *filtering; /* the implementation of filters, static; NULL: the built-in one, li_pattern_filter_ops() */
-    /* Streams and logs only; since 0.2. */
-    uint64_t max_age_ms;          /* MaximumRecordAgeInSeconds 60000..604800000; 0: none */
+    /* The following members apply only to streams and Kafka topics. Since 0.2. */
+    uint64_t max_age_ms;          /* MaximumRecordAgeInSeconds in milliseconds, 60000..604800000; 0: no limit */
     uint64_t position_ms;         /* StartingPositionTimestamp, with LI_POSITION_TIME */
     int32_t position;             /* StartingPosition: LI_POSITION_LATEST, _TRIM_HORIZON or _TIME; 0: not given */
     uint32_t max_attempts;        /* MaximumRetryAttempts + 1: 1..10001; 0: no limit */
     uint32_t parallel;            /* ParallelizationFactor 1..10; 0: 1 */
     int32_t is_halving;           /* 1: BisectBatchOnFunctionError */
-    /* Of any source; since 0.2. */
-    li_slice replaces;            /* UUID of a mapping in whose place this one comes: it keeps the UUID, its positions, and whether it is
-                                     enabled; batches that run end as they began. {NULL, 0}: a new one */
-    li_slice properties;          /* JSON object of what only the source reads, as AWS writes it, for li_source_finder; {NULL, 0}: none */
-    /* Sources with traits only; since 0.2. */
-    uint64_t tumbling_ms;         /* TumblingWindowInSeconds 0..900000, of streams: batches of a window hand a state on */
+    /* The following members apply to any source. Since 0.2. */
+    li_slice replaces;            /* the UUID of a mapping to update. It keeps its UUID, checkpoints and state, and running batches finish */
+    li_slice properties;          /* a JSON object of source settings in AWS's form, such as Topics, for li_source_finder; optional */
+    /* The following member applies only to streams. Since 0.2. */
+    uint64_t tumbling_ms;         /* TumblingWindowInSeconds in milliseconds, 0..900000 */
 } li_mapping_spec;
 #define LI_MAPPING_SPEC_INIT                                                                            \
     { sizeof(li_mapping_spec), { NULL, 0 }, { NULL, 0 }, { NULL, NULL }, { NULL, 0 }, { NULL, 0 }, 0u, 10u, 0u, 0u, 0, \
       NULL, 0u, 0u, 0, 0u, 0u, 0, { NULL, 0 }, { NULL, 0 }, 0u }
 LI_API li_status li_mapping_spec_init(li_mapping_spec *spec, size_t size);
 
-/* Make a mapping; it polls from the next step (or worker) on. One of this source and function that is there since a life before
- * is made again, once: it takes what spec says, and keeps its UUID, its positions, and whether it is enabled.
- *   mapping  out, may be NULL: valid until li_mapping_remove
- * Errors: LI_E_VALIDATION, LI_E_INVALID range, function or source (detail); LI_E_CONFLICT this source and function are mapped
- *         already (*mapping is the one); LI_E_NOT_FOUND there is none to replace; LI_E_NOTSUP filters and nobody to read them, or a source that has none; LI_E_INVALID
- *         a filter is no pattern; LI_E_NOMEM; what the source's open returns, or the store. Nothing is made then.
+/* Create a mapping, which starts polling at the engine's next step. If a stored mapping from a previous run has the same source and function,
+ * the first call updates it instead. That mapping keeps its UUID, its checkpoints and whether it is enabled.
+ *   mapping  receives a handle that is valid until li_mapping_remove; may be NULL
+ * Errors: LI_E_VALIDATION or LI_E_INVALID a value, the function, the source or a filter is invalid (see the detail); LI_E_CONFLICT the source
+ *         and function already have a mapping, which *mapping receives; LI_E_NOT_FOUND the mapping to replace does not exist; LI_E_NOTSUP the
+ *         source does not support filters; LI_E_NOMEM; errors of the source's open and of the store. After an error, nothing was created.
  * Threads: any. Spec: ESM-1, 5, 8..11, 50, 55, 70..78, 220..228. Since 0.1. */
 LI_API li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_mapping **mapping, li_error *err);
 
@@ -89,20 +86,20 @@ typedef struct li_mapping_info {
     uint64_t filtered;         /* of them those that no filter let pass */
     uint64_t created_ms;
     const char *kind;          /* of the source: "sqs", …; as long as the mapping */
-    const char *reason;        /* of the state: "USER_INITIATED", what it waits for, or what is wrong with its source; static */
-    uint64_t changed_ms;       /* its settings, or whether it is enabled */
-    uint64_t sequence;         /* of creation: those that are made later have higher ones */
+    const char *reason;        /* StateTransitionReason: "USER_INITIATED", or the problem with the source; static */
+    uint64_t changed_ms;       /* LastModified */
+    uint64_t sequence;         /* increases with each mapping that is created */
 } li_mapping_info;
 
 /* Fill *info with what a mapping is now and has done so far. Errors: LI_E_NOT_FOUND; what the store says when it is read first.
  * Threads: any. Since 0.1. */
 LI_API li_status li_mapping_describe(li_engine *engine, const char *uuid, size_t uuid_len, li_mapping_info *info);
-/* Write what a mapping was made of, as JSON: {"source","function","kind","filters":[…],"more":{…},"window_ms","batch_size",
- * "max_concurrency","response_types","enabled","sequence","created_ms","changed_ms","result"}. filters: only if it has any; more: only of a stream, with
- * position, position_ms, max_attempts, max_age_ms, parallel, is_halving and on_failure; kind: not of a local standard queue;
- * result: how its last batch ended, if it had one.
- *   write  called once, before it returns, without a lock
- * Errors: LI_E_NOT_FOUND; LI_E_NOMEM; what the store says when it is read first. Threads: any. Since 0.2. */
+/* Get the configuration of a mapping as JSON: {"source","function","kind","filters":[…],"more":{…},"window_ms","batch_size","max_concurrency",
+ * "response_types","enabled","sequence","created_ms","changed_ms","result"}. filters is present only if the mapping has any. For a stream, more
+ * has position, position_ms, max_attempts, max_age_ms, parallel, is_halving and on_failure. kind is absent for a local standard queue. result is
+ * the LastProcessingResult, once a batch has ended.
+ *   write  called once before this returns, with no lock held
+ * Errors: LI_E_NOT_FOUND; LI_E_NOMEM; errors of the store. Threads: any. Since 0.2. */
 LI_API li_status li_mapping_settings(li_engine *engine, const char *uuid, size_t uuid_len,
                                      void (*write)(void *user, const char *data, size_t len), void *user);
 /* The mapping's UUID, by which the other functions know it; valid as long as the mapping. Threads: any. Since 0.1. */

@@ -38,7 +38,7 @@ typedef struct li_metrics {
     uint64_t unreserved_concurrent_executions;  /* gauge, of all: in use by functions without a reservation */
     uint64_t claimed_account_concurrency;       /* gauge, of all: reserved, provisioned, and unreserved in use */
     uint64_t provisioned_concurrent_executions; /* gauge: provisioned environments at work */
-    uint64_t async_event_attempts;              /* of which async_event_age_ms is the sum. Since 0.2 */
+    uint64_t async_event_attempts;              /* the number of attempts that async_event_age_ms sums up. Since 0.2 */
 } li_metrics;
 #define LI_METRICS_INIT { sizeof(li_metrics), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 LI_API li_status li_metrics_init(li_metrics *metrics, size_t size);
@@ -48,17 +48,17 @@ LI_API li_status li_metrics_init(li_metrics *metrics, size_t size);
  * Errors: LI_E_NOT_FOUND no such function. Threads: any. Spec: INV-720, INV-721. Since 0.1. */
 LI_API li_status li_metrics_get(li_engine *engine, const char *name, size_t name_len, li_metrics *metrics);
 
-enum { LI_HISTOGRAM_DURATION = 0, /* of invocations */
-       LI_HISTOGRAM_AGE = 1,      /* of asynchronous events, when an attempt starts */
+enum { LI_HISTOGRAM_DURATION = 0, /* Duration */
+       LI_HISTOGRAM_AGE = 1,      /* AsyncEventAge, at the start of each attempt */
        LI_HISTOGRAM_BUCKETS = 13 };
-/* Where buckets end, in milliseconds; the last one has no end. */
+/* The upper bounds of the buckets, in milliseconds. The last bucket has no bound. */
 #define LI_HISTOGRAM_EDGES_MS { 1u, 5u, 10u, 50u, 100u, 500u, 1000u, 5000u, 10000u, 60000u, 300000u, 3600000u }
 
-/* How many durations or ages there were of each size, of one function or (name NULL) of all. Their sums are in li_metrics.
+/* Get the histogram of durations or event ages, for one function, or for all if name is NULL. li_metrics has their sums.
  *   which   LI_HISTOGRAM_DURATION or LI_HISTOGRAM_AGE
- *   counts  out: of each bucket alone
+ *   counts  receives the count of each bucket; the counts are not cumulative
  *   n       LI_HISTOGRAM_BUCKETS
- * Errors: LI_E_NOT_FOUND no such function; LI_E_INVALID. Threads: any. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND the function does not exist; LI_E_INVALID. Threads: any. Since 0.2. */
 LI_API li_status li_metrics_histogram(li_engine *engine, const char *name, size_t name_len, int32_t which, uint64_t *counts,
                                       size_t n);
 
@@ -73,9 +73,9 @@ LI_API li_status li_metrics_text(li_engine *engine, void (*write)(void *user, co
  * text, so use this with thousands of functions. Errors: LI_E_NOMEM. Threads: any. Since 0.3. */
 LI_API li_status li_metrics_text_active(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len), void *user);
 
-/* Count on from where another engine stands, whose place this one takes: its counters, of all and of each function, move here and begin
- * anew there. It may run on meanwhile, and be asked again before it is freed.
- * Errors: LI_E_INVALID they are one engine. Threads: any. Since 0.2. */
+/* Move all counters from an engine that is being replaced to this one, and reset them there. The old engine may keep running, and you may call
+ * this again before you free it.
+ * Errors: LI_E_INVALID both arguments are the same engine. Threads: any. Since 0.2. */
 LI_API li_status li_metrics_continue(li_engine *engine, li_engine *before);
 
 /* One sample with all of its dimensions, as CloudWatch has them. */

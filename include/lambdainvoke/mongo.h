@@ -1,15 +1,16 @@
-/* mongo.h - let mappings read change streams of Amazon DocumentDB, and of MongoDB replica sets. This is the part liblambdainvoke-mongo.
+/* mongo.h - use change streams of Amazon DocumentDB or a MongoDB replica set as event sources. This is the optional library
+ * liblambdainvoke-mongo.
  *
- * A mapping gets batches of changes of a collection or a database, one at a time and in order. A batch that fails is tried again until it
- * succeeds. How far a mapping has come is in the engine's store: it goes on there, as long as the server still has what comes next. When it
- * does not, the mapping is disabled with that reason.
+ * A mapping receives the changes of a collection or a database in order, one batch at a time. A failed batch is retried until it succeeds. The
+ * resume token is saved in the engine's store. If the server no longer has the changes after that token, the mapping is disabled, and its state
+ * gives the reason.
  *
- * The part's connect is told where the server is. A mapping then has the cluster's ARN as its source_arn, and says the database in its
- * properties: {"DocumentDBEventSourceConfig":{"DatabaseName":"shop","CollectionName":"orders","FullDocument":"UpdateLookup"}}. The last two
- * may be left out.
+ * Name the server with li_engine_connect. A mapping then has the cluster's ARN as its source_arn, and names the database in its properties:
+ * {"DocumentDBEventSourceConfig":{"DatabaseName":"shop","CollectionName":"orders","FullDocument":"UpdateLookup"}}. CollectionName and
+ * FullDocument are optional.
  *
- * libmongoc waits for its server, so there is a thread for each server that has mappings; none for each mapping. libmongoc writes messages
- * to stderr unless it is told otherwise: this part turns them off when it is used first; mongoc_log_set_handler after that sets your own. */
+ * The calls of libmongoc block, so each server that has mappings gets one thread. This library turns off libmongoc's messages on stderr when it
+ * is first used. To receive them, call mongoc_log_set_handler afterwards. */
 #ifndef LAMBDAINVOKE_MONGO_H
 #define LAMBDAINVOKE_MONGO_H
 
@@ -19,8 +20,9 @@
 extern "C" {
 #endif
 
-/* The part, for places of the services "docdb" and "rds": clusters of DocumentDB have ARNs of rds. A place is a connection string of MongoDB,
- * with options for TLS (tls=true&tlsCAFile=FILE). Without a user in it the endpoint's key and secret are user and password.
+/* Get this library's description, for li_engine_connect. It provides the services "docdb" and "rds", because the ARNs of DocumentDB clusters
+ * name rds. An endpoint is a MongoDB connection string; for TLS, add tls=true&tlsCAFile=FILE. If it has no user, the endpoint's key and secret
+ * are the user name and password.
  * Static. Threads: any; pure. Spec: ESM-160..164, 320, 321. Since 0.2. */
 LI_API const li_part *li_part_mongo(void);
 

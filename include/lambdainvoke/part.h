@@ -1,6 +1,7 @@
-/* part.h - open a queue or a store by a URI, such as sqlite:FILE, and reach services at places that you name. A part of the library
- * (liblambdainvoke-sqlite, …) adds the schemes and services that it knows. A program links the parts that it wants and passes their tables
- * on; nothing is loaded by itself. */
+/* part.h - use the optional libraries: open a queue or a store by a URI such as sqlite:FILE, and connect to the endpoints of services.
+ *
+ * Each optional library, or part, has a li_part that lists its URI schemes and services. A program links the libraries that it needs and passes
+ * these tables to the functions below. Nothing is loaded automatically. */
 #ifndef LAMBDAINVOKE_PART_H
 #define LAMBDAINVOKE_PART_H
 
@@ -24,15 +25,15 @@ typedef struct li_part_scheme {
     li_status (*open)(li_slice uri, const li_allocator *allocator, li_queue *queue, li_store *store, li_error *err);
 } li_part_scheme;
 
-/* Where a service is. Since 0.2. */
+/* The endpoint of a service. Since 0.2. */
 typedef struct li_endpoint {
     size_t size;
     li_slice service;      /* "sqs" */
-    li_slice target;       /* for which ARNs: for those that begin so if it ends in a colon, as "arn:aws:sqs:"; else for this one */
+    li_slice target;       /* the ARN that it serves, or a prefix that ends in a colon, such as "arn:aws:sqs:" */
     li_slice uri;          /* http://127.0.0.1:9324 */
-    li_slice key;          /* credentials; empty: the service asks for none, and a client that has to give some makes them up */
+    li_slice key;          /* the access key ID or user name; if it is empty, requests that need a signature use a dummy key */
     li_slice secret;
-    li_slice token;        /* of a session; empty: none */
+    li_slice token;        /* the session token; optional */
 } li_endpoint;
 
 typedef struct li_part {
@@ -44,16 +45,14 @@ typedef struct li_part {
     const li_part_scheme *schemes; /* n_schemes of them */
     size_t n_schemes;
     /* Since 0.2. */
-    const char *services;          /* whose clients it has, with blanks between: "sqs sns"; NULL: none */
-    /* Let an engine reach services at these places, as long as it lives: mappings read from them, and records are sent there. What is
-     * local of the same names is not used from then on. li_engine_connect calls it with those endpoints whose
-     * service it knows, all of which are borrowed for the call. It does not wait for a server.
-     * Errors: LI_E_INVALID a URI or a target, with *err; LI_E_NOMEM. NULL: it has no services */
+    const char *services;          /* the services that it supports, separated by spaces: "sqs sns"; NULL: none */
+    /* Implements li_engine_connect, which has already checked the services of the endpoints. NULL: the library supports no services. */
     li_status (*connect)(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err);
-    /* Ask a service at its place for one thing and wait for the answer, 10 s at most: to make a queue before anything reads from it.
-     *   action  as the service names it: "AmazonSQS.CreateQueue"     body  JSON     answer  gets the body of a good answer; NULL: nobody
-     * Errors: LI_E_CONFLICT it is there already; LI_E_NOT_FOUND; LI_E_DENIED; LI_E_TIMEOUT, LI_E_IO nobody answers; LI_E_INVALID it is
-     * refused, and *err says why; LI_E_NOMEM. NULL: none of its services is asked so */
+    /* Sends one request to an endpoint and waits at most 10 seconds for the response, for example to create a queue before a mapping reads it.
+     * action is the operation, such as "AmazonSQS.CreateQueue", and body is JSON. answer receives the body of a successful response, and may be
+     * NULL.
+     * Errors: LI_E_CONFLICT the resource exists; LI_E_NOT_FOUND; LI_E_DENIED; LI_E_TIMEOUT or LI_E_IO the server does not respond; LI_E_INVALID
+     *         the request was refused, and err has the reason; LI_E_NOMEM. NULL: the library does not support this. */
     li_status (*ask)(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err);
 } li_part;
 

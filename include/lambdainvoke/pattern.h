@@ -29,7 +29,7 @@ enum {
 enum {
     LI_PATTERN_STRICT_PATHS = 1,    /* a path named twice is an error; without it the last one counts (PAT-9) */
     LI_PATTERN_LEGACY_OR = 2,       /* "$or" that is not a list of objects is the name of a field (PAT-100) */
-    LI_PATTERN_ANY_NUMBER = 4       /* SNS: numbers beyond its range are taken, as they were before there was a check (PAT-118) */
+    LI_PATTERN_ANY_NUMBER = 4       /* SNS: accept numbers outside its range, as it did before it checked them (PAT-118) */
 };
 
 typedef struct li_pattern_options {

@@ -87,18 +87,18 @@ typedef struct li_queue_host {
      * again, and its submitter gets the known id. */
     li_status (*key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id, uint64_t accepted_ms);
     uint64_t (*keys_since)(void *engine);
-    /* Another engine has put events into a lane that this one has not asked for: it asks now, and looks. Any thread, but not from
-     * inside a method. May be NULL. Since 0.2. */
+    /* Reports that another engine has put events into a lane that this engine has not opened. The engine then opens it and takes them. Call it
+     * from any thread, but not from inside a method of the queue. May be NULL. Since 0.2. */
     void (*found)(void *engine, const char *lane);
-    /* Of the reserved concurrency of a function this engine may use n at once from now on, and says how much it uses still: what is
-     * above n comes back as its invocations end. As found; also from inside borrow. Since 0.2. */
+    /* Grants this engine n units of a function's reserved concurrency, and returns how many it is using now. Units above n are returned as
+     * invocations end. Call it as you call found, or from inside borrow. Since 0.2. */
     uint64_t (*lend)(void *engine, const char *function, uint64_t n);
 } li_queue_host;
 
 enum {
     LI_QUEUE_NOTE_STATE = 1,      /* something about the queue itself: recovered, read-only, full, working again */
     LI_QUEUE_NOTE_QUARANTINED = 2, /* an accepted event cannot be read: it is set aside and counts as dropped */
-    LI_QUEUE_NOTE_WARNING = 3     /* as STATE, and a person should know, also when it is told from inside open */
+    LI_QUEUE_NOTE_WARNING = 3     /* like STATE, but logged as a warning, even from inside open */
 };
 
 /* Called once for each put that returned LI_OK, perhaps before it returns, from any thread. status says whether the
@@ -188,14 +188,14 @@ typedef struct li_queue_ops {
     li_status (*pin)(void *self, uint64_t token, li_queue_pin *pin);
     void (*unpin)(void *self, li_queue_pin *pin);
 
-    /* Whether events can be accepted now, for li_engine_check: LI_OK, or what a put would get, with the reason in err (LI_E_NOSPC,
-     * LI_E_IO). Looks again each time, but must not wait for a disk. NULL: they always can. Since 0.2. */
+    /* Implements li_engine_check. It returns LI_OK, or the error that a put would get now (LI_E_NOSPC, LI_E_IO) with the reason in err. It
+     * checks again each time, but must not wait for a disk. NULL: the queue can always accept events. Since 0.2. */
     li_status (*check)(void *self, li_error *err);
 
-    /* The reserved concurrency of a function is one number for all engines that share the queue. This one has none left of what it
-     * was lent: call lend of the host with more, if there is any. What it does not use goes back soon; what an engine had that
-     * died, after timeout_ms, the longest of its time-outs. May wait for an answer of the database, but not for other engines.
-     * NULL: each engine has all of it. Since 0.2. */
+    /* Asks for more of a function's reserved concurrency, which all engines of a shared queue divide among them. The engine calls it when it has
+     * used up its share. If more is available, call the host's lend. Unused units should be returned soon. The units of an engine that died
+     * become free after timeout_ms, the function's longest timeout. It may wait for the database, but not for other engines. NULL: each engine
+     * may use the whole reservation. Since 0.2. */
     void (*borrow)(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
 
     /* A clean shutdown has reached its deadline, and the process may exit while handlers run. Undo the effect of start for all leases

@@ -1,11 +1,12 @@
-/* runtime.h - run functions whose code asks for its work over HTTP, as AWS's clients for Python, Node, Go, Java and Rust do. The
- * library has the Runtime API without a socket; you have a server, and start the programs.
+/* runtime.h - serve the Lambda Runtime API, through which AWS's runtime clients for Python, Node, Go, Java and Rust fetch invocations.
  *
- * li_runtimes_new makes the executor of all functions bound to "proc:", those that are made over the API among them. For each
- * environment that the engine wants, it asks you to start a program, which finds your server by AWS_LAMBDA_RUNTIME_API=HOST:PORT.
- * Several clients drop a path, so an environment is known by its port: give each one of its own.
+ * The library implements the protocol without sockets. You provide the HTTP server and start the runtime processes.
  *
- * This is a part of liblambdainvoke-api: link with pkg-config lambdainvoke-api. */
+ * li_runtimes_new creates the executor for all functions that are bound to "proc:", which include those created through the Lambda API. For each
+ * new execution environment, it calls you to start a process. That process finds your server through AWS_LAMBDA_RUNTIME_API=HOST:PORT. Give each
+ * environment its own port, because several clients ignore a path in that variable.
+ *
+ * These functions are in the optional library liblambdainvoke-api: link with pkg-config lambdainvoke-api. */
 #ifndef LAMBDAINVOKE_RUNTIME_H
 #define LAMBDAINVOKE_RUNTIME_H
 
@@ -15,81 +16,84 @@
 extern "C" {
 #endif
 
-typedef struct li_runtimes li_runtimes; /* those of an engine */
-typedef struct li_runtime li_runtime;   /* one environment, and whoever asks for its work */
+typedef struct li_runtimes li_runtimes; /* the runtimes of one engine */
+typedef struct li_runtime li_runtime;   /* one execution environment and its runtime client */
 
-/* What a host does for runtimes. All of it is called from any thread, for different runtimes at once; only is_there may not call the
+/* The callbacks of your server. They are called from any thread, and concurrently for different runtimes. All except is_there may call the
  * library. */
 typedef struct li_runtimes_options {
     size_t size;
-    /* Start a program that will ask for work as this runtime, and return without waiting for it: its first `next` ends the
-     * initialisation, and so does li_runtime_exited. Required. LI_DONE; or LI_FAILED after li_init_fail, and stop is not called.
-     *   runtime  yours to use until stop is called; whoever may use it at that moment or later retains it
-     *   program  out: handed to stop and drain */
+    /* Starts the process of a runtime, and returns without waiting for it. The initialization ends with the process's first `next` request, or
+     * with li_runtime_exited. Return LI_DONE, or call li_init_fail and return LI_FAILED, in which case stop is not called. Required.
+     *   runtime  valid until stop is called; retain it to use it for longer
+     *   program  receives your own pointer, which is passed to stop and drain */
     int32_t (*start)(void *user, li_runtime *runtime, li_init *init, void **program);
-    /* End it, with all of its processes, and return without waiting for that. Once for each start. Required. reason: LI_RETIRE_* */
+    /* Stops the process and its descendants, without waiting for them. It is called once for each successful start. reason is one of
+     * LI_RETIRE_*. Required. */
     void (*stop)(void *user, void *program, int32_t reason);
-    /* Hand over by li_runtime_log what it has printed until now: an answer is here, and its log is to be whole. NULL: nothing. */
+    /* Passes the process's pending output to li_runtime_log. It is called when a response arrives, so that the log is complete. May be NULL. */
     void (*drain)(void *user, void *program);
-    /* Is the client of a parked `next` still there? An event is about to be given to it. request is the user of its
-     * li_runtime_begin. 0: it has gone, the event waits for the next one. NULL: always. */
+    /* Returns whether the client of a waiting `next` request is still connected, just before an event is sent to it. request is the user pointer
+     * given to li_runtime_begin. After 0, the event waits for another request. NULL: always connected. */
     int32_t (*is_there)(void *user, void *request);
     void *user;
 } li_runtimes_options;
 #define LI_RUNTIMES_OPTIONS_INIT { sizeof(li_runtimes_options), NULL, NULL, NULL, NULL, NULL }
 LI_API li_status li_runtimes_options_init(li_runtimes_options *options, size_t size);
 
-/* Run the functions of an engine that are bound to "proc:". runtimes lives longer than the engine.
- * Errors: LI_E_INVALID start or stop is missing; LI_E_CONFLICT the engine has an executor for them; LI_E_NOMEM.
+/* Create the executor for an engine's functions that are bound to "proc:". runtimes must outlive the engine.
+ * Errors: LI_E_INVALID start or stop is missing; LI_E_CONFLICT the engine already has an executor for "proc:"; LI_E_NOMEM.
  * Threads: any. Since 0.2. */
 LI_API li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options, li_runtimes **runtimes, li_error *err);
-/* After li_engine_free. NULL is fine. What is retained of them is there until it is released, and is answered by errors. */
+/* Free the runtimes, after li_engine_free. NULL is allowed. A retained runtime stays valid until it is released, and its requests fail. */
 LI_API void li_runtimes_free(li_runtimes *runtimes);
 
-/* A runtime that somebody else starts, as in a debugger. While it waits for work, the function's next invocation goes to it, and has
- * an hour; otherwise all is as without it. The function is one that is bound to "proc:", now or later.
- *   name     plain name of the function      runtime  out: to be released; it works until li_runtimes_free all the same
- * Errors: LI_E_VALIDATION name; LI_E_NOMEM. Threads: any. Since 0.2. */
+/* Create a runtime whose process somebody else starts, for example in a debugger. While it waits in `next`, the function's next invocation goes
+ * to it, with a timeout of one hour. At other times, invocations run as usual. The function must be bound to "proc:", and need not exist yet.
+ *   name     the plain name of the function
+ *   runtime  receives a reference that you must release. The runtime keeps working until li_runtimes_free
+ * Errors: LI_E_VALIDATION the name is invalid; LI_E_NOMEM. Threads: any. Since 0.2. */
 LI_API li_status li_runtimes_attach(li_runtimes *runtimes, const char *name, size_t name_len, li_runtime **runtime, li_error *err);
 
-/* Share a runtime beyond stop: requests then get an error that lets the client end. Threads: any. Since 0.2. */
+/* Retain or release a runtime. After stop, the requests of a retained runtime get an error that makes its client exit. Threads: any. Since 0.2. */
 LI_API void li_runtime_retain(li_runtime *runtime);
 LI_API void li_runtime_release(li_runtime *runtime);
 
-/* ---- requests: begin with the head, add the body as it comes, end. Any number at once */
+/* ---- requests: begin with the headers, add the body as it arrives, and end. Any number may be open at once */
 
 typedef struct li_runtime_request li_runtime_request;
 
-/* A request has come to the port of a runtime.
- *   head     its body is not looked at; all is borrowed for the call. ready, if it is not NULL, is called with user once after
- *            LI_E_WOULD_BLOCK, from any thread; without it a streamed answer is gathered, and given when there is room
- *   respond  called once, after li_runtime_end: at once, or, for a parked `next`, when there is an event or the environment ends.
- *            From any thread; the response is borrowed for the call
- *   request  out: yours until li_runtime_end
- * Errors: LI_E_NOMEM: respond is not called (answer 500). Threads: any. Spec: INV-401..412. Since 0.2. */
+/* Begin a request that has arrived at a runtime's port.
+ *   head     the request line and headers, borrowed for the call; its body is ignored. If ready is set, it is called once with user after each
+ *            LI_E_WOULD_BLOCK, from any thread. Without it, a streamed response is buffered until the reader can take it
+ *   respond  called once after li_runtime_end, from any thread. For a waiting `next` request, that is when an event arrives or the environment
+ *            ends. The response is borrowed for the call
+ *   request  receives a handle that is valid until li_runtime_end
+ * Errors: LI_E_NOMEM, and respond is not called, so respond with 500 yourself. Threads: any. Spec: INV-401..412. Since 0.2. */
 LI_API li_status li_runtime_begin(li_runtime *runtime, const li_api_request *head, li_api_respond respond, void *user,
                                   li_runtime_request **request);
-/* Add a piece of the body. What is too much is counted and dropped; the answer says so.
- * Errors: LI_E_WOULD_BLOCK the caller of the function reads slowly: nothing was taken. Until ready has been called, which may be before
- *         this returns, leave the request alone; then add the same piece again, or end it.
+/* Add a chunk of the body. Bytes beyond the size limit are counted and discarded, and the response reports the error.
+ * Errors: LI_E_WOULD_BLOCK the function's caller reads slowly, and nothing was consumed. Do not use the request until ready has been called,
+ *         which may happen before this returns. Then add the same chunk again, or end the request.
  * Threads: one at a time. Since 0.2. */
 LI_API li_status li_runtime_add(li_runtime_request *request, const char *data, size_t len);
-/* All of it is here, or the client has gone in the middle.
- *   trailers  those behind a chunked body; may be NULL      is_whole  0: the body is cut off (INV-406)
- * Threads: as li_runtime_add; the request is gone afterwards. Since 0.2. */
+/* End a request, because it is complete or because the client has disconnected.
+ *   trailers  the trailers of a chunked body; may be NULL
+ *   is_whole  0 if the body was cut off (INV-406)
+ * Threads: as for li_runtime_add. The request is invalid afterwards. Since 0.2. */
 LI_API void li_runtime_end(li_runtime_request *request, const li_api_header *trailers, size_t n_trailers, int32_t is_whole);
 
-/* ---- what its program does */
+/* ---- reports about the runtime's process */
 
-/* It has ended: what it worked on fails (INV-144, INV-145, INV-413), and another is started when there is work again.
- *   status            exit status; negative: by that signal
- *   is_out_of_memory  1: it was ended since it took too much memory
+/* Report that the process has exited. Its current invocation fails (INV-144, INV-145, INV-413), and the next one starts a new process.
+ *   status            the exit status, or minus the signal that killed it
+ *   is_out_of_memory  1 if it was killed for exceeding its memory
  * Threads: any, also inside start. Since 0.2. */
 LI_API void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_memory);
-/* It has printed this. It goes to the log of what runs; what is printed between two invocations goes to the log of the next.
+/* Report output of the process. It goes to the log of the current invocation, or of the next one if none is running.
  * Threads: any, also inside drain. Since 0.2. */
 LI_API void li_runtime_log(li_runtime *runtime, const char *text, size_t len);
-/* The most memory that its program has taken so far, for the report of what runs. Threads: any, also inside drain. Since 0.2. */
+/* Report the peak memory of the process, for Max Memory Used in the REPORT line. Threads: any, also inside drain. Since 0.2. */
 LI_API void li_runtime_set_memory_used(li_runtime *runtime, uint64_t bytes);
 
 #ifdef __cplusplus

@@ -1,14 +1,14 @@
-/* source.h - write an event source of your own for mappings to poll. It can be a queue, a sharded log or a grouped log.
+/* source.h - write your own event source for mappings to poll: a queue, a sharded stream or a partitioned topic.
  *
- * The engine owns batching, filters, retries and destinations; a source owns lanes, fetching, the event's shape, and
- * settling. One thread calls a source at a time, except wake. Spec: ESM-350..364.
+ * The engine does the batching, filtering, retries and destinations. The source lists its shards, partitions or queues, which this API calls
+ * lanes. It fetches records from them, encodes the event, and deletes what was processed. Only one thread calls a source at a time. Spec:
+ * ESM-350..364.
  *
- * A source with traits is a stream or a log: its records keep their order and are held by the engine until they are finished.
- * The least that one has are traits of { .size, .features = LI_TRAIT_KEEPS, .window_from }, and
- * records with a sequence. A source without traits is a queue of one lane, as in 0.1: extend, commit and stop are not called, and a record
- * that failed goes back to it.
+ * A stream or topic must have traits. Its records then keep their order, and the engine holds them until they are finished. The minimum is
+ * traits of { .size, .features = LI_TRAIT_KEEPS, .window_from }, and a sequence in each record. A source without traits is a queue with one
+ * lane. Its extend, commit and stop are not called, and a failed record is returned to it.
  *
- * li_contract_source of contract.h tests a source of yours without an engine. */
+ * li_contract_source in contract.h tests a source without an engine. */
 #ifndef LAMBDAINVOKE_SOURCE_H
 #define LAMBDAINVOKE_SOURCE_H
 
@@ -24,7 +24,7 @@ enum {
     LI_SOURCE_LEASED = 4,       /* items come back by themselves when not settled in time */
     LI_SOURCE_OWN_POSITION = 8, /* the source stores positions */
     LI_SOURCE_GROUPS = 16,      /* items carry an order key */
-    LI_SOURCE_STOPS = 32        /* a queue without _ORDERED: stop is called, too, whenever nobody reads it until the next fetch. Since 0.2 */
+    LI_SOURCE_STOPS = 32        /* for an unordered queue: call stop whenever the mapping stops reading it. Since 0.2 */
 };
 
 typedef struct li_source_lane { /* shard, partition, queue; texts belong to the source until close */
@@ -39,8 +39,8 @@ enum { LI_POSITION_LATEST = 1, LI_POSITION_TRIM_HORIZON = 2, LI_POSITION_TIME = 
 
 typedef struct li_source_position {
     size_t size;
-    li_slice stored;       /* LI_POSITION_STORED, maybe of a life before. With traits: the sequence of the last record that is finished, behind
-                              which the lane goes on, or a li_fetch.position, as you gave it. Without: what position_put has kept last */
+    li_slice stored;       /* for LI_POSITION_STORED, the checkpoint, possibly from a previous run. With traits, it is the sequence of the last
+                              finished record, or a li_fetch.position. Without traits, it is the last value given to position_put */
     uint64_t time_ms;      /* LI_POSITION_TIME */
     int32_t kind;          /* LI_POSITION_* */
     uint32_t reserved;
@@ -68,25 +68,23 @@ typedef struct li_fetch {
     int32_t is_end;        /* out: 1: the lane is closed and drained */
     int32_t reserved;
     void *internal;        /* the source's, until release */
-    /* For sources with traits, since 0.2. */
-    uint64_t seen_ms;      /* out: every record that arrived before has been given; 0: unknown */
-    li_slice position;     /* out: where to go on once all of this fetch is finished; empty: behind the last item's sequence. The first fetch
-                              after a start at LI_POSITION_LATEST or _TIME has one if it gives no record: without it a restart skips what
-                              comes until one is finished */
-    /* Since 0.2, for all. */
-    size_t wanted;         /* in: records for which batches could begin now, this fetch's included. A source that asks a server ahead asks for
-                              so many and no more */
-    uint64_t hold_ms;      /* in: so long a batch may have what is fetched now: the mapping's window, and the time that its function may run.
-                              A queue that hides messages for less hides them for half a minute longer than this (ESM-82) */
+    /* The following members apply to sources with traits. Since 0.2. */
+    uint64_t seen_ms;      /* out: all records that arrived before this time have been returned; 0: unknown */
+    li_slice position;     /* out: the checkpoint once this whole fetch is finished (default: the last item's sequence). Set it if the first fetch
+                              at LI_POSITION_LATEST or _TIME returns no record. Otherwise a restart skips records until one is finished */
+    /* The following members apply to all sources. Since 0.2. */
+    size_t wanted;         /* in: how many records the mapping could process now, including this fetch. A source should prefetch no more */
+    uint64_t hold_ms;      /* in: how long a batch may hold these records: the batching window plus the function's timeout. If the queue's
+                              visibility timeout is shorter, extend it to this time plus 30 seconds (ESM-82) */
 } li_fetch;
 
 enum { LI_SETTLE_DONE = 1, LI_SETTLE_RETRY = 2, LI_SETTLE_DROP = 3, /* delete, give back, gave up (reported already) */
        LI_SETTLE_EXTEND = 4, LI_SETTLE_COMMIT = 5 };                /* of li_source_change */
-/* What post_event says.
- *   LI_SOURCE_READY   fetch has more; lane is not looked at
- *   LI_SOURCE_LANES   lanes has others; with a deadline_ms, of a source with traits: it is to be called then
- *   LI_SOURCE_REVOKE  the lane is taken away: until deadline_ms what is finished is committed, then stop is called; 0: it is lost already
- *   LI_SOURCE_FATAL   the source has ended for good, and its mapping is disabled */
+/* The events that a source reports with post_event.
+ *   LI_SOURCE_READY   fetch has more records; lane is ignored
+ *   LI_SOURCE_LANES   the list of lanes has changed. A source with traits may give a deadline_ms at which lanes is to be called
+ *   LI_SOURCE_REVOKE  the lane is revoked. Records that finish before deadline_ms are committed, and then stop is called. 0: it is already lost
+ *   LI_SOURCE_FATAL   the source has failed permanently, and its mapping is disabled */
 enum { LI_SOURCE_LANES = 1, LI_SOURCE_REVOKE = 2, LI_SOURCE_FATAL = 3, LI_SOURCE_READY = 4 };
 
 /* What a source gets at open, valid until close. */
@@ -95,9 +93,10 @@ typedef struct li_source_host {
     const li_allocator *allocator;
     uint64_t (*now_ms)(void *host);
     void (*post_event)(void *host, int32_t event, const li_source_lane *lane, uint64_t deadline_ms); /* any thread */
-    /* Bytes that the engine's store keeps for a lane, up to 4096 of them; the lane's id has up to 512. They go when the mapping is
-     * removed. start gets them, and only then may some be put. LI_E_NOT_FOUND there are none, or no such mapping any more, or the source has
-     * traits: then the engine keeps its places; LI_E_TOO_LARGE; what the store says. May wait for the disk. */
+    /* Read and write a lane's checkpoint in the engine's store, for a source without traits. A checkpoint has up to 4096 bytes, and a lane ID up
+     * to 512. start receives the checkpoint, and position_put may be called only after that. Checkpoints are deleted with the mapping. Both may
+     * wait for the disk. They return LI_E_NOT_FOUND if there is no checkpoint, the mapping was removed, or the source has traits. Other errors
+     * are LI_E_TOO_LARGE and those of the store. */
     li_status (*position_get)(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len);
     li_status (*position_put)(void *host, const char *lane, size_t lane_len, const char *data, size_t len);
     const char *region;
@@ -110,12 +109,12 @@ typedef struct li_source_host {
      * LI_E_DENIED, and a general connection error for LI_E_IO, LI_E_TIMEOUT and LI_E_NOT_FOUND. Since 0.3, a text that begins with "PROBLEM: ", as
      * AWS's results do, is shown unchanged for every error, and is also logged when only the text changes. */
     void (*state)(void *host, li_status status, const char *reason, const char *text);
-    const char *uuid;      /* of the mapping, through all its changes and lives: the name of who reads, where the source needs one (ESM-143) */
-    const li_source_position *from; /* where the mapping begins */
-    /* A sample of the mapping, by its AWS name, as "OffsetLag" is. metric: static */
+    const char *uuid;      /* the mapping's UUID, which survives updates and restarts; use it as the consumer's name (ESM-143) */
+    const li_source_position *from; /* the mapping's starting position */
+    /* Records a metric of the mapping under its AWS name, such as "OffsetLag". metric must be a static string. */
     void (*measure)(void *host, const char *metric, uint64_t value);
-    /* Since 0.2, for all. */
-    /* For so long a queue hides messages, as soon as it is known: a function that may run for longer is refused (ESM-39). */
+    /* The following member applies to all sources. Since 0.2. */
+    /* Reports the queue's visibility timeout as soon as it is known. A function with a longer timeout is then refused (ESM-39). */
     void (*hides)(void *host, uint64_t hidden_ms);
 } li_source_host;
 
@@ -155,39 +154,39 @@ typedef struct li_filter_ops {
     void (*free)(void *filter);                                                                            /* required */
 } li_filter_ops;
 
-/* What differs between kinds of sources, as data. Since 0.2. */
-enum { LI_TRAIT_KEEPS = 1,         /* the engine holds records that failed, and their lane waits: a stream or a log. Queues have _ORDERED, or
-                                      LI_SOURCE_GROUPS, instead */
-       LI_TRAIT_LIMITS = 2,        /* mappings may limit retries and age, halve batches, and have an on-failure destination */
-       LI_TRAIT_PARALLEL = 4,      /* and run several batches of a lane at once, in order by group */
-       LI_TRAIT_ORDERED = 8,       /* without _KEEPS: a queue that keeps its order. A lane has one batch at a time; when it fails, all that the
-                                      lane holds is settled with LI_SETTLE_RETRY, and comes again in its order */
-       LI_TRAIT_DROPS = 16 };      /* a record too large for any event is dropped, and not tried again: its lane goes on (ESM-52) */
+/* Traits describe how a kind of source behaves. Since 0.2. */
+enum { LI_TRAIT_KEEPS = 1,         /* a stream or topic: the engine holds failed records, and they block their lane. A queue has _ORDERED or
+                                      LI_SOURCE_GROUPS instead */
+       LI_TRAIT_LIMITS = 2,        /* mappings may limit retries and record age, bisect batches, and have an on-failure destination */
+       LI_TRAIT_PARALLEL = 4,      /* mappings may have a ParallelizationFactor; the order within each group is kept */
+       LI_TRAIT_ORDERED = 8,       /* without _KEEPS: an ordered queue, which runs one batch at a time. After a failure, all fetched messages are
+                                      settled with LI_SETTLE_RETRY, and must come again in order */
+       LI_TRAIT_DROPS = 16 };      /* a record that is too large for an event is dropped without retries (ESM-52) */
 enum { LI_WINDOW_FROM_ANSWER = 1, LI_WINDOW_FROM_RECORD = 2 };
-enum { LI_REPORT_IDENTIFIER = 0,   /* batchItemFailures name a record by li_item.identifier */
-       LI_REPORT_OFFSET = 1 };     /* by {"partition":the lane's id,"offset":li_item.sequence} (ESM-185) */
+enum { LI_REPORT_IDENTIFIER = 0,   /* batchItemFailures names a record by li_item.identifier */
+       LI_REPORT_OFFSET = 1 };     /* it names a record by {"partition":LANE ID,"offset":li_item.sequence} (ESM-185) */
 
 typedef struct li_source_traits {
     size_t size;
-    const char *batch_info;        /* "KinesisBatchInfo", …: the object of failure records that describe fills; NULL: none */
+    const char *batch_info;        /* the member of failure records that describe fills, such as "KinesisBatchInfo"; NULL: none */
     uint32_t features;             /* LI_TRAIT_* */
-    uint32_t positions;            /* 1 << LI_POSITION_*: where a mapping may begin, and has to say so; 0: it is not asked */
-    uint32_t fetch_max;            /* records that one fetch may ask for; 0: 10 */
+    uint32_t positions;            /* the allowed starting positions, as 1 << LI_POSITION_*. If it is not 0, a mapping must give one */
+    uint32_t fetch_max;            /* the most records that one fetch may ask for; 0: 10 */
     int32_t window_from;           /* LI_WINDOW_*: when a batching window begins */
     int32_t report;                /* LI_REPORT_* */
     uint32_t reserved;
 } li_source_traits;
 
-/* One verb for all that changes the source; its answer may come later. What it points at is borrowed until change returns: a source that
- * answers later copies what it needs. DONE, RETRY and DROP are about records of queues, EXTEND about those whose batch runs for longer than
- * their lease. Since 0.2. */
+/* A request to delete, return, extend or commit records, which the source may complete later. Its pointers are valid only until change returns,
+ * so copy what you need. DONE, RETRY and DROP apply to the messages of queues. EXTEND applies to messages whose batch runs longer than their
+ * visibility timeout. Since 0.2. */
 typedef struct li_source_change {
     size_t size;
     const li_source_lane *lane;
     const li_item *const *items;
     size_t n;
-    li_slice position;             /* COMMIT: all up to here is finished */
-    uint64_t delay_ms;             /* RETRY: not before; EXTEND: so long from now */
+    li_slice position;             /* COMMIT: all records up to this position are finished */
+    uint64_t delay_ms;             /* RETRY: the delay before redelivery; EXTEND: the new visibility timeout, from now */
     int32_t kind;                  /* LI_SETTLE_* */
     uint32_t reserved;
     /* Call it once, from any thread, before the source is freed. Of LI_SETTLE_DONE, n_done messages count as deleted. */
@@ -195,53 +194,55 @@ typedef struct li_source_change {
     void *user;
 } li_source_change;
 
-/* Methods are called by threads of the engine, one at a time. They may use li_source_host, and call nothing else of the engine. lanes, start and
- * fetch do not wait: what a server says comes by a thread of the source's own, which posts an event. When one of them fails nothing has changed,
- * and it is called again within 8 seconds; what people are to know of it the source says by host->state. Texts that a source gives may have
- * LI_Z as their length, as li_z makes them. */
+/* The engine's threads call these methods one at a time. The methods may use li_source_host, but no other function of the engine. lanes, start
+ * and fetch must not block: talk to a server on your own thread, and post an event when it has responded. If one of these three fails, it must
+ * change nothing, and it is called again within 8 seconds. Report the reason to users with host->state. The length of any text that a source
+ * returns may be LI_Z. */
 typedef struct li_source_ops {
     size_t size;
     uint32_t version; /* 1 */
     uint32_t caps;    /* LI_SOURCE_* */
     const char *name; /* the kind: "sqs", "kinesis", … */
 
-    /* Once, before all else; host lives until close. An error refuses the mapping, with *err, and free alone is called. */
+    /* Called once, before all other methods. host is valid until close. An error refuses the mapping with *err, and then only free is called. */
     li_status (*open)(void *self, const li_source_host *host, li_error *err);                              /* required */
 
-    /* Fill in up to max of the lanes that are known now; *n is how many there are, also with max 0. A queue has one. None is an answer, too:
-     * post LI_SOURCE_LANES when there are others. */
+    /* Writes up to max of the known lanes, and sets *n to their total number, even if max is 0. A queue has one lane. If none is known yet, set
+     * *n to 0, and post LI_SOURCE_LANES later. */
     li_status (*lanes)(void *self, li_source_lane *lanes, size_t max, size_t *n);                          /* required */
 
-    /* Begin a lane, or begin it again, at a place: of a stream that is behind the last record that was finished, a source with
-     * LI_SOURCE_OWN_POSITION has its own. */
+    /* Starts or restarts a lane at a position. For a stream, that is after the last finished record. A source with LI_SOURCE_OWN_POSITION uses
+     * its own committed position. */
     li_status (*start)(void *self, const li_source_lane *lane, const li_source_position *from);            /* required */
 
-    /* Give the next records, up to fetch->max; wait_ms is 0. After fewer than that it is called again when LI_SOURCE_READY was posted, or by
-     * next_ready_ms. After LI_E_NOMEM a stream is started again first. */
+    /* Returns the next records, up to fetch->max. wait_ms is always 0. If it returns fewer, it is called again after LI_SOURCE_READY is posted,
+     * or at next_ready_ms. After LI_E_NOMEM, a stream is restarted first. */
     li_status (*fetch)(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch);         /* required */
 
-    /* Write the event of these records, in their order: valid JSON, also with n 0. It has at most as many bytes as it has with n 0, and
-     * encoded_size of each record. */
+    /* encode writes the event for these records, in their order. It must be valid JSON, even if n is 0. Its size must not exceed that of an
+     * empty event plus the encoded_size of each record. */
     size_t (*encoded_size)(void *self, const li_item *item);                                               /* required */
     li_status (*encode)(void *self, const li_item *const *items, size_t n, const li_writer *out);          /* required */
 
-    /* Queues: what becomes of records, LI_SETTLE_DONE, _RETRY after delay_ms, or _DROP. Of a stream it is not called. */
+    /* Deletes messages of a queue (LI_SETTLE_DONE or _DROP), or returns them after delay_ms (_RETRY). It is not called for streams. */
     li_status (*settle)(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
                         uint64_t delay_ms);                                                                /* required */
-    /* Hide records for so long from now. NULL: none */
+    /* Sets the visibility timeout of messages, counted from now. May be NULL. */
     li_status (*extend)(void *self, const li_item *const *items, size_t n, uint64_t for_ms);
-    /* With LI_SOURCE_OWN_POSITION: all up to this sequence is finished. NULL: none */
+    /* With LI_SOURCE_OWN_POSITION, commits all records up to this sequence. May be NULL. */
     li_status (*commit)(void *self, const li_source_lane *lane, const char *position, size_t len);
 
-    /* Once for each fetch that was LI_OK, in any order, also after stop: until then its records stay readable. */
+    /* Frees the records of a fetch, which must stay readable until then. It is called once for each successful fetch, in any order, even after
+     * stop. */
     void (*release)(void *self, li_fetch *fetch);                                                          /* required */
-    /* When fetch may give more, as Unix milliseconds; UINT64_MAX: when LI_SOURCE_READY is posted. NULL: so, too; a queue is asked each second. */
+    /* Returns when fetch may have more records, in Unix milliseconds, or UINT64_MAX to wait for LI_SOURCE_READY. If this is NULL, the engine
+     * waits for LI_SOURCE_READY, and also polls a queue once per second. */
     uint64_t (*next_ready_ms)(void *self, const li_source_lane *lane);
     void (*wake)(void *self);                                            /* not called: fetch never waits */
-    /* Nobody reads the lane any more. NULL: nothing to do. A source with traits that has LI_SOURCE_REVOKES is also told by lane NULL that nobody
-     * reads it until lanes is called again: its mapping is disabled, and all that it gave has been released. */
+    /* Called when the mapping stops reading a lane. May be NULL. A source with traits and LI_SOURCE_REVOKES is also called with lane NULL when
+     * its mapping is disabled and all fetches have been released. Reading resumes with the next call of lanes. */
     void (*stop)(void *self, const li_source_lane *lane);
-    /* Forget the host. All fetches have been released. */
+    /* Called last, after all fetches have been released. The source must not use host afterwards. */
     void (*close)(void *self);                                                                             /* required */
     void (*free)(void *self);                                            /* NULL: the caller keeps self */
 
@@ -251,10 +252,10 @@ typedef struct li_source_ops {
     li_status (*view)(void *self, const li_item *item, const li_writer *metadata, li_slice data[2]);
 
     /* Since 0.2. */
-    const li_source_traits *traits;      /* static; NULL: a queue of one lane, as in 0.1 */
-    li_status (*change)(void *self, const li_source_change *change);     /* NULL: settle, extend and commit, which wait */
-    /* The members of traits->batch_info for a failure record about these items, without braces; n is 0 when the last call of a
-     * tumbling window was given up. NULL: none */
+    const li_source_traits *traits;      /* static; NULL: a queue with one lane */
+    li_status (*change)(void *self, const li_source_change *change);     /* NULL: the blocking methods settle, extend and commit are used */
+    /* Writes the members of traits->batch_info, without braces, for a failure record about these items. n is 0 if the final invocation of a
+     * tumbling window was discarded. May be NULL. */
     li_status (*describe)(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out);
 } li_source_ops;
 

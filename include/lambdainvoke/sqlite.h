@@ -1,4 +1,4 @@
-/* sqlite.h - keep accepted events and settings in one SQLite file. This is the part liblambdainvoke-sqlite.
+/* sqlite.h - keep accepted events and settings in one SQLite file. This is the optional library liblambdainvoke-sqlite.
  *
  * What was accepted is on disk before it is reported (WAL, synchronous=FULL). One connection writes and checkpoints. In a
  * threaded engine a thread of the queue turns all that waits into one transaction, so that the cost of each falls as load

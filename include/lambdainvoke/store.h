@@ -35,8 +35,8 @@ typedef struct li_store_host {
 
 enum { LI_STORE_DURABLE = 1 }; /* a write is on disk when it returns */
 
-/* Called once for each submit that returned LI_OK, perhaps before it returns, from any thread, without a lock of the store that its
- * methods take; status as write has it. */
+/* Reports the result of a submit that returned LI_OK, with the statuses of write. The store calls it once, from any thread and possibly before
+ * submit returns. It must not hold a lock that its methods take. */
 typedef void (*li_store_done)(void *user, li_status status);
 
 /* Every method may be called from any thread, several at once, except that open, close and free have the store to
@@ -69,10 +69,10 @@ typedef struct li_store_ops {
     void (*close)(void *self);   /* forget the host; what was written stays */                    /* required */
     void (*free)(void *self);                                                                     /* NULL: caller keeps */
 
-    /* As write, and in turn with it, but nobody waits for the disk: the changes are borrowed until done is called, which is before a
-     * later write returns. Of several submits a store may make one write; one that shares its file with the engine's queue may
-     * leave that to the queue's flush. With submit a store keeps local queues too, and is written to for each of their messages.
-     * NULL: local queues end with the process. */
+    /* Writes as write does, and in order with it, but does not wait for the disk. The changes are borrowed until done is called, which must
+     * happen before any later write returns. A store may combine several submits into one write. If it shares a file with the engine's queue, it
+     * may leave that to the queue's flush. A store that has submit also stores local queues, and is written for each of their messages. NULL:
+     * local queues are in memory only. */
     li_status (*submit)(void *self, const li_store_change *changes, size_t n, li_store_done done, void *user);
 } li_store_ops;
 

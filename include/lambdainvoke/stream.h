@@ -1,8 +1,8 @@
-/* stream.h - send an answer in pieces, and take the pieces as they come.
+/* stream.h - use response streaming: write a response in chunks, and read them as they arrive.
  *
- * Pieces go straight from the handler to the caller's chunk callback: nothing is copied and nothing piles up in between. A
- * caller that has enough says so; the handler's next li_invocation_stream then waits (on a worker of a threaded engine) or
- * answers LI_E_WOULD_BLOCK, and a handler that is pending is called back when there is room. */
+ * Chunks go directly from the handler to the caller's chunk callback, without being copied or buffered. The caller can apply backpressure. The
+ * handler's next li_invocation_stream then blocks if it runs on a worker thread, and returns LI_E_WOULD_BLOCK otherwise. A pending handler is
+ * called back when it can write again. */
 #ifndef LAMBDAINVOKE_STREAM_H
 #define LAMBDAINVOKE_STREAM_H
 
@@ -28,7 +28,7 @@ typedef struct li_stream_head {
     li_id request_id;
     char executed_version[24];
     char trace[128];           /* X-Amzn-Trace-Id of the answer */
-    int32_t is_whole;          /* 1: the handler did not stream; its answer comes as one piece. Since 0.2 */
+    int32_t is_whole;          /* 1: the handler did not stream, so its response is one chunk. Since 0.2 */
     int32_t reserved;
 } li_stream_head;
 

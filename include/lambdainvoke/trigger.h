@@ -45,13 +45,13 @@ LI_API li_status li_trigger_spec_init(li_trigger_spec *spec, size_t size);
  * Threads: any. Spec: TRG-1, 2, 4, 20, 22, 27..33, 149..152, 194, 195, 199..204, 212. Since 0.1. */
 LI_API li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 
-/* Have a trigger as spec says, whether it is there or not: what a program calls at each start. One without a trigger of its id is
- * added. One that is there in the same words is left alone; in other words it gets the kind, function, options and state of spec, and
- * keeps its age, its counts and, if the schedule is the same, its next firing. A trigger that a store brought back and that is put in
- * the words of the life before is left alone, too: what was updated, enabled or disabled since stays.
- *   spec     its id is required, and flags are 0
- *   trigger  out, may be NULL: valid until it is removed, updated or put in other words
- * Errors: as li_trigger_add, but an id that is taken is none; LI_E_INVALID no id. Nothing has changed then.
+/* Create or update a trigger so that it matches spec. A program calls this at each start. If no trigger has the ID, one is created. If spec
+ * differs from the last one that was put, the trigger gets its kind, function, options and state. It keeps its creation time and counters, and
+ * its next firing if the schedule is unchanged. If spec is the same as the last one, even in a previous run, nothing changes, so later updates
+ * and disabling remain in effect.
+ *   spec     its id is required, and its flags must be 0
+ *   trigger  receives a handle that is valid until the trigger is removed or changed; may be NULL
+ * Errors: those of li_trigger_add, except that an existing ID is allowed; LI_E_INVALID the ID is missing. After an error, nothing has changed.
  * Threads: any. Spec: TRG-1, TRG-163, REL-20. Since 0.2. */
 LI_API li_status li_trigger_put(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 
