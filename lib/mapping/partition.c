@@ -4,7 +4,7 @@
 
 static lii_partition *find(const lii_poller *p, li_slice id)
 {
-    return lii_table_get(&p->partitions, id.ptr, id.len);
+    return id.len <= LII_PARTITION_ID_MOST ? lii_table_get(&p->partitions, id.ptr, id.len) : NULL;
 }
 
 static void partition_free(lii_partition *partition)
