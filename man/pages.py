@@ -1,6 +1,5 @@
-"""Makes the manual pages of section 3 and lambdainvoke-limits(7) from the headers, the table of settings and man/examples, and
-lambdainvoke-triggers(7) from what the program says: `make man` after a change of one of them. The comments of the headers are the
-only source of the text."""
+"""Generates the manual pages of section 3 from the comments of the public headers and man/examples, and the tables of section 7 from
+the sources and from `lambdainvoke trigger kinds`. Run `make man` after you change one of these."""
 import json
 import glob
 import os
@@ -10,7 +9,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OUT = sys.argv[1] if len(sys.argv) > 1 else os.path.join(ROOT, "man")
-DATE = "December 19, 2026"
+DATE = "December 26, 2026"
 TOKEN = re.compile(r"(?P<comment>/\*.*?\*/)|(?P<function>LI_API[^;]*;)|(?P<type>typedef[^;{]*\([^;]*;|typedef struct \w+ \{.*?\} \w+;)"
                    r"|(?P<enum>^enum \{.*?\};)|(?P<table>^#define \w+_MAP\(X\)[^\n]*(?<=\\)(?:\n[^\n]*(?<=\\))*\n[^\n]*)"
                    r"|(?P<handle>^typedef struct \w+ \w+;)|(?P<inline>^static inline [^{]*\))", re.S | re.M)
@@ -211,13 +210,13 @@ def body(header):
             elif kind == "inline":
                 page += literal(text.replace("static inline ", "") + ";")
         for name in (n for n in group.functions() if n.endswith("_init") and group.texts("type")):
-            page += [".Pp", ".Fn %s" % name, "fills in the defaults, as the macro of the header does, for callers without macros."]
+            page += [".Pp", ".Fn %s" % name, "sets the same defaults as the INIT macro, for languages that cannot use C macros."]
     return page
 
 
 def errors(header, texts):
     if not header.errors:
-        return ["None of these functions fails with a status of its own."]
+        return ["These functions have no specific error codes."]
     page = [".Bl -tag -width Ds"]
     for error in sorted(header.errors):
         page += [".It Bq Er %s" % error, escape(texts[error][0].upper() + texts[error][1:]) + "."]
@@ -243,18 +242,30 @@ def metric_names():
     rows = re.findall(r'COLUMN\("([a-z_]+)", "(counter|gauge)", "([^"]+)",\s*\w+\)', read("lib", "engine", "metrics.c"))
     rows.append(("provisioned_concurrency_utilization", "gauge", "ProvisionedConcurrencyUtilization, 0 to 1"))
     for title in re.findall(r'"(\w+_seconds)", "([^"]+)"', read("lib", "api", "admin", "metrics.c")):
-        rows.append((title[0], "histogram", title[1] + "; in what lambdainvoked answers, a histogram"))
+        rows.append((title[0], "histogram", title[1] + " (a histogram; only in the /metrics route)"))
     admin = read("lib", "api", "admin", "metrics.c")
-    rows += [(name, kind, text + "; in what lambdainvoked answers, of the engine alone")
+    rows += [(name, kind, text + " (for the whole engine; only in the /metrics route)")
              for name, kind, text in re.findall(r'EXECUTIONS\("([a-z_]+)", "(counter|gauge)", "([^"]+)"', admin)]
-    rows += [(name, kind, text + "; in what lambdainvoked answers, of each mapping")
+    rows += [(name, kind, text + " (for each event source mapping; only in the /metrics route)")
              for name, kind, text in re.findall(r'MAPPINGS\("([a-z_]+)", "(counter|gauge)", "([^"]+)"', admin)]
-    page = [".Ss Names", *fill("The text for Prometheus has these names for the engine, and with lambdainvoke_function_ in place of "
-            "lambdainvoke_ and {function=NAME} those of each function. A word in capitals is the name that CloudWatch has for the same number in the namespace AWS/Lambda."),
+    page = [".Ss Names", *fill("The Prometheus text has the following metrics for the whole engine. The metrics of each function begin with "
+            "lambdainvoke_function_ instead of lambdainvoke_, and have the label function. A capitalized word is the name of the same "
+            "CloudWatch metric in the namespace AWS/Lambda."),
             ".Bl -tag -width Ds"]
     for name, kind, text in rows:
         page += [".It Sy lambdainvoke_" + name, escape(text[0].upper() + text[1:]) + (", a gauge." if kind == "gauge" else ".")]
     return page + [".El"]
+
+
+def history(names: list[str]) -> list[str]:
+    """Says which version introduced each function, according to the lists of exported symbols."""
+    lists = glob.glob(os.path.join(ROOT, "lib", "**", "symbols.txt"), recursive=True)
+    since = dict(pair for path in lists for pair in re.findall(r"^(li_\w+) (\d+\.\d+)", read(path), re.M))
+    first, *later = sorted({since[name] for name in names if name in since}) or [None]
+    if not first:
+        return []
+    page = [".Sh HISTORY", f"These functions first appeared in version {first}" + (", except as follows." if later else ".")]
+    return page + [f"Version {version} added " + ", ".join(n for n in names if since.get(n) == version) + "." for version in later]
 
 
 def page_of(header, texts):
@@ -268,39 +279,38 @@ def page_of(header, texts):
         page += synopsis(prototype)
     page += [".Sh DESCRIPTION", *body(header), *(metric_names() if topic == "metrics" else []), ".Sh RETURN VALUES"]
     if any(p.startswith("li_status ") for p in header.prototypes()):
-        page += ["Functions of type", ".Vt li_status", "return", ".Dv LI_OK", "or one of the errors below;",
-                 "then outputs are untouched and everything is as before, unless the description says otherwise."]
-        page += ["Other functions return what their descriptions say."] if any(
+        page += ["Functions of type", ".Vt li_status", "return", ".Dv LI_OK", "or one of the errors below.",
+                 "A call that fails changes neither its output arguments nor the engine, unless its description says otherwise."]
+        page += ["The return values of the other functions are described above."] if any(
             not p.startswith("li_status ") for p in header.prototypes()) else []
     else:
-        page += ["What the descriptions say."]
+        page += ["The return values are described above."]
     page += [".Sh EXAMPLES", *example(("man", "examples", topic + ".c"), output_of(topic)), ".Sh ERRORS", *errors(header, texts)]
     near = sorted(set(re.findall(r"#include <lambdainvoke/(\w+)\.h>", header.source)) - {topic, "types"})
     page += [".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", *[".Xr lambdainvoke-%s 3 ," % n for n in near], ".Xr lambdainvoked 8"]
     ids = sorted(set(re.findall(ID, header.source)), key=lambda i: (i[:3], int(i[4:])))
-    page += [".Sh STANDARDS", "AWS Lambda's developer guide and API model.",
-             *([".Xr lambdainvoke-semantics 7", "has the statements", ", ".join(ids) + "."] if ids else []), ".Sh HISTORY", "These functions appeared in version 0.1.", ".Sh CAVEATS",
-             "A struct that begins with its size is made by its INIT macro; one of an impossible size is refused."]
+    page += [".Sh STANDARDS", "The library follows the AWS Lambda Developer Guide and the Lambda API reference.",
+             *([".Xr lambdainvoke-semantics 7", "explains the statements", ", ".join(ids) + "."] if ids else []), *history(names), ".Sh CAVEATS",
+             "Initialize a struct that begins with a size member with its INIT macro.", "Functions reject a struct whose size is invalid."]
     return page
 
 
-# lambdainvoke(3) names the pages in this order: a title, what to say first, the headers.
+# lambdainvoke(3) lists the pages in this order. Each row has a title, an introduction and the headers.
 READING = [
-    ("Read first", "These four pages, in this order, are enough for a program that calls functions and queues events.",
-     "engine function invoke event"),
-    ("Inside a handler", "", "invocation stream"),
-    ("When an event fails or has ended", "", "retry destination local_queue control"),
-    ("For functions that sleep for days", "", "durable"),
-    ("When events come from elsewhere", "", "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),
-    ("Versions and provisioned concurrency", "", "version"),
-    ("In tests", "", "clock testing"),
-    ("To see what happens", "", "status journal metrics log"),
-    ("To keep events and settings on disk", "", "sqlite postgres part"),
-    ("To serve the Lambda API", "", "api runtime template"),
-    ("To run programs", "", "process"),
-    ("To write a backend of your own", "Each backend is a table of functions that you fill in.",
-     "queue store source executor allocator io contract"),
-    ("Under all of them", "", "types"),
+    ("Read first", "These four pages are enough to invoke functions synchronously and asynchronously.", "engine function invoke event"),
+    ("Writing a handler", "", "invocation stream"),
+    ("Retries, destinations and dead-letter queues", "", "retry destination local_queue control"),
+    ("Durable functions", "", "durable"),
+    ("Triggers and event source mappings", "",
+     "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),
+    ("Versions, aliases and provisioned concurrency", "", "version"),
+    ("Testing", "", "clock testing"),
+    ("Errors, metrics and logs", "", "status journal metrics log"),
+    ("Persistent storage", "", "sqlite postgres part"),
+    ("Serving the Lambda API", "", "api runtime template"),
+    ("Running functions in child processes", "", "process"),
+    ("Custom backends", "Each backend is a table of function pointers that you fill in.", "queue store source executor allocator io contract"),
+    ("Common types", "", "types"),
 ]
 
 
@@ -308,13 +318,13 @@ def map_page(headers):
     page = ['.\\" Made by man/pages.py', ".Dd " + DATE, ".Dt LAMBDAINVOKE 3", ".Os", ".Sh NAME", ".Nm lambdainvoke",
             ".Nd serverless invocation as a library", ".Sh LIBRARY", "liblambdainvoke, -llambdainvoke", ".Sh SYNOPSIS",
             ".In lambdainvoke/lambdainvoke.h", ".Sh DESCRIPTION"]
-    page += fill("liblambdainvoke does what AWS Lambda does between \"an event occurred\" and \"its outcome has been dealt with\": "
-                 "functions with handlers, synchronous and asynchronous invocation, queues, retries, destinations and "
-                 "dead-letter queues, triggers, schedules and event source mappings, in one process, on the real clock or on a "
-                 "virtual one.")
-    page += [".Pp", *fill("Make an engine, register functions, then either start it with threads or drive it from your own loop. "
-                          "Every struct that a caller fills in begins with its size and has an INIT macro with all defaults. "
-                          "Text and bytes are a pointer and a length; LI_Z as the length means that the text ends in NUL.")]
+    page += fill("liblambdainvoke runs functions inside your process the way AWS Lambda does. It provides synchronous and asynchronous "
+                 "invocation, retries, destinations, dead-letter queues, triggers, schedules and event source mappings. It runs on the "
+                 "system clock, or on a virtual clock that a test advances.")
+    page += [".Pp", *fill("Create an engine and register functions. Then either start its worker threads or run it from your own event loop. "
+                          "Every struct that a caller fills in begins with its size, and has an INIT macro that sets the defaults. "
+                          "Strings and payloads are passed as a pointer and a length. Pass LI_Z as the length of a NUL-terminated string."),
+             ".Pp", *fill("The task guides, beginning with embedding-c.md, are installed in share/doc/lambdainvoke/guide.")]
     known = {header.topic: header for header in headers}
     for title, opening, topics in READING:
         page += [".Ss " + title, *fill(opening), ".Bl -tag -width Ds"]
@@ -325,18 +335,22 @@ def map_page(headers):
     if known:
         sys.exit("lambdainvoke(3) has no place for %s: add it to READING in man/pages.py" % ", ".join(known))
     page += [".Ss Threads", *fill("Functions may be called from any thread unless their description says otherwise. "
-             "An engine without threads is driven by one thread at a time. No lock of the library is held while it calls back."),
-             ".Ss Promises", *fill("Every accepted event ends in exactly one of: succeeded, delivered to a destination or "
-             "dead-letter queue, or dropped with a reason, a metric and a journal line. With the queue in memory an event lasts as long "
-             "as the process; with liblambdainvoke-sqlite it is on the disk before its acceptance is told."), ".Pp",
-             *fill("An event runs at least once, not exactly once: a handler can see it again after a failure whose outcome was lost. "
-             "Its request id stays the same over all attempts; derive from it what you write."),
+             "Only one thread at a time may run an engine that has no worker threads. The library holds no lock while it calls your code."),
+             ".Ss Guarantees", *fill("Every accepted event ends in exactly one of three ways: it succeeds, it is delivered to a destination "
+             "or dead-letter queue, or it is dropped. A dropped event is counted in a metric, and the journal gives the reason. "
+             "The default queue keeps events in memory, so they are lost when the process ends. With liblambdainvoke-sqlite or "
+             "liblambdainvoke-postgres, an event is stored before it is acknowledged."), ".Pp",
+             *fill("An event runs at least once, and may run more than once, for example after a crash. Its request ID is the same in all "
+             "attempts, so a handler can use it as an idempotency key."), ".Pp",
+             *fill("Everything that can grow has a limit, which lambdainvoke-limits(7) lists. At a limit, new work is rejected with an "
+             "error, and accepted work is kept."), ".Pp",
+             *fill("Programs, stored files, server options and routes of every earlier release keep working."),
              ".Sh EXAMPLES", *literal(read("examples", "minimal", "minimal.c")), ".Sh SEE ALSO", ".Xr lambdainvoke 1 ,",
-             ".Xr lambdainvoke-journal 5 ,", ".Xr lambdainvoke-limits 7 ,", ".Xr lambdainvoke-semantics 7 ,", ".Xr lambdainvoke-triggers 7 ,", ".Xr lambdainvoked 8",
-             ".Sh STANDARDS",
-             "AWS Lambda's developer guide and API model.", ".Sh HISTORY", "Version 0.1 is the first.", ".Sh CAVEATS",
-             *fill("In-process handlers share the fate of the process: a crash there is a crash here. A handler that hangs keeps its "
-                   "thread; its caller still gets the time-out, and its late result is discarded and counted.")]
+             ".Xr lambdainvoke-journal 5 ,", ".Xr lambdainvoke-errors 7 ,", ".Xr lambdainvoke-limits 7 ,", ".Xr lambdainvoke-semantics 7 ,",
+             ".Xr lambdainvoke-triggers 7 ,", ".Xr lambdainvoked 8", ".Sh STANDARDS",
+             "The library follows the AWS Lambda Developer Guide and the Lambda API reference.", ".Sh CAVEATS",
+             *fill("A C handler that crashes takes the whole process down. A handler that hangs keeps its thread. Its caller still "
+                   "gets a timeout error, and a late result is discarded and counted.")]
     return page
 
 
@@ -363,19 +377,18 @@ def limits_page():
                       read("lib", "engine", "base", "limits.h").replace("\\\n", "\n"), re.S)
     counted = dict(re.findall(r'\{ "([^"]+)", (LI_\w+), \w+, \w+ \}', read("lib", "engine", "config.c")))
     page = ['.\\" Made by man/pages.py from lib/engine/base/limits.h', ".Dd " + DATE, ".Dt LAMBDAINVOKE-LIMITS 7", ".Os", ".Sh NAME",
-            ".Nm lambdainvoke-limits", ".Nd settings and limits of an engine", ".Sh DESCRIPTION", "Settings are read and changed by",
+            ".Nm lambdainvoke-limits", ".Nd settings and limits of an engine", ".Sh DESCRIPTION", "Read and change the settings with",
             ".Xr li_config_get 3", "and", ".Xr li_config_set 3 .",
-            *fill("Whatever can grow has a limit here; at it the newest is refused with an error, and what was accepted stays."),
+            *fill("At a limit, new work is rejected with an error, and accepted work is kept."),
             ".Bl -tag -width Ds"]
     for _, name, standard, lowest, highest, text in rows:
         numbers = [n.strip().replace("INT32_MAX", "2147483647").replace("INT64_MAX", "9223372036854775807")
                    for n in (standard, lowest, highest)]
         numbers = [re.sub(r"INT64_C\((\d+)\)", r"\1", n) for n in numbers]
         page += [".It Va " + name, escape(text[0].upper() + text[1:]) + ".",
-                 "Default %s; lowest %s, highest %s." % tuple(numbers)]
+                 "The default is %s, and the range is %s to %s." % tuple(numbers)]
         if name in counted:
-            page += ["What is in use is counted; beyond it " + ("the oldest goes." if counted[name] == "LI_OK" else
-                                                                 "the newest gets\n.Er " + counted[name] + " .")]
+            page += ["At the limit, " + ("the oldest entry is removed." if counted[name] == "LI_OK" else "calls fail with\n.Er " + counted[name] + " .")]
     return page + [".El", *fixed_limits(), ".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", ".Xr lambdainvoke-engine 3"]
 
 
@@ -384,24 +397,25 @@ def option_type(field):
     size = "%s%s" % ("%d to " % lowest if lowest else "up to ", highest) if highest else ""
     choices = ", ".join(field.get("enum", []))
     if field["type"] == "bool":
-        return "Has to be true when a form adds it." if field["required"] else "True or false."
+        return "Must be true to add the trigger from the web console." if field["required"] else "True or false."
     if field["type"] == "integer":
-        return "A whole number, %d to %d." % (lowest, highest) if highest else "A whole number."
+        return "An integer between %d and %d." % (lowest, highest) if highest else "An integer."
     if field["type"] == "list":
-        return "A list" + (" of " + size if size else "") + (": " + choices if choices else "") + "."
+        return "A list" + (" of %s items" % size if size else "") + (": " + choices if choices else "") + "."
     if choices:
         return "One of " + choices + "."
-    name = {"arn": "An ARN", "json": "JSON", "date": "A time", "keyvalue": "An object of texts", "expression": "An expression"}.get(field["type"], "Text")
-    return name + (" of %s characters" % size if size and name == "Text" else "") + "."
+    name = {"arn": "An ARN", "json": "JSON", "date": "A timestamp", "keyvalue": "An object with string values",
+            "expression": "An expression"}.get(field["type"], "A string")
+    return name + (" of %s characters" % size if size and name == "A string" else "") + "."
 
 
 def option(field):
     text = ["Required."] if field["required"] and field["type"] != "bool" and "default" not in field else []
     text += [option_type(field)]
     if field.get("default") not in (None, ""):
-        text += ["Default " + (field["default"] if isinstance(field["default"], str) else json.dumps(field["default"])) + "."]
+        text += ["Default: " + (field["default"] if isinstance(field["default"], str) else json.dumps(field["default"])) + "."]
     if "showIf" in field:
-        text += ["Only with " + field["showIf"] + "."]
+        text += ["Applies only with " + field["showIf"] + "."]
     return [".It Va " + field["name"], escape(field["label"]) + "."] + [escape(t) for t in text] + \
         ([escape(field["help"][0].upper() + field["help"][1:]) + "."] if "help" in field else [])
 
@@ -410,13 +424,13 @@ def trigger_kind(kind):
     common = ("qualifier", "enabled")        # said once, above
     page = [".Ss %s: %s" % (kind["kind"], escape(kind["label"]))]
     if kind["group"] == "push":
-        page += ["Invokes %s." % ("asynchronously" if kind["invocationType"] == "Event" else "and waits for the answer"),
+        page += ["Invokes the function %s." % ("asynchronously" if kind["invocationType"] == "Event" else "synchronously"),
                  "Retries: " + escape(kind["retries"]) + "."]
     else:
-        page += ["An event source mapping, for", ".Xr li_mapping_create 3 ;", "a console's form has these fields."]
+        page += ["This is an event source mapping (see", ".Xr li_mapping_create 3 ) .", "Its form in the web console has these fields."]
     page += [".Bl -tag -width Ds", *sum((option(f) for f in kind["fields"] if f["name"] not in common), []), ".El"]
     if kind.get("occurrence"):
-        page += [".Pp", "What happens at the source has " + escape(", ".join(
+        page += [".Pp", "The source event that fires this trigger has these fields: " + escape(", ".join(
             o["name"] + (" (required)" if o["required"] else "") for o in kind["occurrence"])) + "."]
     return page
 
@@ -426,17 +440,17 @@ def triggers_page(tool):
     kinds = json.loads(subprocess.run([tool, "trigger", "kinds"], check=True, capture_output=True).stdout)
     page = ['.\\" Made by man/pages.py from what lambdainvoke trigger kinds prints', ".Dd " + DATE, ".Dt LAMBDAINVOKE-TRIGGERS 7", ".Os", ".Sh NAME",
             ".Nm lambdainvoke-triggers", ".Nd kinds of triggers and their options", ".Sh DESCRIPTION",
-            "The options of a trigger are a JSON object:", ".Va options", "of", ".Xr li_trigger_add 3", "and", ".Xr li_trigger_put 3 ,",
-            "and what", ".Ql lambdainvoke trigger add KIND FUNCTION --options JSON", "takes.",
-            *fill("Of an unknown or wrong one the error says what would be right. A trigger that is added as by a console's form may "
-                  "also have qualifier, a version or an alias of the function, and enabled, true or false."),
-            ".Pp", ".Ic lambdainvoke trigger kinds", "prints the same as JSON."]
+            "The options of a trigger are a JSON object.", "Pass it as", ".Va options", "to", ".Xr li_trigger_add 3", "or",
+            ".Xr li_trigger_put 3 ,", "or use", ".Ql lambdainvoke trigger add KIND FUNCTION --options JSON .",
+            *fill("An unknown or invalid option is an error. The web console and the command line accept two more options: "
+                  "qualifier (a version or alias of the function) and enabled (true or false)."),
+            ".Pp", ".Ic lambdainvoke trigger kinds", "prints this list as JSON."]
     for kind in kinds:
         page += trigger_kind(kind)
     return page + [".Sh SEE ALSO", ".Xr lambdainvoke 1 ,", ".Xr lambdainvoke-services 3 ,", ".Xr lambdainvoke-trigger 3"]
 
 
-AREAS = [("INV", "Calls and events"), ("REL", "Reliability"), ("ESM", "Event source mappings"), ("TRG", "Triggers and schedules"),
+AREAS = [("INV", "Invocation"), ("REL", "Reliability"), ("ESM", "Event source mappings"), ("TRG", "Triggers and schedules"),
          ("PAT", "Event patterns"), ("DUR", "Durable executions")]
 ID = r"\b(?:%s)-\d+" % "|".join(area for area, _ in AREAS)
 
@@ -482,10 +496,10 @@ def semantics_rows():
 
 def semantics_page(rows):
     page = ['.\\" Made by man/pages.py from man/semantics.tsv', ".Dd " + DATE, ".Dt LAMBDAINVOKE-SEMANTICS 7", ".Os", ".Sh NAME",
-            ".Nm lambdainvoke-semantics", ".Nd what the library promises, and the test that shows it", ".Sh DESCRIPTION"]
-    page += fill("Each statement has a number, under which tests, manual pages and the source speak of it, and the name of a test "
-                 "that fails when it is not so. The file of a test is tests/suites/*/test_TOPIC.c, which make check T=TOPIC runs, or in tests/integration. What is not "
-                 "listed here is not promised.")
+            ".Nm lambdainvoke-semantics", ".Nd guaranteed behavior and the tests that verify it", ".Sh DESCRIPTION"]
+    page += fill("Tests, manual pages and source comments refer to these statements by their numbers. Each statement names a test that "
+                 "verifies it. The tests are in tests/suites/*/test_TOPIC.c (run one file with make check T=TOPIC) and in "
+                 "tests/integration. Behavior that is not listed here is not guaranteed.")
     for area, title in AREAS:
         page += [".Ss " + title, ".Bd -ragged", ".Bl -tag -width Ds"]
         for id_, test, text in rows:
