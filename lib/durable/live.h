@@ -171,7 +171,7 @@ lii_live *lii_expected_locked(lii_durables *r, const li_id *id);     /* the one 
 /* ---- rows.c */
 enum { LII_EVENT_TABLE = 8 + LI_ID_TEXT_SIZE };
 li_slice lii_event_table(const li_id *id, char out[LII_EVENT_TABLE]);
-void lii_row_number(uint32_t n, char key[4]);
+void lii_row_suffix(uint32_t n, char key[4]);
 /* The row that these events become; len 0: none of them is stored. may_join: the last row may be written again, with them. */
 lii_row lii_row_write(const lii_execution *x, const lii_events *events, int may_join, lii_buf *out);
 void lii_row_of_head(const lii_execution *x, lii_buf *out);    /* the row that the head has, once more */

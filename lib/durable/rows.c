@@ -15,7 +15,7 @@ li_slice lii_event_table(const li_id *id, char out[LII_EVENT_TABLE])
     return lii_slice(out, LI_Z);
 }
 
-void lii_row_number(uint32_t n, char key[4])
+void lii_row_suffix(uint32_t n, char key[4])
 {
     int i;
 
@@ -39,7 +39,7 @@ static void add(lii_buf *out, li_slice event)
 
     if (!lii_event_is_stored(event))
         return;
-    lii_row_number((uint32_t)event.len, len);
+    lii_row_suffix((uint32_t)event.len, len);
     lii_buf_add(out, len, sizeof len);
     lii_buf_add(out, event.ptr, event.len);
 }

@@ -112,7 +112,7 @@ static int32_t take_event(void *user, li_slice key, li_slice row)
     lii_live *l = user;
     char expected[4];
 
-    lii_row_number(l->x.n_events, expected);
+    lii_row_suffix(l->x.n_events, expected);
     if (key.len != 4 || memcmp(key.ptr, expected, 4) != 0)
         l->trouble = LI_E_CORRUPT;       /* one is missing: what comes after it may not be understood */
     else
@@ -131,7 +131,7 @@ static li_status check_last(lii_live *l)
     char table[LII_EVENT_TABLE], next[4];
     li_status status;
 
-    lii_row_number(l->x.n_events, next);
+    lii_row_suffix(l->x.n_events, next);
     status = lii_store_get(l->registry->engine, lii_event_table(&l->id, table), lii_slice(next, sizeof next), ignore, NULL);
     return status == LI_E_NOT_FOUND ? LI_OK : status == LI_OK ? LI_E_CORRUPT : status;
 }
@@ -158,7 +158,7 @@ li_status lii_live_catch_up(lii_live *l)
 
     for (tries = 0; tries < 100; tries++) {
         while (status == LI_OK) {
-            lii_row_number(l->x.n_events, next);
+            lii_row_suffix(l->x.n_events, next);
             status = lii_store_get(engine, lii_event_table(&l->id, table), lii_slice(next, sizeof next), take_more, l);
             if (status == LI_OK)
                 status = l->trouble;
@@ -334,7 +334,7 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
             change(&changes[n++], LII_S("durable-name"), lii_slice(name, lii_name_key(head, name)), id_key(&l->id));
     }
     if (row->len > 0 && !row->is_in_head) {
-        lii_row_number(row->number, number);
+        lii_row_suffix(row->number, number);
         change(&changes[n++], lii_event_table(&l->id, table), lii_slice(number, 4), lii_slice(event_row.data, event_row.len));
     }
     if (r->host[0] && n > (head != NULL))            /* behind the head: the name of one that begins, or the next event */

@@ -9,7 +9,7 @@ static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
     const lii_plan_slot *slot = partition->slots[0];
 
     return partition->state == LII_PARTITION_OPEN && partition->has_position && partition->lost_ms == UINT64_MAX && !partition->is_passing &&
-           slot->state == LII_SLOT_IDLE && slot->first && slot->not_before_ms <= now_ms;
+           slot->state == LII_BATCH_IDLE && slot->first && slot->not_before_ms <= now_ms;
 }
 
 int lii_mix_is_full(lii_plan *p)
@@ -91,7 +91,7 @@ void lii_mix(lii_plan *p, lii_action *a, uint64_t now_ms)
             n = may_join(partition, is_discard ? UINT64_MAX : now_ms) ? join(p, slot, a, &bytes, now_ms) : 0;
             if (n == 0)
                 continue;
-            slot->state = is_discard ? LII_SLOT_DISCARDS : LII_SLOT_JOINS;
+            slot->state = is_discard ? LII_BATCH_DISCARDS : LII_BATCH_JOINS;
             slot->n_joined = n;
             slot->is_mixed = own->is_mixed = 1;
             partition->n_busy++;

@@ -40,7 +40,7 @@ typedef struct lii_plan_part {
 
 enum { LII_LAST_NONE = 0, LII_LAST_DUE = 1, LII_LAST_EARLY = 2 };  /* EARLY: the window's state is too large, and is reset (ESM-194) */
 
-enum { LII_SLOT_IDLE = 0, LII_SLOT_RUNS = 1, LII_SLOT_DISCARDS = 2, LII_SLOT_JOINS = 3 };  /* JOINS: the batch of another partition */
+enum { LII_BATCH_IDLE = 0, LII_BATCH_RUNS = 1, LII_BATCH_DISCARDS = 2, LII_BATCH_JOINS = 3 };  /* JOINS: the batch of another partition */
 
 /* Must be zeroed before it is given to the plan. */
 typedef struct lii_plan_slot {
@@ -54,7 +54,7 @@ typedef struct lii_plan_slot {
     uint32_t n_parts;
     int32_t state;                   /* LII_SLOT_* */
     uint32_t refusals;               /* consecutive invocations that the engine refused */
-    uint32_t n_discarded;            /* with LII_SLOT_DISCARDS: how many of its first records */
+    uint32_t n_discarded;            /* with LII_BATCH_DISCARDS: how many of its first records */
     struct lii_plan_slot *joined;    /* the next slot that has records in the same batch, or NULL */
     size_t n_joined;                 /* how many records this slot has in that batch */
     int32_t is_mixed;                /* that batch also has records of other partitions */

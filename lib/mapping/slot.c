@@ -95,9 +95,9 @@ static int is_stopped(const lii_plan_slot *slot)
 
 static void make_idle(lii_plan *p, lii_plan_slot *slot)
 {
-    p->n_running -= slot->state == LII_SLOT_RUNS;
+    p->n_running -= slot->state == LII_BATCH_RUNS;
     slot->partition->n_busy--;
-    slot->state = LII_SLOT_IDLE;
+    slot->state = LII_BATCH_IDLE;
     if (p->options.is_scaled)
         lii_plan_queue_park(p, slot);
 }
@@ -136,7 +136,7 @@ void lii_plan_answered(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_e
 
 void lii_plan_refused(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms)
 {
-    slot->is_unreported = slot->state == LII_SLOT_DISCARDS;
+    slot->is_unreported = slot->state == LII_BATCH_DISCARDS;
     slot->not_before_ms = now_ms + lii_plan_backoff_ms(++slot->refusals);
     if (p->options.is_scaled)
         lii_scale_refused(p);
@@ -161,7 +161,7 @@ static int occupy(lii_plan_slot *slot, int32_t state, size_t n, lii_action *a)
     slot->state = state;
     slot->partition->n_busy++;
     a->slot = slot;
-    return lii_action_set(a, state == LII_SLOT_RUNS ? LII_ACTION_INVOKE : LII_ACTION_DISCARD, slot->partition, n);
+    return lii_action_set(a, state == LII_BATCH_RUNS ? LII_ACTION_INVOKE : LII_ACTION_DISCARD, slot->partition, n);
 }
 
 int lii_slot_discard(lii_plan_slot *slot, size_t n, int32_t reason, lii_action *a)
@@ -169,7 +169,7 @@ int lii_slot_discard(lii_plan_slot *slot, size_t n, int32_t reason, lii_action *
     slot->n_discarded = (uint32_t)n;
     a->attempts = slot->n_parts ? part_of(slot)->attempts : 0;
     a->reason = reason;
-    return occupy(slot, LII_SLOT_DISCARDS, n, a);
+    return occupy(slot, LII_BATCH_DISCARDS, n, a);
 }
 
 /* Only the expired records are discarded. Younger ones of the same batch are still delivered (ESM-172). */
@@ -203,14 +203,14 @@ int lii_slot_invoke(lii_plan *p, lii_plan_slot *slot, lii_action *a)
     p->n_running++;
     a->last_call = part->n == 0 ? slot->last_call : LII_LAST_NONE;
     a->attempts = part->attempts + 1;
-    return occupy(slot, LII_SLOT_RUNS, part->n, a);
+    return occupy(slot, LII_BATCH_RUNS, part->n, a);
 }
 
 int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
 {
     lii_plan_part *part = part_of(slot);
 
-    if (slot->state != LII_SLOT_IDLE || slot->partition->is_passing || (slot->is_unreported && !lii_is_due(slot->not_before_ms, now_ms, a)))
+    if (slot->state != LII_BATCH_IDLE || slot->partition->is_passing || (slot->is_unreported && !lii_is_due(slot->not_before_ms, now_ms, a)))
         return 0;
     if (!part && slot->has_tumbling && lii_tumble_ends(p, slot, now_ms, a)) {
         part = &slot->parts[slot->n_parts++];

@@ -85,7 +85,7 @@ typedef struct names {
     const lii_occurrence *o;     /* NULL: none */
 } names;
 
-enum { REGION, ACCOUNT, PARTITION, FUNCTION, SOURCE, OCCURRENCE, VERSION, FUNCTION_ARN, TRIGGER, ID0, ID1, ID2, ID3, TIME_MS, TIME_S,
+enum { FACT_REGION, FACT_ACCOUNT, FACT_PARTITION, FUNCTION, SOURCE, OCCURRENCE, VERSION, FUNCTION_ARN, TRIGGER, ID0, ID1, ID2, ID3, TIME_MS, TIME_S,
        TIME_OFFSET, TIME_LOG, EPOCH_MS, EPOCH_US, EPOCH_S };
 static const char facts[] = "region account partition function source occurrence version function_arn trigger id0 id1 id2 id3 time_ms "
                             "time_s time_offset time_log epoch_ms epoch_us epoch_s";
@@ -117,11 +117,11 @@ static int find_fact(const names *n, const char *name, size_t len, lii_variable 
     int fact = lii_word_place(facts, ' ', lii_slice(name, len));
 
     switch (fact) {
-    case REGION:
+    case FACT_REGION:
         return set_text(out, li_engine_get_region(engine), LI_Z);
-    case ACCOUNT:
+    case FACT_ACCOUNT:
         return set_text(out, li_engine_get_account(engine), LI_Z);
-    case PARTITION:
+    case FACT_PARTITION:
         return set_text(out, li_engine_get_partition(engine), LI_Z);
     case FUNCTION:
         return set_text(out, n->t->journal_name ? n->t->journal_name : "", LI_Z);

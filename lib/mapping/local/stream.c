@@ -7,7 +7,7 @@
 #include "base/crc.h"
 #include "base/options.h"
 
-enum { KEY_MAX = 256, NAME_MAX = 128 };
+enum { KEY_MAX = 256, STREAM_NAME_MAX = 128 };
 
 static const li_local_stream_options defaults = LI_LOCAL_STREAM_OPTIONS_INIT;
 
@@ -60,7 +60,7 @@ void lii_stream_release(li_local_stream *s)
 li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other)
 {
     lii_shard *shard = &s->shards[s->n_shards];
-    char id[NAME_MAX + 16];
+    char id[STREAM_NAME_MAX + 16];
 
     if (s->kind->is_topic)
         snprintf(id, sizeof id, "%s-%u", s->name, (unsigned)s->n_shards);
@@ -85,7 +85,7 @@ static li_status check(const li_local_stream_options *o, li_error *err)
         if (!((o->name.ptr[i] >= 'a' && o->name.ptr[i] <= 'z') || (o->name.ptr[i] >= 'A' && o->name.ptr[i] <= 'Z') ||
               (o->name.ptr[i] >= '0' && o->name.ptr[i] <= '9') || memchr("_.-", o->name.ptr[i], 3)))
             break;
-    if (o->name.len == 0 || o->name.len > NAME_MAX || i < o->name.len)
+    if (o->name.len == 0 || o->name.len > STREAM_NAME_MAX || i < o->name.len)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
                         "a stream's name must be 1 to 128 of [a-zA-Z0-9_.-], not \"%.*s\"", LII_TEXT(o->name));
     if (o->n_shards > LII_SHARDS_MAX || o->retention_ms == 0 || o->max_bytes == 0)
