@@ -8,7 +8,7 @@ SUITE_JOBS := $(addprefix suite/,$(SUITES))
 # examples/host serves until it is stopped, so integration/example_host runs it.
 PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/host,$(EXAMPLE_PROGS)))
 SCRIPT_JOBS := $(foreach folder,house compat integration packages,$(call scripts,$(folder)))
-GUIDE_JOBS := $(patsubst man/guide/%.md,guide/%,$(sort $(wildcard man/guide/*.md)))
+GUIDE_JOBS := guide/README $(patsubst man/guide/%.md,guide/%,$(sort $(wildcard man/guide/*.md)))
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
 
 # A job is in exactly one of five groups. Jobs that start a server, or that mostly wait for the disk, are named here.
