@@ -200,6 +200,12 @@ static inline void bench_absent(const char *id, const char *what, const char *wh
     fflush(stdout);
 }
 
+/* Writes a duration in a unit that keeps it readable, after an optional name. */
+static inline void bench_format_time(char *text, size_t size, const char *name, double ns)
+{
+    snprintf(text, size, "%s%s%.1f %s", name, *name ? " " : "", ns < 1e4 ? ns : ns < 1e7 ? ns / 1e3 : ns / 1e6, ns < 1e4 ? "ns" : ns < 1e7 ? "us" : "ms");
+}
+
 /* The same for two cases that have run; with limit < 0 the ratio is that of rates: how often ours goes into theirs. */
 static inline void bench_compare_row(const char *id, const char *what, const bench_case *ours, const bench_case *theirs,
                                      int rounds, double limit)
@@ -207,8 +213,8 @@ static inline void bench_compare_row(const char *id, const char *what, const ben
     double a = bench_median(ours, rounds), b = bench_median(theirs, rounds);
     char left[48], right[96];
 
-    snprintf(left, sizeof left, "%.1f ns", a);
-    snprintf(right, sizeof right, "%s %.1f ns", theirs->name, b);
+    bench_format_time(left, sizeof left, "", a);
+    bench_format_time(right, sizeof right, theirs->name, b);
     bench_row(id, what, left, right, limit > 0 ? bench_ratio(ours, theirs, rounds) : bench_ratio(theirs, ours, rounds), limit);
 }
 

@@ -603,12 +603,12 @@ static void say_left(int rounds)
         raw[n++] = raw_busy.rate[i] / raw_256.rate[i];
     }
     if (n == 0) {
-        bench_absent("P11", "durable put, 256 in flight, what both cores busy leave of it", "the machine was never idle");
+        bench_absent("P11", "storing events, 256 in flight, share that remains with both cores busy", "the machine was never idle");
         return;
     }
     snprintf(left, sizeof left, "%.2f of the idle rate", bench_middle(ours, n));
     snprintf(right, sizeof right, "append of 256 + fdatasync %.2f of the idle rate", bench_middle(raw, n));
-    bench_row("P11", "durable put, 256 in flight, what both cores busy leave of it", left, right, ratio(ours, raw, n), -1);
+    bench_row("P11", "storing events, 256 in flight, share that remains with both cores busy", left, right, ratio(ours, raw, n), -1);
 }
 
 int main(int argc, char **argv)
@@ -630,20 +630,20 @@ int main(int argc, char **argv)
     for (round = 0; round < rounds; round++)
         measure_round(&m, round, has_redis);
     redis_stop();
-    say("P7", "durable put of 1 KB, alone, p50", " us", our_1.p50, "append + fdatasync", raw_1.p50, rounds, 1.4);
-    say("P8", "durable put, 256 in flight", "/s", our_256.rate, "append of 256 + fdatasync", raw_256.rate, rounds, -0.4);
+    say("P7", "storing one event of 1 KB, p50", " us", our_1.p50, "append + fdatasync", raw_1.p50, rounds, 1.4);
+    say("P8", "storing events, 256 in flight", "/s", our_256.rate, "append of 256 + fdatasync", raw_256.rate, rounds, -0.4);
     if (has_redis)
         say("P8", "the same", "/s", our_256.rate, "Redis streams, appendfsync always", redis_256.rate, rounds, -4);
     else
-        bench_absent("P8", "durable put, 256 in flight", "redis-tools is missing");
-    say("P9", "64 callers, each its own acceptance", "/s", our_64.rate, "raw with one committer", raw_64.rate, rounds, -0.7);
+        bench_absent("P8", "storing events, 256 in flight", "redis-tools is missing");
+    say("P9", "64 callers, each waiting for its commit", "/s", our_64.rate, "raw with one committer", raw_64.rate, rounds, -0.7);
     say("P9", "the same, p99", " us", our_64.p99, "raw with one committer", raw_64.p99, rounds, 2);
     if (has_redis)
         say("P10", "take + ack in batches of 256", "/s", our_take.rate, "Redis streams, appendfsync always", redis_take.rate, rounds, -1.5);
     else
         bench_absent("P10", "take + ack in batches of 256", "redis-tools is missing");
     say_left(rounds);
-    printf(" | durable put, 256 in flight, both cores busy | append of 256 + fdatasync %.0f/s | %.0f/s | %.2f | - | -\n",
+    printf(" | storing events, 256 in flight, both cores busy | append of 256 + fdatasync %.0f/s | %.0f/s | %.2f | - | -\n",
            bench_middle(raw_busy.rate, rounds), bench_middle(our_busy.rate, rounds), ratio(our_busy.rate, raw_busy.rate, rounds));
     free(m.samples);
     {

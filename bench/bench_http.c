@@ -173,7 +173,7 @@ static void row_of_work(server *servers, int n, int rounds)
     client.is_awake = 0;
     snprintf(left, sizeof left, "%.1f us", bench_middle(host_us, rounds));
     snprintf(right, sizeof right, "bare libmicrohttpd %.1f us", bench_middle(bare_us, rounds));
-    bench_control_row("P14", "the same, CPU a request, by a loader that never sleeps", left, right, bench_middle(ratios, rounds));
+    bench_control_row("P14", "the same, CPU per request, with a client that never sleeps", left, right, bench_middle(ratios, rounds));
 }
 
 static void rows_of(server *servers, int n, int rounds)
@@ -190,7 +190,7 @@ static void rows_of(server *servers, int n, int rounds)
         for (k = 0; k < SERVERS; k++)
             if (servers[k].pid > 0)
                 load(&servers[k], n, &servers[k].rate[r < 0 ? 0 : r], &servers[k].cpu_us[r < 0 ? 0 : r]);
-    snprintf(what, sizeof what, "echo of 1 KB over HTTP, %d connection%s, CPU a request", n, n > 1 ? "s" : ", one core");
+    snprintf(what, sizeof what, "echo of 1 KB over HTTP, %d connection%s, CPU per request", n, n > 1 ? "s" : ", one core");
     for (r = 0; r < rounds; r++)
         ratios[r] = servers[HOST].cpu_us[r] / servers[BARE].cpu_us[r];
     snprintf(left, sizeof left, "%.1f us", bench_middle(servers[HOST].cpu_us, rounds));
@@ -257,7 +257,7 @@ static void url_row(server *host, int rounds)
     }
     snprintf(left, sizeof left, "%.1f us", bench_middle(url_us, rounds));
     snprintf(right, sizeof right, "Invoke %.1f us", bench_middle(call_us, rounds));
-    bench_row("P14", "an event of 1 KB by function URL, 8 connections, CPU a request", left, right, bench_middle(ratios, rounds), 1.5);
+    bench_row("P14", "an event of 1 KB by function URL, 8 connections, CPU per request", left, right, bench_middle(ratios, rounds), 1.5);
 }
 
 /* From exec to the first answer, in milliseconds; and what it then has of memory when nothing happens. */
@@ -298,16 +298,16 @@ static void start_rows(server *s, server *before, int rounds)
         of_mb[r] = mb[r] / then_mb[r];
     }
     snprintf(left, sizeof left, "%.1f ms", bench_middle(ms, rounds));
-    bench_row("", "start of the host to its first answer", left, "15 ms", bench_middle(ms, rounds) / 15, 1);
+    bench_row("", "server start to first response", left, "15 ms", bench_middle(ms, rounds) / 15, 1);
     if (!has_before) {
-        bench_absent("", "start and memory of the host beside release 0.1", "the repository does not have it");
+        bench_absent("", "start and memory of the server, compared with release 0.1", "the repository does not have it");
         return;
     }
     snprintf(right, sizeof right, "release 0.1 %.1f ms", bench_middle(then_ms, rounds));
     bench_plain_row("", "the same", left, right, bench_middle(of_ms, rounds));
     snprintf(left, sizeof left, "%.1f MB", bench_middle(mb, rounds));
     snprintf(right, sizeof right, "release 0.1 %.1f MB", bench_middle(then_mb, rounds));
-    bench_plain_row("", "host after one request, resident", left, right, bench_middle(of_mb, rounds));
+    bench_plain_row("", "resident memory after one request", left, right, bench_middle(of_mb, rounds));
 }
 
 static void find_folder(const char *argv0)
@@ -360,7 +360,7 @@ int main(int argc, char **argv)
     usleep(200000);
     s[HOST].idle_kb = resident_kb(s[HOST].pid);
     snprintf(left, sizeof left, "%.1f MB", (double)s[HOST].idle_kb / 1024);
-    bench_row("P14", "idle host, resident", left, "8 MB", (double)s[HOST].idle_kb / 8192, 1);
+    bench_row("P14", "resident memory of the idle server", left, "8 MB", (double)s[HOST].idle_kb / 8192, 1);
     for (i = 0; i < 3; i++)
         rows_of(s, connections[i], rounds);
     url_row(&s[HOST], rounds);

@@ -244,7 +244,7 @@ static void run_lookup(void *arg, size_t n)
 static void p1(void)
 {
     enum { ROUNDS = 61 };        /* short ones: a slow spell of the machine meets all three */
-    bench_case cases[3] = { { .name = "table, structs, 2 clock reads", .run = run_floor, .n = 20000 },
+    bench_case cases[3] = { { .name = "plain call and 2 clock reads", .run = run_floor, .n = 20000 },
                             { .name = "trusted", .run = run_handle, .n = 20000 },
                             { .name = "checked", .run = run_handle, .n = 20000 } };
     ours trusted, checked;
@@ -256,7 +256,7 @@ static void p1(void)
     cases[2].arg = &checked;
     rounds = bench_run_rounds(cases, 3, bench_rounds_or(ROUNDS));
     bench_compare_row("P1", "synchronous call by handle, 16 bytes, trusted", &cases[1], &cases[0], rounds, 1.5);
-    bench_compare_row("P1", "synchronous call by handle, 16 bytes, checked", &cases[2], &cases[0], rounds, 1.8);
+    bench_compare_row("P1", "synchronous call by handle, 16 bytes, validated", &cases[2], &cases[0], rounds, 1.8);
     engine_close(&trusted);
     engine_close(&checked);
 }
@@ -281,9 +281,9 @@ static void p2(size_t n)
         extra[r] = cases[1].ns[r] - cases[0].ns[r];
         ratio[r] = extra[r] / cases[2].ns[r];
     }
-    snprintf(what, sizeof what, "what the name costs on top of the handle, %zu functions", n);
+    snprintf(what, sizeof what, "extra time of a call by name, %zu functions", n);
     snprintf(left, sizeof left, "%.1f ns", bench_middle(extra, rounds));
-    snprintf(right, sizeof right, "own table's look-up %.1f ns", bench_median(&cases[2], rounds));
+    snprintf(right, sizeof right, "hash table lookup %.1f ns", bench_median(&cases[2], rounds));
     bench_row("P2", what, left, right, bench_middle(ratio, rounds), 1.5);
     names_close(&t);
     engine_close(&o);
@@ -355,7 +355,7 @@ static double pair_slice(pair *p, int what, int alone)
 
 static void p3_rows(double one[][BENCH_MAX_ROUNDS], double two[][BENCH_MAX_ROUNDS], int rounds)
 {
-    static const char *const settings[] = { "2 threads on one function", "2 threads, each with an engine of its own",
+    static const char *const settings[] = { "2 threads on one function", "2 threads, each with its own engine",
                                          "2 threads, the floor of P1" };
     char left[48], right[48];
     int what, r;

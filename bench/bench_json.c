@@ -144,7 +144,7 @@ static void compare(const char *what, double limit, void (*fill)(lii_buf *out))
         cases[i].n = 8000000 / t.len + 1;
     }
     rounds = bench_run(cases, 2);
-    snprintf(title, sizeof title, "strict JSON check %s", what);
+    snprintf(title, sizeof title, "JSON validation of %s", what);
     bench_compare_row("P12", title, &cases[0], &cases[1], rounds, limit);
     free(t.data);
 }

@@ -254,12 +254,12 @@ int main(void)
     rounds = bench_run(batches, 2);
     bench_compare_row("M1", "a record of 256 B through the local queue", &batches[0], &batches[1], rounds, 1);
     rounds = bench_run(event_cases, 3);
-    bench_compare_row("M2", "an event of Kinesis with 10,000 records of 256 B, each", &event_cases[0], &event_cases[1], rounds, 3);
+    bench_compare_row("M2", "a record of 256 B in a Kinesis event of 10,000", &event_cases[0], &event_cases[1], rounds, 3);
     bench_compare_row("M2", "the same event", &event_cases[0], &event_cases[2], rounds, -5);
     map(&beside, 10);
     map_failing(&beside);
     rounds = bench_run(neighbours, 2);
-    bench_compare_row("M4", "a record of a backlog beside a mapping whose function always fails", &neighbours[1], &neighbours[0], rounds, -0.9);
+    bench_compare_row("M4", "a record while another mapping's function always fails", &neighbours[1], &neighbours[0], rounds, -0.9);
     wait_for_nothing(&one, 1);
     before = mallinfo2().uordblks + mallinfo2().hblkhd;
     wait_for_nothing(&many, IDLE);

@@ -509,13 +509,13 @@ static void print_ours(bench_case cases[KINDS][SIZES], const bench_case *floor, 
     }
     for (s = 3; s < SIZES; s++)
         for (of = 4; of < 7; of += 2) {
-            snprintf(what, sizeof what, "%zu patterns beside exact: %s", sizes[s], kinds[of].name);
+            snprintf(what, sizeof what, "%zu patterns, compared with exact ones: %s", sizes[s], kinds[of].name);
             bench_compare_row("PM", what, &cases[of][s], &cases[0][s], rounds, 2);
         }
     bench_compare_row("PM", "100000 patterns: five fields of few values", &cases[7][4], &cases[0][4], rounds, 20);
     bench_compare_row("PM", "100000 patterns: one source, thresholds not reached", &cases[8][4], &cases[0][4], rounds, 2);
     for (of = 0; of < 7; of++) {
-        snprintf(what, sizeof what, "memory a pattern, 100000: %s", kinds[of].name);
+        snprintf(what, sizeof what, "memory per pattern, 100000: %s", kinds[of].name);
         print_row(what, all[of][4].bytes_a_rule, "B", 200, "at most", 1);
         snprintf(what, sizeof what, "adding 100000 patterns: %s", kinds[of].name);
         print_row(what, all[of][4].build_ns / 1e6, "ms", all[of][4].parse_ns / 1e6, "cJSON parses them in", 3);

@@ -43,7 +43,7 @@ async function main () {
     console.log(`ND | ${what} | the plain call, JSON both ways ${floor} us | ${ours} us | ${ratio.toFixed(2)} | <= ${target} | ${ratio <= target ? 'ok' : 'short'}`)
   }
   const size = statSync(process.argv[2]).size / 1e6
-  console.log(`ND | the packed file, with the addon in it | - | ${size.toFixed(2)} MB | - | - | -`)
+  console.log(`ND | the npm package with its addon | - | ${size.toFixed(2)} MB | - | - | -`)
 }
 
 main()

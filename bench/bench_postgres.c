@@ -190,8 +190,8 @@ static void compare(const char *id, const char *what, double ours, const char *w
 {
     char left[48], right[96];
 
-    snprintf(left, sizeof left, "%.1f ns", ours);
-    snprintf(right, sizeof right, "%s %.1f ns", with, theirs);
+    bench_format_time(left, sizeof left, "", ours);
+    bench_format_time(right, sizeof right, with, theirs);
     bench_row(id, what, left, right, theirs / ours, limit);
 }
 
@@ -210,7 +210,7 @@ static void bench_company(void)
     PQclear(PQexec(reader, "BEGIN ISOLATION LEVEL REPEATABLE READ"));
     PQclear(PQexec(reader, "SELECT 1"));
     time_takes(10 * n);          /* they have ended, and cannot go */
-    compare("PG4", "take and ack, an old snapshot is kept", time_takes(n), "without", alone, -0.2);
+    compare("PG4", "take and ack, while an old snapshot is held", time_takes(n), "without", alone, -0.2);
     PQfinish(reader);
     tell("TRUNCATE lambdainvoke.event");
     tell("INSERT INTO lambdainvoke.lane (name) SELECT convert_to('waits' || i, 'UTF8') FROM generate_series(1, 10000) AS i");
@@ -219,7 +219,7 @@ static void bench_company(void)
              BYTES, waiting / 10000);
     tell(sql);
     crowded = time_takes(n);
-    snprintf(sql, sizeof sql, "take and ack, %zu events wait in 10000 lanes", waiting);
+    snprintf(sql, sizeof sql, "take and ack, %zu events of 10000 other functions wait", waiting);
     compare("PG3", sql, crowded, "empty table", alone, -0.8);
 }
 
@@ -286,7 +286,7 @@ static void bench_death(void)
     living.ops->close(living.self);
     living.ops->free(living.self);
     snprintf(text, sizeof text, "%.0f ms", bench_middle(ms, 3));
-    bench_row("PG5", "first run of what a dead host had taken", text, "its TTL 2000 ms", bench_middle(ms, 3) / TTL_MS, 1.5);
+    bench_row("PG5", "takeover of a dead server's events", text, "its TTL 2000 ms", bench_middle(ms, 3) / TTL_MS, 1.5);
 }
 
 /* ---- many events, one after the other */

@@ -386,7 +386,7 @@ static void one_caller_rows(int rounds)
     snprintf(right, sizeof right, "AWS's emulator %.0f/s", bench_middle(theirs->rate, rounds));
     bench_row("RT", what, left, right, ratio_of(ours->rate, theirs->rate, rounds), -2);
     snprintf(left, sizeof left, "%.0f/s", bench_middle(least->rate, rounds));
-    bench_control_row("RT", "the least host, requests/s", left, right, ratio_of(least->rate, theirs->rate, rounds));
+    bench_control_row("RT", "minimal server, requests/s", left, right, ratio_of(least->rate, theirs->rate, rounds));
     snprintf(left, sizeof left, "%.0f us", bench_middle(ours->p99_us, rounds));
     snprintf(right, sizeof right, "AWS's emulator %.0f us", bench_middle(theirs->p99_us, rounds));
     bench_row("RT", "the same, p99", left, right, ratio_of(ours->p99_us, theirs->p99_us, rounds), 1);
@@ -397,7 +397,7 @@ static void many_callers_row(int rounds)
     char left[48], right[64];
 
     snprintf(left, sizeof left, "%.0f/s", bench_middle(servers[HOST].rate, rounds));
-    snprintf(right, sizeof right, "the least host %.0f/s", bench_middle(servers[LEAST].rate, rounds));
+    snprintf(right, sizeof right, "minimal server %.0f/s", bench_middle(servers[LEAST].rate, rounds));
     bench_row("RT", "the same, 8 callers and 8 runtimes, all cores, requests/s", left, right,
               ratio_of(servers[HOST].rate, servers[LEAST].rate, rounds), -0.8);
 }

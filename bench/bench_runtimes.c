@@ -157,7 +157,7 @@ static void parked_rows(void)
     loader_stop(&pid);
     for (i = 0; i < n; i++)
         close(fds[i]);
-    snprintf(what, sizeof what, "%d runtimes that wait for work, memory each", n);
+    snprintf(what, sizeof what, "%d idle runtimes, memory each", n);
     snprintf(left, sizeof left, "%.1f KB", (ours.kb - alone.kb) / n);
     snprintf(right, sizeof right, "bare libmicrohttpd %.1f KB", (theirs.kb - bare.kb) / n);
     bench_row("RT", what, left, right, (ours.kb - alone.kb) / (theirs.kb - bare.kb), 1.3);
@@ -165,7 +165,7 @@ static void parked_rows(void)
     snprintf(right, sizeof right, "without them %.0f", alone.threads);
     bench_row("RT", "the same, threads", left, right, ours.threads / alone.threads, 1);
     snprintf(left, sizeof left, "%.1f ms", ours.cpu_ms);
-    bench_row("RT", "the same, CPU a second", left, "1 ms", ours.cpu_ms, 1);
+    bench_row("RT", "the same, CPU per second", left, "1 ms", ours.cpu_ms, 1);
 }
 
 /* ---- new ones */
@@ -290,7 +290,7 @@ static void new_row(const language *l, int rounds)
     pid_t pid = 0;
     int r;
 
-    snprintf(what, sizeof what, "first answer of a new function in %s", l->name);
+    snprintf(what, sizeof what, "cold start in %s", l->name);
     if (time_alone(l) <= 0) {    /* its files are warm now */
         bench_absent("RT", what, "AWS's runtime client: make all-deps");
         return;

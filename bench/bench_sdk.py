@@ -20,7 +20,7 @@ from types import SimpleNamespace
 
 STEPS = 200
 ROWS = (("DE3", f"a step by AWS's SDK for Python, {STEPS} in an execution, on disk"), ("DE3", "control: the same"),
-        ("DE4", "the same, beside AWS's emulator"), ("DE4", "control: a step's checkpoint by a plain client"))
+        ("DE4", "the same"), ("DE4", "control: a step's checkpoint by a plain client"))
 FUNCTION = """
 import time
 from aws_durable_execution_sdk_python import durable_execution
@@ -209,9 +209,9 @@ def main():
                 until(lambda: socket.create_connection(("127.0.0.1", answering)).close() is None)
                 times = [(run_ours(client, "ours"), run_answered(client), write_plainly(address), sdk_alone(), write(client)) for _ in range(rounds)]
             ours, answered, written, alone, by_boto3 = (statistics.median(column) for column in zip(*times, strict=True))
-            row(*ROWS[0], "a host that answers at once, and a durable write", answered + written, ours,
+            row(*ROWS[0], "a server that stores nothing, and one commit", answered + written, ours,
                 statistics.median(a / (b + c) for a, b, c, _, _ in times), "<= 1.1")
-            row(*ROWS[1], "the SDK without a host, and a write by boto3", alone + by_boto3, ours,
+            row(*ROWS[1], "the SDK without a server, and a write by boto3", alone + by_boto3, ours,
                 statistics.median(a / (b + c) for a, _, _, b, c in times), "-")
             with started(sys.executable, __file__, "emulate", str(emulating), "http://" + address):
                 until(lambda: socket.create_connection(("127.0.0.1", emulating)).close() is None)

@@ -120,7 +120,7 @@ int main(void)
     if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_api_new(engine, &options, &api) != LI_OK)
         fail("no API, or one without signatures");
     request = lii_request_new(api, &given, answered, NULL);
-    bench_compare_row("", "a checked signature of a request of 1 KB", &cases[0], &cases[1], bench_run(cases, 2), 2);
+    bench_compare_row("", "verifying the signature of a request of 1 KB", &cases[0], &cases[1], bench_run(cases, 2), 2);
     lii_request_end(request);
     li_api_free(api);
     li_engine_free(engine);

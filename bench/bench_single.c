@@ -108,8 +108,8 @@ int main(int argc, char **argv)
                                { "one file", events, &single, 64000, BENCH_CPU, { 0 }, NULL } };
 
         rounds = bench_run(cases, 4);
-        bench_compare_row("SF", "the one file at -O2: a call by handle", &cases[1], &cases[0], rounds, 1.0);
-        bench_compare_row("SF", "the one file at -O2: an event", &cases[3], &cases[2], rounds, 1.0);
+        bench_compare_row("SF", "single file at -O2: a call by handle", &cases[1], &cases[0], rounds, 1.0);
+        bench_compare_row("SF", "single file at -O2: an event", &cases[3], &cases[2], rounds, 1.0);
     }
     return 0;
 }

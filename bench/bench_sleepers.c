@@ -363,12 +363,12 @@ static void sleeper_rows(void)
             }
         }
     remove_folder();
-    snprintf(what, sizeof what, "%llu executions that sleep in a file: start", (unsigned long long)n_sleepers);
+    snprintf(what, sizeof what, "%llu waiting executions in a file: start", (unsigned long long)n_sleepers);
     snprintf(ours, sizeof ours, "%.0f ms", bench_median(&starts[0], rounds));
-    snprintf(theirs, sizeof theirs, "as many events that wait %.0f ms", bench_median(&starts[1], rounds));
+    snprintf(theirs, sizeof theirs, "as many waiting events %.0f ms", bench_median(&starts[1], rounds));
     bench_row("DE8", what, ours, theirs, bench_ratio(&starts[0], &starts[1], rounds), 1.3);
     snprintf(ours, sizeof ours, "%.1f MB", bench_median(&memory[0], rounds) / 1024);
-    snprintf(theirs, sizeof theirs, "as many events that wait %.1f MB", bench_median(&memory[1], rounds) / 1024);
+    snprintf(theirs, sizeof theirs, "as many waiting events %.1f MB", bench_median(&memory[1], rounds) / 1024);
     bench_row("DE8", "the same: memory", ours, theirs, bench_ratio(&memory[0], &memory[1], rounds), 1.3);
 }
 

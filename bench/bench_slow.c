@@ -81,7 +81,7 @@ static void connections_row(uint16_t port, int rounds)
         ratios[r] = with[r] / without[r];
     snprintf(left, sizeof left, "%.0f us", bench_middle(with, rounds));
     snprintf(right, sizeof right, "without them %.0f us", bench_middle(without, rounds));
-    bench_row("", "p99 of a client beside 1,000 slow connections", left, right, bench_middle(ratios, rounds), 2);
+    bench_row("", "p99 of a client during 1,000 slow connections", left, right, bench_middle(ratios, rounds), 2);
 }
 
 /* ---- streams */
@@ -204,7 +204,7 @@ static void streams_row(uint16_t port, int rounds)
         ratios[r] = with[r] / without[r];
     snprintf(left, sizeof left, "%.1f ms", bench_middle(with, rounds) / 1e3);
     snprintf(right, sizeof right, "without it %.1f ms", bench_middle(without, rounds) / 1e3);
-    bench_row("", "p99 of 199 streams of 64 KB beside a client that reads a byte a second", left, right, bench_middle(ratios, rounds), 1.2);
+    bench_row("", "p99 of 199 streams of 64 KB while a client reads one byte per second", left, right, bench_middle(ratios, rounds), 1.2);
 }
 
 /* ---- the host */

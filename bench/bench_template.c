@@ -300,7 +300,7 @@ static void measure_save(char **with)
     loader_stop(&pid);
     snprintf(ours, sizeof ours, "%.0f ms", bench_middle(took, rounds) / 1e6);
     snprintf(theirs, sizeof theirs, "%s %.0f ms", runtime.name, bench_median(&runtime, rounds) / 1e6);
-    bench_row("TP", "a saved line of Python, until the new answer, less 150 ms", ours, theirs, bench_middle(ratios, rounds), 1.2);
+    bench_row("TP", "hot reload of Python, ratio after subtracting 150 ms", ours, theirs, bench_middle(ratios, rounds), 1.2);
 }
 
 int main(int argc, char **argv)
@@ -319,7 +319,7 @@ int main(int argc, char **argv)
     (void)argc;
     read_folder(own ? own : "tests/data/events");     /* a folder of your own, or the tests' */
     rounds = bench_run(reading, 2);
-    snprintf(ours, sizeof ours, "a template in text to its calls, %zu of them", n_texts);
+    snprintf(ours, sizeof ours, "a template from text to API calls, %zu of them", n_texts);
     bench_compare_row("TP", ours, &reading[0], &reading[1], rounds, 4);
     snprintf(host, sizeof host, "%.*s/../lambdainvoked", (int)(slash ? slash - argv[0] : 1), slash ? argv[0] : ".");
     if (access(host, X_OK) != 0) {
@@ -340,7 +340,7 @@ int main(int argc, char **argv)
     more = (bench_median(&processes[0], rounds) - bench_median(&processes[1], rounds)) / 1e6;
     snprintf(ours, sizeof ours, "%.1f ms", bench_median(&processes[0], rounds) / 1e6);
     snprintf(theirs, sizeof theirs, "--help and 5 ms %.1f ms", bench_median(&processes[1], rounds) / 1e6 + 5);
-    bench_row("TP", "--dry-run of 10 functions, what it takes more than --help, of 5 ms", ours, theirs, more / 5, 1);
+    bench_row("TP", "--dry-run of 10 functions, extra time over --help, allowed 5 ms", ours, theirs, more / 5, 1);
     write_template(FUNCTIONS);
     measure_start(with, without);
     measure_watching(with, without);

@@ -224,7 +224,7 @@ int main(void)
     snprintf(right, sizeof right, "libuv %zu B, libevent %zu B", sizeof(uv_timer_t), sizeof(struct event) + sizeof(void *));
     /* two links and a due; the sequence is the event's own, whether it waits or not */
     snprintf(left, sizeof left, "%zu B", sizeof(lii_heap_node));
-    bench_row("P6", "bytes of a pending timer: its links and its due", left, right,
+    bench_row("P6", "memory of a pending timer", left, right,
               (double)sizeof(lii_heap_node), 24);
     lii_heap_fini(&heap);
     return 0;

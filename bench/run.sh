@@ -1,30 +1,45 @@
 #!/bin/sh
-# run.sh LIBRARY PROGRAM... - run benches one after the other, print their rows, and write them into README.md beside this file;
-# at the end, which rows fall short and which programs failed. The last row is the size of the shared library, stripped.
+# run.sh LIBRARY PROGRAM... - runs the benchmarks one after the other, prints their rows, and writes them into README.md.
+# It ends with a list of the missed targets and failed programs. The last row is the size of the stripped shared library.
 #
-# README.md has a place for the rows of each program, from <!-- NAME --> to <!-- end -->. With BENCH_ROUNDS set they are only
-# printed: that is a quick look.
+# In README.md, the rows of a program are between <!-- NAME --> and <!-- end -->. With BENCH_ROUNDS set, they are only printed.
 page=$(dirname "$0")/README.md
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT INT TERM
 library=$1
 shift
 model=$(sed -n 's/^model name[^:]*: *//p' /proc/cpuinfo 2>/dev/null | head -n 1)
-head='| row | what | against | ours | ratio | target | |
+head='| row | measurement | baseline | liblambdainvoke | ratio | target | |
 | --- | --- | --- | --- | --- | --- | --- |'
 
-report() # NAME: print $dir/rows, and put them into their place
+replace() # NAME: replace that section of the page with $dir/place
 {
-    tee -a "$dir/all" < "$dir/rows"
-    [ -z "${BENCH_ROUNDS:-}" ] || return 0
-    grep -qxF "<!-- $1 -->" "$page" || { echo "bench/README.md has no place for $1" >&2; return 0; }
-    printf '\nMeasured on %s: %s, %s cores.\n\n%s\n' "$(date +%F)" "${model:-$(uname -m)}" "$(nproc)" "$head" |
-        cat - "$dir/rows" > "$dir/place"
     awk -v name="$1" -v place="$dir/place" '
         $0 == "<!-- end -->" { if (inside) print ""; inside = 0 }
         !inside
         $0 == "<!-- " name " -->" { inside = 1; while ((getline line < place) > 0) print line }' "$page" > "$dir/page" &&
         cat "$dir/page" > "$page"
+}
+
+report() # NAME: print $dir/rows, and write them into the page
+{
+    tee -a "$dir/all" < "$dir/rows"
+    [ -z "${BENCH_ROUNDS:-}" ] || return 0
+    grep -qxF "<!-- $1 -->" "$page" || { echo "bench/README.md has no section <!-- $1 -->" >&2; return 0; }
+    printf '\nMeasured on %s: %s, %s cores.\n\n%s\n' "$(date +%F)" "${model:-$(uname -m)}" "$(nproc)" "$head" |
+        cat - "$dir/rows" > "$dir/place"
+    replace "$1"
+}
+
+summarize() # copy the rows that summary.tsv names to the top of the page, under their titles
+{
+    printf '\n%s\n' "$head" > "$dir/place"
+    sed '/^<!-- summary -->/,/^<!-- end -->/d' "$page" | awk -F'\t' '
+        NR == FNR { if (!/^#/) { title[++n] = $1; pattern[n] = $2 }; next }
+        { for (i = 1; i <= n; i++) if (!(i in row) && $0 ~ "^[|].*" pattern[i]) row[i] = $0 }
+        END { for (i = 1; i <= n; i++) if (split(row[i], cell, "|")) print "|" cell[2] "| " title[i] " " substr(row[i], length(cell[2] cell[3]) + 3) }
+    ' "${page%README.md}summary.tsv" - >> "$dir/place"
+    replace summary
 }
 
 echo "$head"
@@ -39,6 +54,7 @@ if strip -o "$dir/library" "$library"; then
     echo "| | stripped core library | - | $(($(wc -c < "$dir/library") / 1024)) KB | - | - | - |" > "$dir/rows"
     report size
 fi
+[ -n "${BENCH_ROUNDS:-}" ] || summarize
 awk -F' *[|] *' '
     { for (i = 1; i < 8; i++) $i = $(i + 1); what = $1 " " $2 }
     $7 == "short" { short = short "\n  " what " (" $5 ", target " $6 ")"; n++ }
