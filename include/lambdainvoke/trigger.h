@@ -1,11 +1,11 @@
 /* trigger.h - let an event source invoke a function. A trigger is a stored row that connects one source with one function.
  *
- * A function has as many triggers as it likes; each acts as a client of its own, and each event carries the data of one
- * trigger. A kind is a service (li_trigger_kind_each lists them): it says what a trigger's options are, what an occurrence
- * has to say, how the event looks, whether the service waits for the answer, what it makes of it, and how it tries again. "custom", "s3" and "schedule" are built in; the
- * kinds of other services are added by li_services_add (services.h).
- * Triggers are kept in the engine's store; those of a durable one are back after a restart, from the engine's first step on. A
- * program that has triggers of its own puts them at each start (li_trigger_put). */
+ * A function can have any number of triggers. They are independent, and each event carries the data of one trigger. The kind of a trigger
+ * is its service (li_trigger_kind_each lists them). It determines the options, the format of the event, the invocation type and the
+ * retries. The kinds "custom", "s3" and "schedule" are built in, and li_services_add (services.h) adds the others. An occurrence is a
+ * source event, such as an upload, that fires triggers.
+ * Triggers are saved in the engine's store. With a persistent store, they are active again from the engine's first step after a restart.
+ * An application that defines its own triggers calls li_trigger_put at each start. */
 #ifndef LAMBDAINVOKE_TRIGGER_H
 #define LAMBDAINVOKE_TRIGGER_H
 
@@ -142,10 +142,10 @@ typedef struct li_trigger_answer {
 /* Called once; everything is borrowed for the call. From any thread, perhaps before the call that asked returns. */
 typedef void (*li_trigger_answered)(void *user, const li_trigger_answer *answer);
 
-/* li_trigger_occur that tells what the service answers: when the queue has accepted or refused the events of asynchronous kinds, when the function has answered (or
- * the service has given up) for the others; of a CloudFormation custom resource (kind "cfn", an occurrence without a
- * responseURL of its own) when the operation has ended: verdict "SUCCESS" or "FAILED" with the answer as body, "timeout",
- * "invalid", "refused" or "nobody".
+/* Like li_trigger_occur, but calls done with the service's response. For an asynchronous kind, that happens when the queue has accepted or
+ * rejected the events. For a synchronous kind, it happens when the function has responded or the service has given up. For a
+ * CloudFormation custom resource (kind "cfn") without its own responseURL, it happens when the operation ends. The verdict is then
+ * "SUCCESS" or "FAILED" with the response as the body, or "timeout", "invalid", "refused" or "nobody".
  * Errors: as li_trigger_occur, and LI_E_NOMEM: done is not called.
  * Threads: any, also inside a handler. Spec: TRG-8, 90, 91, 99, 100, 110, 111, 117, 123, 205. Since 0.1. */
 LI_API li_status li_trigger_occur_begin(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,

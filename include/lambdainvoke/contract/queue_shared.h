@@ -1,7 +1,7 @@
-/* queue_shared.h - the contract of a li_queue that claims LI_QUEUE_SHARED: what holds between two hosts with one store.
+/* queue_shared.h - contract tests for a li_queue that has LI_QUEUE_SHARED, with two servers on one store.
  *
- * A host dies here by being left alone: its threads end, and nobody asks it anything. The others see no more of a real death. These
- * rules wait in real time for what the living one has to find out. */
+ * A test simulates the death of a server by stopping its threads and no longer calling it, which is all that other servers see of a real
+ * crash. The tests wait in real time for the surviving server to notice. */
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 
@@ -14,9 +14,9 @@ extern "C" {
 #endif
 
 typedef struct li_contract_shared_env {
-    li_contract_queue_env queue;                      /* of the first host; close is called for the second one, too */
-    li_status (*join)(void *user, li_queue *queue);   /* a second host on the store that was opened last; user is the queue's */
-    uint32_t patience_ms;                             /* so long it may take until something is found out; 0: 60,000 */
+    li_contract_queue_env queue;                      /* the first server; its close is also called for the second one */
+    li_status (*join)(void *user, li_queue *queue);   /* opens a second server on the most recently opened store; user is the queue's */
+    uint32_t patience_ms;                             /* how long a server may take to notice a change; 0: 60,000 */
     uint32_t reserved;                                /* 0 */
 } li_contract_shared_env;
 
@@ -24,7 +24,7 @@ typedef struct li_ch {
     li_cq one;
     li_cq two;
     uint32_t patience_ms;
-    uint32_t is_found;         /* the second host knows the lane "theirs"; with its lock */
+    uint32_t is_found;         /* the second server knows the lane "theirs"; guarded by its lock */
 } li_ch;
 
 static inline void li_ch_found(void *user, const char *lane)
@@ -36,13 +36,13 @@ static inline void li_ch_found(void *user, const char *lane)
     pthread_mutex_unlock(&w->two.lock);
 }
 
-/* 0: the time is over. *left_ms is what is left of it. */
+/* Returns 0 when the time is up. *left_ms is the remaining time. */
 static inline int li_ch_wait(uint32_t *left_ms)
 {
     if (*left_ms < 5)
         return 0;
     *left_ms -= 5;
-    poll(NULL, 0, 5);              /* a header for strict C has no nanosleep */
+    poll(NULL, 0, 5);              /* strict C has no nanosleep */
     return 1;
 }
 
@@ -52,7 +52,7 @@ static inline void li_ch_drive(li_cq *t, int32_t is_threaded)
         LI_CONTRACT_CHECK(t->c, t->queue.ops->drive(t->queue.self, is_threaded) == LI_OK);
 }
 
-/* The second host takes from the lane until it has something. */
+/* The second server polls the lane until it gets an event. */
 static inline int li_ch_take(li_ch *w, uint32_t lane, li_lease *lease)
 {
     uint32_t left_ms = w->patience_ms;
@@ -60,12 +60,12 @@ static inline int li_ch_take(li_ch *w, uint32_t lane, li_lease *lease)
 
     do {
         if (w->two.queue.ops->take(w->two.queue.self, lane, w->two.now_ms, UINT64_MAX, 1, lease, &n) != LI_OK)
-            n = 0;             /* it may be in doubt whether it lives itself */
+            n = 0;             /* it may be unsure whether its own lease is valid */
     } while (n == 0 && li_ch_wait(&left_ms));
     return n == 1;
 }
 
-/* A lane that only another host has asked for is told of, and its events run here. */
+/* A server is notified of a lane that only another server has created, and can run its events. */
 static inline void li_ch_lanes_of_others(li_ch *w)
 {
     uint32_t lane, left_ms = w->patience_ms, is_found;
@@ -84,7 +84,7 @@ static inline void li_ch_lanes_of_others(li_ch *w)
         LI_CONTRACT_CHECK(w->one.c, li_ch_take(w, lane, &l) && l.payload[0] == 'x');
 }
 
-/* The first host takes an event and dies; the second one has it then. */
+/* The first server takes an event and dies. The second one then gets the event. */
 static inline int li_ch_inherit(li_ch *w, li_lease *first, li_lease *second)
 {
     size_t n = 0;
@@ -93,7 +93,7 @@ static inline int li_ch_inherit(li_ch *w, li_lease *first, li_lease *second)
     li_cq_put(&w->one, w->one.lane, w->one.now_ms, "x", 1);
     LI_CONTRACT_CHECK(w->one.c, li_cq_take(&w->one, w->one.lane, UINT64_MAX, 1, first) == 1);
     if (!w->one.c->has_failed && w->two.queue.ops->take(w->two.queue.self, w->two.lane, w->two.now_ms, UINT64_MAX, 1, second, &n) == LI_OK)
-        LI_CONTRACT_CHECK(w->one.c, n == 0);         /* while he lives it is his */
+        LI_CONTRACT_CHECK(w->one.c, n == 0);         /* the event stays leased while the first server lives */
     li_ch_drive(&w->one, 0);
     if (!w->one.c->has_failed)
         LI_CONTRACT_CHECK(w->one.c, li_ch_take(w, w->two.lane, second));
@@ -108,7 +108,7 @@ static inline void li_ch_lease_of_the_gone(li_ch *w)
         LI_CONTRACT_CHECK(w->one.c, li_cq_id(second.header) == li_cq_id(first.header));
 }
 
-/* Who was held for dead and writes is told that it is too late, and changes nothing. */
+/* A write by a server that was presumed dead fails and changes nothing. */
 static inline void li_ch_late_writes(li_ch *w)
 {
     li_lease first, second;
@@ -140,7 +140,7 @@ static inline void li_ch_put_key(li_cq *t)
     li_cq_flush(t);
 }
 
-/* An event whose key another host has accepted is not stored again, and the known id is told. */
+/* An event whose idempotency key another server has accepted is not stored again, and the caller gets the first ID. */
 static inline void li_ch_known_key(li_ch *w)
 {
     li_lease l[2];
@@ -167,12 +167,12 @@ static inline int li_ch_open(li_ch *w, li_contract *c, const li_contract_shared_
     LI_CONTRACT_CHECK(c, env->join(env->queue.user, &w->two.queue) == LI_OK);
     if (c->has_failed || !li_cq_attach(&w->two))
         return 0;
-    w->two.host.found = li_ch_found;                 /* from now on it has threads, which look for what others put */
+    w->two.host.found = li_ch_found;                 /* from now on, its threads look for other servers' events */
     li_ch_drive(&w->two, 1);
     return !c->has_failed;
 }
 
-/* Run the rules. Verdicts go to c's report, as those of li_contract_queue, which holds for each host alone. */
+/* Runs the tests, and reports the results to c. Also run li_contract_queue, which tests a single server. */
 static inline void li_contract_queue_shared(li_contract *c, const li_contract_shared_env *env)
 {
     static const struct {

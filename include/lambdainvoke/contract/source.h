@@ -1,7 +1,6 @@
-/* source.h - the contract of li_source: what a mapping needs of a queue, a stream or a log (ESM-350..362).
+/* source.h - contract tests for li_source: what an event source mapping requires of a queue, stream or topic (ESM-350..362).
  *
- * Link your source's program with nothing but this: no engine takes part. Which rules there are for a source follows from its traits and
- * capabilities; the others are not claimed. */
+ * The tests need no engine. The traits and capabilities of the source determine which of them apply. */
 #ifndef LAMBDAINVOKE_CONTRACT_SOURCE_H
 #define LAMBDAINVOKE_CONTRACT_SOURCE_H
 
@@ -11,7 +10,7 @@
 extern "C" {
 #endif
 
-/* ---- rules; 0: there is no such promise of this source */
+/* ---- tests; they return 0 if the source does not claim the behavior */
 
 static inline int li_cv_rule_lanes(li_cv *t)
 {
@@ -100,7 +99,7 @@ static inline li_status li_cv_write(void *self, const char *data, size_t len)
     return LI_OK;
 }
 
-/* Brackets and quotes are closed: enough to find what is cut off or glued together wrongly. */
+/* Checks that brackets and quotes are balanced, which is enough to detect truncated or wrongly joined JSON. */
 static inline int li_cv_is_whole(const char *text, size_t len)
 {
     int depth = 0, in_text = 0;
@@ -143,16 +142,16 @@ static inline int li_cv_rule_event(li_cv *t)
             size += t->ops.encoded_size(t->source.self, list[i]);
         }
         LI_CONTRACT_CHECK(t->c, t->ops.encode(t->source.self, list, fetch.n, &out) == LI_OK && li_cv_is_whole(e[1].text, e[1].len));
-        LI_CONTRACT_CHECK(t->c, e[1].len <= size);           /* the sizes are never less than what is written */
+        LI_CONTRACT_CHECK(t->c, e[1].len <= size);           /* the declared sizes must cover the output */
         t->ops.release(t->source.self, &fetch);
     }
     free(e);
     return 1;
 }
 
-/* ---- telling, and memory */
+/* ---- notifications and memory */
 
-/* A batch that runs holds its records, whoever has the lane now (ESM-358). */
+/* The records of a running batch stay valid even if its partition is revoked (ESM-358). */
 static inline int li_cv_rule_stop(li_cv *t)
 {
     char before[LI_CV_DATA];
@@ -173,11 +172,11 @@ static inline int li_cv_rule_stop(li_cv *t)
     }
     t->n_lanes = 0;
     li_cv_close(t);
-    li_cv_put(t, 2, 3);                /* nobody is told of it */
+    li_cv_put(t, 2, 3);                /* the source sends no notification for it */
     return 1;
 }
 
-/* Who has nothing says when it has more, by an event or a time (ESM-353). */
+/* An empty source announces new records, with a notification or a time to poll again (ESM-353). */
 static inline int li_cv_rule_ready(li_cv *t)
 {
     uint32_t i;
@@ -210,7 +209,7 @@ static inline int li_cv_rule_steady(li_cv *t)
         li_cv_put(t, 0, 10);
         n += 10;
         li_cv_take(t, 10, LI_SETTLE_DONE);
-        for (lane = 0; lane < t->n_lanes; lane++)             /* and fetches that give nothing */
+        for (lane = 0; lane < t->n_lanes; lane++)             /* also for fetches that return nothing */
             if (li_cv_fetch(t, lane, 1, &fetch) == LI_OK)
                 t->ops.release(t->source.self, &fetch);
     }
@@ -218,7 +217,7 @@ static inline int li_cv_rule_steady(li_cv *t)
     return 1;
 }
 
-/* Whichever allocation fails, all records come. */
+/* All records arrive, whichever allocation fails. */
 static inline int li_cv_rule_memory(li_cv *t)
 {
     int64_t nth;
@@ -282,28 +281,28 @@ static inline int li_cv_rule_describe(li_cv *t)
     return 1;
 }
 
-/* Run the suite. Verdicts go to c's report; c->n_failed is what to look at in the end. */
+/* Runs the tests, and reports the results to c. Afterwards, c->n_failed is the number of failures. */
 static inline void li_contract_source(li_contract *c, const li_contract_source_env *env)
 {
     static const struct {
         const char *name;
         int (*run)(li_cv *t);
     } rules[] = {
-        { "lanes", li_cv_rule_lanes },       /* each has an id of its own, and they are counted without room */
-        { "all", li_cv_rule_all },           /* each record comes, with an identifier of its own */
-        { "order", li_cv_rule_order },       /* in a lane, or a group */
-        { "demand", li_cv_rule_demand },     /* no more records than were asked for */
-        { "bytes", li_cv_rule_bytes },       /* as they were put */
-        { "event", li_cv_rule_event },       /* whole JSON, no longer than was said */
-        { "place", li_cv_rule_place },       /* a stream goes on behind the record that was finished last */
-        { "latest", li_cv_rule_latest },     /* what comes after the start, and nothing before */
-        { "again", li_cv_rule_again },       /* what was not finished when the process was killed */
-        { "done", li_cv_rule_done },         /* what is done does not come again */
-        { "retry", li_cv_rule_retry },       /* what is given back does, in its place */
-        { "stop", li_cv_rule_stop },         /* records stay readable, nobody is told of others */
-        { "ready", li_cv_rule_ready },       /* new records are told */
-        { "steady", li_cv_rule_steady },     /* memory does not grow with what has gone through */
-        { "memory", li_cv_rule_memory },     /* no record is lost when it ends */
+        { "lanes", li_cv_rule_lanes },       /* partitions have unique IDs, and can be counted without a buffer */
+        { "all", li_cv_rule_all },           /* each record arrives, with a unique ID */
+        { "order", li_cv_rule_order },       /* within a partition or message group */
+        { "demand", li_cv_rule_demand },     /* a fetch returns no more records than requested */
+        { "bytes", li_cv_rule_bytes },       /* records arrive unchanged */
+        { "event", li_cv_rule_event },       /* the event is complete JSON, within the declared size */
+        { "place", li_cv_rule_place },       /* a stream resumes after the last finished record */
+        { "latest", li_cv_rule_latest },     /* LATEST delivers later records only */
+        { "again", li_cv_rule_again },       /* unfinished records are delivered again after a crash */
+        { "done", li_cv_rule_done },         /* finished records are not delivered again */
+        { "retry", li_cv_rule_retry },       /* returned records are delivered again, in order */
+        { "stop", li_cv_rule_stop },         /* after a revocation, fetched records stay valid and no others are announced */
+        { "ready", li_cv_rule_ready },       /* new records are announced */
+        { "steady", li_cv_rule_steady },     /* memory does not grow with the number of processed records */
+        { "memory", li_cv_rule_memory },     /* no record is lost when memory runs out */
         { "describe", li_cv_rule_describe }, /* members of a JSON object */
     };
     li_cv *t = (li_cv *)malloc(sizeof *t);

@@ -1,4 +1,4 @@
-/* source_places.h - rules of source.h that open a source again: where it goes on, and what comes once more. */
+/* source_places.h - the tests of source.h that reopen a source, and check where it resumes and what it delivers again. */
 #ifndef LAMBDAINVOKE_CONTRACT_SOURCE_PLACES_H
 #define LAMBDAINVOKE_CONTRACT_SOURCE_PLACES_H
 
@@ -13,9 +13,9 @@ static inline int li_cv_is_ordered(const li_cv *t)
     return !t->is_queue || (t->ops.caps & LI_SOURCE_GROUPS);
 }
 
-/* ---- places */
+/* ---- checkpoints */
 
-/* Take five of ten, go on behind them after a kill. */
+/* Takes five of ten records, and resumes after them following a crash. */
 static inline int li_cv_rule_place(li_cv *t)
 {
     const char *place;
@@ -38,7 +38,7 @@ static inline int li_cv_rule_place(li_cv *t)
     return 1;
 }
 
-/* One that begins at the latest record says where that is before there is another, and goes on there after a kill (ESM-352). */
+/* A source at LATEST reports its position before any record arrives, and resumes there after a crash (ESM-352). */
 static inline int li_cv_rule_latest(li_cv *t)
 {
     li_fetch fetch;
@@ -74,7 +74,7 @@ static inline int li_cv_rule_latest(li_cv *t)
     return 1;
 }
 
-/* ---- what was not settled comes again, what was does not */
+/* ---- only unacknowledged records are delivered again */
 
 static inline void li_cv_again(li_cv *t)
 {
@@ -109,7 +109,7 @@ static inline int li_cv_rule_done(li_cv *t)
     return 1;
 }
 
-/* What is given back comes again, before those behind it where there is an order. */
+/* A returned record is delivered again. In an ordered source, it comes before later records. */
 static inline int li_cv_rule_retry(li_cv *t)
 {
     if (!t->is_queue)

@@ -1,4 +1,4 @@
-/* source_world.h - what the rules of source.h stand on: a source that is opened as a mapping opens it, and its records taken. */
+/* source_world.h - the fixture for the tests of source.h. It opens a source as a mapping does, and fetches its records. */
 #ifndef LAMBDAINVOKE_CONTRACT_SOURCE_WORLD_H
 #define LAMBDAINVOKE_CONTRACT_SOURCE_WORLD_H
 
@@ -9,12 +9,12 @@
 extern "C" {
 #endif
 
-/* An allocator that counts what is out, and fails once when it is told to. */
+/* An allocator that counts live blocks, and can be made to fail once. */
 typedef struct li_contract_memory {
     li_allocator allocator;
     int64_t live;              /* blocks */
-    int64_t made;              /* of any time */
-    int64_t fail_in;           /* the next but so many fails; -1: none */
+    int64_t made;              /* in total */
+    int64_t fail_in;           /* fail after this many more allocations; -1: never */
 } li_contract_memory;
 
 static inline void *li_cm_realloc(void *self, void *block, size_t size)
@@ -51,38 +51,38 @@ static inline void li_contract_memory_init(li_contract_memory *memory)
     memory->fail_in = -1;
 }
 
-/* Your source. open and put may be called many times in a rule; between two rules all records are to be gone: open with is_new 1 begins
- * with an empty queue or stream of at least one lane. */
+/* Describes your source to the tests. A test may call open and put many times. With is_new 1, open must start with an empty queue or
+ * stream that has at least one partition. */
 typedef struct li_contract_source_env {
     li_status (*open)(void *user, int32_t is_new, li_source *source);
-    /* Put a record. group: what orders it, for sources that have groups or keys. Texts end in NUL. */
+    /* Adds a record. group is its message group or partition key, if the source has them. Strings are NUL-terminated. */
     li_status (*put)(void *user, const char *group, const char *data);
-    void (*work)(void *user);  /* let the source go on, up to some ms: called until something comes; NULL: it answers at once */
-    void (*pass)(void *user);  /* let the time go by in which records come back that were not settled; NULL: these rules are left out */
+    void (*work)(void *user);  /* lets the source work for some ms, and is called until a record arrives; NULL: the source responds at once */
+    void (*pass)(void *user);  /* passes the visibility timeout of unacknowledged records; NULL: those tests are skipped */
     uint64_t (*now_ms)(void *user);
-    /* Where the source gets its memory, if not from li_source_host: set by you before; NULL: from there, or the rules are left out
-     * when it uses none of it. */
+    /* Set this if the source allocates its memory here and not through li_source_host. If it uses neither allocator, the memory tests
+     * are skipped. */
     li_contract_memory *memory;
     const char *arn;
-    uint32_t n_many;           /* records of the rule "steady"; 0: 100000. What the source itself keeps of them counts: a local stream is small */
-    uint32_t n_rounds;         /* how often work is called for something that does not come; 0: 1000 */
+    uint32_t n_many;           /* number of records in the test "steady"; 0: 100000. Records that the source retains count as growth */
+    uint32_t n_rounds;         /* how often work is called before a test gives up; 0: 1000 */
     void *user;
 } li_contract_source_env;
 
 enum { LI_CV_LANES = 16, LI_CV_FETCH = 10, LI_CV_RECORDS = 64, LI_CV_DATA = 64, LI_CV_PLACE = 512 };
 
-/* One record that was given, copied. */
+/* A copy of one fetched record. */
 typedef struct li_cv_record {
     char data[LI_CV_DATA], sequence[LI_CV_PLACE], identifier[LI_CV_PLACE];
     size_t lane;
 } li_cv_record;
 
-/* One rule's world. */
+/* The state of one test. */
 typedef struct li_cv {
     li_contract *c;
     const li_contract_source_env *env;
     li_source source;
-    li_source_ops ops;         /* with NULL for what an older table does not have */
+    li_source_ops ops;         /* with NULL for members that an older table lacks */
     li_source_host host;
     li_source_position from;
     li_contract_memory own;
@@ -92,14 +92,14 @@ typedef struct li_cv {
     li_item items[LI_CV_FETCH + 1];
     li_cv_record got[LI_CV_RECORDS];
     size_t n_got;
-    char places[LI_CV_LANES][LI_CV_PLACE]; /* of each lane: where to go on, as its last fetch without records has said */
+    char places[LI_CV_LANES][LI_CV_PLACE]; /* for each partition, the position that its last empty fetch reported */
     uint32_t n_posted, n_done;
     int32_t is_open, is_queue;
     li_status done;
     uint32_t reserved;
 } li_cv;
 
-/* ---- the host of a mapping */
+/* ---- the callbacks that a mapping provides */
 
 static inline uint64_t li_cv_now(void *host)
 {
@@ -140,7 +140,7 @@ static inline void li_cv_state(void *host, li_status status, const char *reason,
     (void)host, (void)status, (void)reason, (void)text;
 }
 
-/* ---- its life */
+/* ---- opening and closing */
 
 static inline li_slice li_cv_text(const char *text)
 {
@@ -151,14 +151,14 @@ static inline li_slice li_cv_text(const char *text)
     return s;
 }
 
-/* Texts of a source may end in NUL, and have LI_Z as their length: li_z("only"). */
+/* Strings from a source may be NUL-terminated, with LI_Z as their length. */
 static inline void li_cv_measure_text(li_slice *text)
 {
     if (text->len == LI_Z)
         text->len = text->ptr ? strlen(text->ptr) : 0;
 }
 
-/* stored NULL: there is no place of the lane yet. */
+/* stored is NULL if the partition has no checkpoint yet. */
 static inline void li_cv_start_lane(li_cv *t, size_t lane, int32_t kind, const char *stored)
 {
     li_source_position from;
@@ -179,7 +179,7 @@ static inline void li_cv_start(li_cv *t, int32_t kind, const char *stored)
         li_cv_start_lane(t, i, kind, stored);
 }
 
-/* 0: it cannot be opened, and the rule has failed. */
+/* Returns 0, and fails the test, if the source cannot be opened. */
 static inline int li_cv_open(li_cv *t, int32_t is_new)
 {
     li_error err = LI_ERROR_INIT;
@@ -293,7 +293,7 @@ static inline void li_cv_settled(void *user, li_status status, size_t n_done)
     t->done = status;
 }
 
-/* By change, if there is one, and wait for its answer; position: of COMMIT. */
+/* Uses change if the source has it, and waits for the result. position is used by COMMIT. */
 static inline void li_cv_change(li_cv *t, size_t lane, const li_item *items, size_t n, int32_t kind, const char *position)
 {
     const li_item *list[LI_CV_FETCH];
@@ -338,7 +338,7 @@ static inline void li_cv_keep(li_cv *t, size_t lane, const li_item *item)
     r->lane = lane;
 }
 
-/* Take n records, or as many as come, and say of those of a queue how they are settled; 0: not at all. */
+/* Fetches up to n records, and settles those of a queue as given; 0 leaves them unsettled. */
 static inline size_t li_cv_take(li_cv *t, size_t n, int32_t how)
 {
     uint32_t rounds = t->env->n_rounds ? t->env->n_rounds : 1000u, i = 0;
@@ -368,7 +368,7 @@ static inline size_t li_cv_take(li_cv *t, size_t n, int32_t how)
     return count;
 }
 
-/* Records "NUMBER" of one group. */
+/* Adds numbered records to one group. */
 static inline void li_cv_put(li_cv *t, int from, int to)
 {
     char data[16];
@@ -379,7 +379,7 @@ static inline void li_cv_put(li_cv *t, int from, int to)
     }
 }
 
-/* Whether these were given, in any order, others too. */
+/* Returns whether these records were fetched, in any order and possibly among others. */
 static inline int li_cv_has(const li_cv *t, int from, int to)
 {
     char data[16];
