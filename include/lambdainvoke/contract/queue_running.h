@@ -140,6 +140,11 @@ static inline void li_cq_expiry(li_cq *t)
     li_lease first[1], again[1];
     uint64_t old;
 
+    if (!t->queue.ops->extend) { /* the leases of such a queue do not end while the engine lives */
+        li_contract_not_claimed(t->c);
+        t->c->has_failed = 1;
+        return;
+    }
     li_cq_put(t, t->lane, t->now_ms, "x", 1);
     LI_CONTRACT_CHECK(t->c, li_cq_take(t, t->lane, t->now_ms + 1000, 1, first) == 1);
     if (t->c->has_failed)
