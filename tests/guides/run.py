@@ -33,7 +33,7 @@ def environment(home):
         "HOME": str(home), "LANG": "C.UTF-8", "TZ": "UTC", "VENV": str(VENV), "BUILD": str(BUILD), "AWS_PAGER": "", "AWS_EC2_METADATA_DISABLED": "true",
         "SAM_CLI_TELEMETRY": "0", "CHECKPOINT_DISABLE": "1", "PYTHONDONTWRITEBYTECODE": "1",
         "PKG_CONFIG_PATH": str(PREFIX / "lib/pkgconfig"), "LD_LIBRARY_PATH": str(PREFIX / "lib"), "MANPATH": f"{PREFIX}/share/man:",
-        "PYTHONPATH": str(BUILD / "guides/python"), "NODE_PATH": str(VENV / "node/node_modules"),
+        "PYTHONPATH": str(BUILD / "guides/python"), "NODE_PATH": str(VENV / "node/node_modules"), "PAGE": os.path.abspath(sys.argv[1]),
         **{name: value for name, value in os.environ.items() if name.startswith("CCACHE_")},
     }
 
