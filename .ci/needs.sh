@@ -73,6 +73,9 @@ aws_server=ministack==1.5.33
 sam_cli=aws-sam-cli==1.170.0 # 340 MB, a minute
 s3_server=minio-server=2025.01.20.14.49.07
 mongo_server=mongodb=8.0.23 # 130 MB, half a minute
+tofu=opentofu=1.11.5
+terraform_provider=terraform-provider-aws=6.46.0 # 1.3 GB unpacked, 15 seconds
+frameworks='aws-cdk@2.1149.0 aws-cdk-lib@2.278.0 constructs@10.8.1 serverless@3.40.0' # 280 MB, 30 CPU seconds
 node_needs='@aws-sdk/client-lambda@3.1184.0 @aws-sdk/client-sqs@3.1193.0 @aws-sdk/client-sns@3.1183.0 puppeteer-core@24.8.2
 node-api-headers@1.9.0 typescript@7.1.2 @types/node@26.6.12 kinesis-local@0.6.2
 @aws/durable-execution-sdk-js@2.6.0'
@@ -129,25 +132,26 @@ python_program() # command, package: in an environment of its own, since it want
         { rm -rf "${VENV:?}/$1"; echo "left out: $2"; }
 }
 
-conda_program() # folder, command, package of conda-forge: tests are skipped without it
+conda_program() # folder, command (or a directory that the package has), package of conda-forge: tests are skipped without it
 {
-    ! command -v "$2" >/dev/null && [ ! -x "$VENV/$1/bin/$2" ] && command -v micromamba >/dev/null || return 0
+    ! command -v "$2" >/dev/null && [ ! -x "$VENV/$1/bin/$2" ] && [ ! -d "$VENV/$1/$2" ] && command -v micromamba >/dev/null || return 0
     echo "adding to $VENV: $3"
     micromamba create -q -y -p "$VENV/$1" -c conda-forge "$3" || echo "left out: $3"
 }
 
-node_packages() # packages …: tests are skipped without them
+node_packages() # folder, packages …: tests are skipped without them
 {
     command -v npm >/dev/null || return 0
-    missing=
+    prefix=$VENV/$1 missing=
+    shift
     for pin in "$@"; do
-        grep -qsF "\"version\": \"${pin##*@}\"" "$VENV/node/node_modules/${pin%@*}/package.json" || missing="$missing $pin"
+        grep -qsF "\"version\": \"${pin##*@}\"" "$prefix/node_modules/${pin%@*}/package.json" || missing="$missing $pin"
     done
     [ -n "$missing" ] || return 0
     echo "adding to $VENV:$missing"
-    mkdir -p "$VENV/node"
+    mkdir -p "$prefix"
     # shellcheck disable=SC2086  # a list
-    npm install --silent --no-audit --no-fund --prefix "$VENV/node" $missing || echo "left out:$missing"
+    npm install --silent --no-audit --no-fund --prefix "$prefix" $missing || echo "left out:$missing"
 }
 
 go_module_of() # folder, packages …: a module that can be built without a network from then on
@@ -195,11 +199,15 @@ case ${1:-} in
     test) packages "$build_needs$test_needs" ;;
     all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$all_needs"; python_packages; durable_package
         conda_program s3 minio "$s3_server"
+        conda_program tofu tofu "$tofu"
+        conda_program terraform-aws plugins "$terraform_provider"
         conda_program mongodb mongod "$mongo_server" &
         python_program ministack "$aws_server"
         python_program sam "$sam_cli"
         # shellcheck disable=SC2086  # a list
-        node_packages $node_needs
+        node_packages node $node_needs
+        # shellcheck disable=SC2086  # a list
+        node_packages frameworks $frameworks &
         sh .ci/readme-install.sh &
         compiled_functions &
         go_packages

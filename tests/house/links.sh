@@ -1,0 +1,48 @@
+#!/bin/sh
+# links.sh - every link between the documents leads somewhere: to a file, a heading or a manual page. The README lists every guide.
+cd "$(dirname "$0")/../.." || exit 1
+"${PYTHON:-python3}" - <<'END'
+import os
+import re
+import sys
+from pathlib import Path
+
+documents = [Path(folder, name) for top in ("bench", "examples", "lib", "man", "tests") for folder, _, names in os.walk(top)
+             for name in names if name.endswith(".md") and not re.search(r"tests/compat/0|node_modules", folder)]
+documents += [Path("README.md"), Path("CHANGELOG.md")]
+pages = sorted(Path("man").glob("*.[1-8]"))
+functions = set(re.findall(r"^\.Nm (li_\w+)", "".join(page.read_text() for page in pages), re.M))
+bad, n = [], 0
+
+
+def prose(path):
+    return re.sub(r"^```.*?^```$", "", path.read_text(), flags=re.S | re.M)
+
+
+def anchors(path):
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in re.findall(r"^#+ (.*)", prose(path), re.M)}
+
+
+def check(is_there, path, target):
+    global n
+    n += 1
+    if not is_there:
+        bad.append(f"{path} refers to {target}, which does not exist")
+
+
+for path in documents:
+    for link in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"`[^`\n]*`", "code", prose(path))):
+        if not re.match(r"https?:", link):
+            file, _, anchor = link.partition("#")
+            target = path.parent / file if file else path
+            check(target.exists() and (not anchor or anchor in anchors(target)), path, link)
+for path in documents + pages:
+    text = path.read_text()
+    for name, section in re.findall(r"\b(lambdainvoke[a-z_-]*|li_\w+)\(([1-8])\)", text) + re.findall(r"\bXr (lambdainvoke\S*|li_\w+) ([1-8])", text):
+        check(Path(f"man/{name}.{section}").exists() or (section == "3" and name in functions), path, f"{name}({section})")
+    for name in re.findall(r"\bguide/([a-z-]+\.md)", text):
+        check(Path("man/guide", name).exists(), path, name)
+bad += [f"README.md does not list {guide}" for guide in sorted(Path("man/guide").glob("*.md")) if f"({guide})" not in Path("README.md").read_text()]
+print("\n".join(bad) or f"{n} links in {len(documents) + len(pages)} documents")
+sys.exit(bool(bad))
+END
