@@ -122,7 +122,7 @@ class LambdaFunction {
   // A trigger of a service, as on('s3', { bucket: 'uploads' }). lambdainvoke-triggers(7) has all kinds with their options.
   on (kind, options = {}) {
     if (kind === 's3') options = { events: ['s3:ObjectCreated:*'], ...options }
-    refusing(() => addon.addTrigger(this._engine._open(), kind, this.name, write(options, 'what the trigger is given')))
+    refusing(() => addon.addTrigger(this._engine._open(), kind, this.name, write(options, 'the trigger configuration')))
     this._engine._wake()
     return this
   }
@@ -259,8 +259,8 @@ class Engine {
     const ns = Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1e9)
     this._open()
     if (running.getStore()) throw new LambdaError('LI_E_MISUSE', 'advance cannot be called inside a handler')
-    if (this._isReal) throw new LambdaError('LI_E_NOTSUP', 'an engine in real time has time that passes by itself')
-    if (!(ns >= 0 && ns < 2 ** 63)) throw new LambdaError('LI_E_INVALID', 'time does not go back, nor on for more than 292 years')
+    if (this._isReal) throw new LambdaError('LI_E_NOTSUP', 'an engine with realTime uses the real clock, which cannot be advanced')
+    if (!(ns >= 0 && ns < 2 ** 63)) throw new LambdaError('LI_E_INVALID', 'the clock cannot go back, or advance by more than 292 years')
     return this._inTurn(() => this._pass(ns))
   }
 
@@ -327,7 +327,7 @@ class Engine {
         if (this._waiting.size === 0) break
         const [now, due] = addon.times(this._open())
         const next = Math.min(due, ...this._timers().map(timer => timer.due))
-        if (next === Infinity) throw new LambdaError('LI_E_WOULD_BLOCK', 'nothing is due that could bring the answer')
+        if (next === Infinity) throw new LambdaError('LI_E_WOULD_BLOCK', 'the invocation would never finish: no timer is pending')
         await this._pass(Math.max(0, next - now))
       }
     }).catch(error => {

@@ -39,10 +39,10 @@ function write (value, what) {
   try {
     text = JSON.stringify(value)
   } catch (error) {
-    throw new LambdaError('LI_E_JSON', `${what} is no JSON: ${error.message.split('\n')[0]}`)
+    throw new LambdaError('LI_E_JSON', `${what} cannot be serialized as JSON: ${error.message.split('\n')[0]}`)
   }
   const half = text === undefined ? null : text.includes('\\ud') && text.match(/\\ud[89a-f][0-9a-f]{2}/)
-  if (half) throw new LambdaError('LI_E_JSON', `${what} is no JSON: text has half a surrogate pair, ${half[0]}`)
+  if (half) throw new LambdaError('LI_E_JSON', `${what} cannot be serialized as JSON: text has half a surrogate pair, ${half[0]}`)
   return text === undefined ? 'null' : text
 }
 

@@ -119,7 +119,7 @@ template <class Handler> int32_t run(li_invocation *invocation, void *, void *us
         std::unique_ptr<char, decltype(&std::free)> name(abi::__cxa_demangle(typeid(failure).name(), nullptr, nullptr, &status), &std::free);
         li_invocation_fail(invocation, name ? name.get() : "std::exception", failure.what());
     } catch (...) {
-        li_invocation_fail(invocation, "exception", "something that is no std::exception was thrown");
+        li_invocation_fail(invocation, "exception", "the handler threw an exception that is not a std::exception");
     }
     return LI_FAILED;
 }
@@ -159,7 +159,7 @@ public:
     template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec = LI_FUNCTION_SPEC_INIT)
     {
         static_assert(std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
-                      "a handler takes (std::string_view payload), or (std::string_view payload, lambdainvoke::context &)");
+                      "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &)");
         li_error detail = LI_ERROR_INIT;
         spec.name = { name.data(), name.size() };
         spec.handler = &internal::run<Handler>;

@@ -46,45 +46,45 @@ typedef struct li_pattern_options {
 LI_API li_status li_pattern_options_init(li_pattern_options *options, size_t size);
 
 /* What can be wrong with a pattern: constant, value, name, what would be right. Values are append-only (PAT-122). */
-#define LI_PATTERN_ERROR_MAP(X)                                                                                     \
-    X(LI_PATTERN_JSON_SYNTAX, 1, "json-syntax", "a pattern is one JSON object and nothing after it")                \
-    X(LI_PATTERN_TOP_NOT_OBJECT, 2, "top-not-object", "a pattern is a JSON object")                                 \
-    X(LI_PATTERN_BARE_VALUE, 3, "bare-value", "a member's value is an object or a list of accepted values")         \
-    X(LI_PATTERN_EMPTY_OBJECT, 4, "empty-object", "an object has at least one member")                              \
-    X(LI_PATTERN_EMPTY_ARRAY, 5, "empty-array", "a list of accepted values has at least one")                       \
-    X(LI_PATTERN_BAD_LIST_MEMBER, 6, "bad-list-member", "accepted values are strings, numbers, true, false, null and operators") \
-    X(LI_PATTERN_OPERATOR_MISSING, 7, "operator-missing", "an operator object has one member, its operator")        \
-    X(LI_PATTERN_OPERATOR_UNKNOWN, 8, "operator-unknown", "no such operator here")                                  \
-    X(LI_PATTERN_OPERATOR_EXTRA_KEY, 9, "operator-extra-key", "an operator object has one member only")             \
-    X(LI_PATTERN_OPERAND_TYPE, 10, "operand-type", "the operator takes a string")                                   \
-    X(LI_PATTERN_EXISTS_OPERAND, 11, "exists-operand", "exists takes true or false")                                \
-    X(LI_PATTERN_NUMERIC_SHAPE, 12, "numeric-shape", "numeric takes a list that begins with a comparison")          \
-    X(LI_PATTERN_NUMERIC_OPERATOR, 13, "numeric-operator", "comparisons are = < <= > >=, and a range goes from > or >= to < or <=") \
-    X(LI_PATTERN_NUMERIC_BOUND, 14, "numeric-bound", "a comparison is followed by a number")                        \
-    X(LI_PATTERN_NUMERIC_TOO_MANY, 15, "numeric-too-many", "numeric has one comparison, or a lower and an upper bound") \
-    X(LI_PATTERN_NUMERIC_EMPTY_RANGE, 16, "numeric-empty-range", "the lower bound is below the upper one")          \
-    X(LI_PATTERN_NUMBER_NOT_BINARY64, 17, "number-not-binary64", "the number cannot be held exactly")               \
-    X(LI_PATTERN_CIDR_SHAPE, 18, "cidr-shape", "cidr takes address/bits")                                           \
-    X(LI_PATTERN_CIDR_MASK, 19, "cidr-mask", "a mask has 0 to 31 bits, for IPv6 0 to 127")                          \
-    X(LI_PATTERN_CIDR_ADDRESS, 20, "cidr-address", "the part before the slash is an IPv4 or IPv6 address")          \
-    X(LI_PATTERN_ANYTHING_BUT_MIXED, 21, "anything-but-mixed", "anything-but takes strings or numbers, not both")   \
-    X(LI_PATTERN_ANYTHING_BUT_OPERAND, 22, "anything-but-operand", "anything-but takes a string, a number, a list of them or an operator") \
-    X(LI_PATTERN_ANYTHING_BUT_OPERATOR, 23, "anything-but-operator", "this operator cannot stand below anything-but") \
-    X(LI_PATTERN_ANYTHING_BUT_EMPTY_AFFIX, 24, "anything-but-empty-affix", "a prefix or suffix below anything-but is not empty") \
-    X(LI_PATTERN_EMPTY_LIST, 25, "empty-list", "a list of excluded values has at least one")                        \
-    X(LI_PATTERN_WILDCARD_CONSECUTIVE, 26, "wildcard-consecutive", "two stars in a row are one star")               \
-    X(LI_PATTERN_WILDCARD_ESCAPE, 27, "wildcard-escape", "a backslash stands before a star or a backslash")         \
-    X(LI_PATTERN_OR_TOO_FEW, 28, "or-too-few", "$or has at least two branches")                                     \
-    X(LI_PATTERN_OR_MEMBER, 29, "or-member", "each branch of $or is an object")                                     \
-    X(LI_PATTERN_OR_NOT_ARRAY, 30, "or-not-array", "$or takes a list of objects")                                   \
-    X(LI_PATTERN_OR_RESERVED_NAME, 31, "or-reserved-name", "a name of an operator cannot be a field inside $or")    \
-    X(LI_PATTERN_DUPLICATE_PATH, 32, "duplicate-path", "each path is named once")                                   \
-    X(LI_PATTERN_TOO_COMPLEX, 33, "too-complex", "fewer branches or values are needed")                             \
-    X(LI_PATTERN_TOO_LONG, 34, "too-long", "the pattern's text is over max_bytes")                                  \
-    X(LI_PATTERN_TOO_DEEP, 35, "too-deep", "the pattern is nested deeper than max_depth")                           \
-    X(LI_PATTERN_NESTED, 36, "nested", "a policy over message attributes has no nested members")                    \
-    X(LI_PATTERN_TOO_MANY_KEYS, 37, "too-many-keys", "a filter policy has at most 5 keys")                           \
-    X(LI_PATTERN_NUMBER_RANGE, 38, "number-range", "numbers of a filter policy go from -10^9 to 10^9, with five digits behind the point")
+#define LI_PATTERN_ERROR_MAP(X)                                                                                                           \
+    X(LI_PATTERN_JSON_SYNTAX, 1, "json-syntax", "a pattern must be one JSON object with nothing after it")                                \
+    X(LI_PATTERN_TOP_NOT_OBJECT, 2, "top-not-object", "a pattern must be a JSON object")                                                  \
+    X(LI_PATTERN_BARE_VALUE, 3, "bare-value", "a field's value must be an object or a list of accepted values")                           \
+    X(LI_PATTERN_EMPTY_OBJECT, 4, "empty-object", "an object must not be empty")                                                          \
+    X(LI_PATTERN_EMPTY_ARRAY, 5, "empty-array", "a list of accepted values has at least one")                                             \
+    X(LI_PATTERN_BAD_LIST_MEMBER, 6, "bad-list-member", "accepted values must be strings, numbers, true, false, null or operators")       \
+    X(LI_PATTERN_OPERATOR_MISSING, 7, "operator-missing", "an operator object must contain an operator")                                  \
+    X(LI_PATTERN_OPERATOR_UNKNOWN, 8, "operator-unknown", "unknown operator")                                                             \
+    X(LI_PATTERN_OPERATOR_EXTRA_KEY, 9, "operator-extra-key", "an operator object must have only one key")                                \
+    X(LI_PATTERN_OPERAND_TYPE, 10, "operand-type", "the operator requires a string")                                                      \
+    X(LI_PATTERN_EXISTS_OPERAND, 11, "exists-operand", "exists must be true or false")                                                    \
+    X(LI_PATTERN_NUMERIC_SHAPE, 12, "numeric-shape", "numeric requires a list that begins with a comparison")                             \
+    X(LI_PATTERN_NUMERIC_OPERATOR, 13, "numeric-operator", "expected =, <, <=, > or >=; a range must give its lower bound first")         \
+    X(LI_PATTERN_NUMERIC_BOUND, 14, "numeric-bound", "a comparison must be followed by a number")                                         \
+    X(LI_PATTERN_NUMERIC_TOO_MANY, 15, "numeric-too-many", "numeric must have one comparison, or a lower and an upper bound")             \
+    X(LI_PATTERN_NUMERIC_EMPTY_RANGE, 16, "numeric-empty-range", "the lower bound must be less than the upper bound")                     \
+    X(LI_PATTERN_NUMBER_NOT_BINARY64, 17, "number-not-binary64", "the number cannot be represented exactly")                              \
+    X(LI_PATTERN_CIDR_SHAPE, 18, "cidr-shape", "cidr must have the form address/bits")                                                    \
+    X(LI_PATTERN_CIDR_MASK, 19, "cidr-mask", "the prefix length must be 0 to 31 for IPv4, or 0 to 127 for IPv6")                          \
+    X(LI_PATTERN_CIDR_ADDRESS, 20, "cidr-address", "the part before the slash must be an IPv4 or IPv6 address")                           \
+    X(LI_PATTERN_ANYTHING_BUT_MIXED, 21, "anything-but-mixed", "anything-but cannot mix strings and numbers")                             \
+    X(LI_PATTERN_ANYTHING_BUT_OPERAND, 22, "anything-but-operand", "anything-but requires a string, number, list or operator")            \
+    X(LI_PATTERN_ANYTHING_BUT_OPERATOR, 23, "anything-but-operator", "this operator is not allowed inside anything-but")                  \
+    X(LI_PATTERN_ANYTHING_BUT_EMPTY_AFFIX, 24, "anything-but-empty-affix", "a prefix or suffix inside anything-but must not be empty")    \
+    X(LI_PATTERN_EMPTY_LIST, 25, "empty-list", "a list of excluded values must not be empty")                                             \
+    X(LI_PATTERN_WILDCARD_CONSECUTIVE, 26, "wildcard-consecutive", "consecutive wildcard characters are not allowed")                     \
+    X(LI_PATTERN_WILDCARD_ESCAPE, 27, "wildcard-escape", "a backslash must be followed by * or another backslash")                        \
+    X(LI_PATTERN_OR_TOO_FEW, 28, "or-too-few", "$or must have at least two branches")                                                     \
+    X(LI_PATTERN_OR_MEMBER, 29, "or-member", "each branch of $or must be an object")                                                      \
+    X(LI_PATTERN_OR_NOT_ARRAY, 30, "or-not-array", "$or must be a list of objects")                                                       \
+    X(LI_PATTERN_OR_RESERVED_NAME, 31, "or-reserved-name", "an operator name cannot be used as a field inside $or")                       \
+    X(LI_PATTERN_DUPLICATE_PATH, 32, "duplicate-path", "the same path must not be given twice")                                           \
+    X(LI_PATTERN_TOO_COMPLEX, 33, "too-complex", "the pattern has too many branches or values")                                           \
+    X(LI_PATTERN_TOO_LONG, 34, "too-long", "the pattern is larger than max_bytes")                                                        \
+    X(LI_PATTERN_TOO_DEEP, 35, "too-deep", "the pattern is nested deeper than max_depth")                                                 \
+    X(LI_PATTERN_NESTED, 36, "nested", "a filter policy on message attributes cannot be nested")                                          \
+    X(LI_PATTERN_TOO_MANY_KEYS, 37, "too-many-keys", "a filter policy can have at most 5 keys")                                           \
+    X(LI_PATTERN_NUMBER_RANGE, 38, "number-range", "numbers in a filter policy must be between -10^9 and 10^9, with at most 5 decimals")
 
 #define LI_PATTERN_ERROR_ENUM(constant, value, name, text) constant = value,
 enum { LI_PATTERN_ERROR_MAP(LI_PATTERN_ERROR_ENUM) LI_PATTERN_ERROR_END_ };

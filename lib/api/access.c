@@ -77,15 +77,15 @@ const char *lii_access_refusal(const lii_request *request, int is_url)
     li_slice site = lii_request_header(request, "Sec-Fetch-Site");
 
     if (host.ptr && !lii_access_is_local(host) && !is_listed(request->api->allowed_hosts, without_port(host)))
-        return "The Host header names neither a loopback address nor localhost nor a configured name.";
+        return "The Host header must be a loopback address, localhost or a configured host name.";
     if (request->origin != LII_ORIGIN_OWN && lii_request_header(request, "Service-Worker").ptr)
         return "Service workers are refused on the origin of the Lambda API. Use the function's own host name or port.";
     if (is_url)
         return NULL;
     if (origin.ptr && !origin_is_own(origin, host))
-        return "Requests of web pages of another origin are refused.";
+        return "Cross-origin requests from web pages are not allowed.";
     if (same_name(site, "cross-site", 10))
-        return "Requests of web pages of another site are refused.";
+        return "Cross-site requests from web pages are not allowed.";
     return NULL;
 }
 

@@ -161,7 +161,8 @@ static void refuse_method(lii_request *request)
     }
     request->given.method = given;
     lii_reply_header(request, "Allow", allowed, len);
-    lii_reply_error(request, 405, "MethodNotAllowedException", "User", "This path does not take this method, but %s.", allowed);
+    lii_reply_error(request, 405, "MethodNotAllowedException", "User",
+                    "This method is not allowed for this path. Allowed methods: %s.", allowed);
 }
 
 /* A request reaches a function either by a path under /_aws/, on any host name, or by a host name that leads only to functions. */
@@ -200,11 +201,12 @@ static const lii_route *admit(lii_request *request)
     if (route)
         request->operation = route->operation;
     else if (is_known < 0)
-        lii_reply_error(request, 404, "UnknownOperationException", "User", "This path is served with --admin (LI_API_ADMIN) only.");
+        lii_reply_error(request, 404, "UnknownOperationException", "User",
+                        "This path is only available when the server is started with --admin (LI_API_ADMIN).");
     else if (is_known)
         refuse_method(request);
     else
-        lii_reply_error(request, 404, "UnknownOperationException", "User", "There is no operation at this path.");
+        lii_reply_error(request, 404, "UnknownOperationException", "User", "No API operation matches this path.");
     return route;
 }
 
@@ -239,7 +241,8 @@ static int decode(lii_request *request)
         request->qualifier = lii_slice(request->qualifier_text, LI_Z);
     if (found >= 0 && lii_route_decode(request) == 0)
         return 0;
-    lii_reply_error(request, 400, "InvalidRequestException", "User", "The path or query cannot be decoded, or a name in it has a slash.");
+    lii_reply_error(request, 400, "InvalidRequestException", "User",
+                    "The path or query cannot be URL-decoded, or a name in it contains a slash.");
     return -1;
 }
 

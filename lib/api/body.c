@@ -29,7 +29,7 @@ static const char *find_bad_escape(li_slice body, const char **what)
     while (p && end - p >= 6 && (p = memchr(p, '\\', (size_t)(end - p))) != NULL) {
         unsigned sign = escaped(p, end), next = (sign & 0xfc00) == 0xd800 ? escaped(p + 6, end) : 0;
 
-        *what = sign == 0 ? "a NUL" : "half of a surrogate pair";
+        *what = sign == 0 ? "a NUL character" : "an unpaired surrogate";
         if (sign == 0 || (sign & 0xfc00) == 0xdc00 || ((sign & 0xfc00) == 0xd800 && (next & 0xfc00) != 0xdc00))
             return p;
         p += next ? 12 : 2;
@@ -88,7 +88,7 @@ static cJSON *check_object(lii_request *request, cJSON *document)
     if (document && cJSON_IsObject(document))
         return document;
     if (document)
-        lii_reply_error(request, 400, "SerializationException", "User", "The body is a JSON object here.");
+        lii_reply_error(request, 400, "SerializationException", "User", "The request body must be a JSON object.");
     else
         lii_reply_error(request, 500, "ServiceException", "Service", "out of memory");
     cJSON_Delete(document);
@@ -107,13 +107,15 @@ cJSON *lii_body(lii_request *request)
     if (body.len == 0)
         body = LII_S("{}");
     if (lii_json_check(body.ptr, body.len, CONTROL_DEPTH, &error) != 0) {
-        lii_reply_error(request, 400, "SerializationException", "User", "The body is no JSON at byte %zu (line %u, column %u): %s",
+        lii_reply_error(request, 400, "SerializationException", "User",
+                        "The request body is not valid JSON at byte %zu (line %u, column %u): %s",
                         error.offset, error.line, error.column, error.reason);
         return NULL;
     }
     bad = find_bad_escape(body, &what);
     if (bad) {
-        lii_reply_error(request, 400, "SerializationException", "User", "A text of the body has %s at byte %zu; here it cannot.", what,
+        lii_reply_error(request, 400, "SerializationException", "User",
+                        "A string in the request body contains %s at byte %zu, which is not allowed.", what,
                         (size_t)(bad - body.ptr));
         return NULL;
     }
@@ -157,7 +159,7 @@ static const char *wanted(char type, const cJSON *item)
 {
     switch (type) {
     case 's':
-        return cJSON_IsString(item) ? NULL : "a text";
+        return cJSON_IsString(item) ? NULL : "a string";
     case 'o':
         return cJSON_IsObject(item) ? NULL : "an object";
     case 'b':
@@ -190,7 +192,7 @@ static int is_typed(lii_request *request, const cJSON *body, const char *members
             lii_buf_init(&list, &lii_malloc_allocator);
             list_members(members, &list);
             lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                            "unknown member \"%.100s\": the members are %s", item->string,
+                            "unknown field \"%.100s\"; the valid fields are %s", item->string,
                             list.status == LI_OK ? list.data : "others");
             lii_buf_fini(&list);
             return 0;
@@ -199,7 +201,7 @@ static int is_typed(lii_request *request, const cJSON *body, const char *members
             right = wanted(member[strlen(item->string) + 1], item);
         if (right) {
             lii_reply_error(request, 400, has_others ? "SerializationException" : "InvalidParameterValueException", "User",
-                            "%s is %s", item->string, right);
+                            "%s must be %s", item->string, right);
             return 0;
         }
     }

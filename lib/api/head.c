@@ -21,7 +21,7 @@ const char *lii_head_refusal(const lii_request *request, int32_t *status)
 
     *status = 431;
     if (request->given.n_headers > LII_REQUEST_HEADERS)
-        return "A request has at most 100 headers.";
+        return "A request can have at most 100 headers.";
     *status = 400;
     for (; h < end; h++) {
         size_t len = lii_measured(h->name).len;
@@ -39,10 +39,10 @@ const char *lii_head_refusal(const lii_request *request, int32_t *status)
         }
     }
     if (hosts > 1)
-        return "A request has one Host.";
+        return "A request must have exactly one Host header.";
     if (lengths + codings > 1)
-        return "A request says once how long its body is: by one Content-Length, or by Transfer-Encoding.";
-    return is_good ? NULL : "Content-Length is a number, and Transfer-Encoding is chunked.";
+        return "A request must not have more than one Content-Length or Transfer-Encoding header.";
+    return is_good ? NULL : "Content-Length must be a number, and Transfer-Encoding must be chunked.";
 }
 
 void lii_reply_refusal(lii_request *request, int32_t status, const char *why)

@@ -283,7 +283,8 @@ static void check_object(checker *c, const place *at, const cJSON *object, const
 
 static void check_one(checker *c, const place *at, const cJSON *item, const lii_member *m)
 {
-    static const char *const right[] = { NULL, "a text", "a text", "a whole number", "true or false", "an object", "a list", "an object" };
+    static const char *const right[] = { NULL, "a string", "a string",
+                                         "a whole number", "true or false", "an object", "a list", "an object" };
     int is_right = m->type <= LII_WORD_MEMBER     ? cJSON_IsString(item)
                    : m->type == LII_WHOLE_MEMBER  ? cJSON_IsNumber(item) && item->valuedouble == floor(item->valuedouble)
                    : m->type == LII_BOOL_MEMBER   ? cJSON_IsBool(item)
@@ -362,7 +363,7 @@ int lii_members_check(lii_request *request, const cJSON *object, const lii_membe
     checker c = { .request = request };
 
     if (cJSON_GetArraySize(object) > ITEMS_MAX) {
-        lii_reply_error(request, 400, "SerializationException", "User", "The body has at most %d members.", ITEMS_MAX);
+        lii_reply_error(request, 400, "SerializationException", "User", "The request body can have at most %d fields.", ITEMS_MAX);
         return -1;
     }
     lii_buf_init(&c.found, &lii_malloc_allocator);
@@ -370,10 +371,10 @@ int lii_members_check(lii_request *request, const cJSON *object, const lii_membe
     check_object(&c, NULL, object, more);
     lii_buf_add_byte(&c.found, '\0');
     if (c.wrong_type)
-        lii_reply_error(request, 400, "SerializationException", "User", "%s is %s", c.wrong_name, c.wrong_type);
+        lii_reply_error(request, 400, "SerializationException", "User", "%s must be %s", c.wrong_name, c.wrong_type);
     else if (c.n > 0)
         lii_reply_error(request, 400, "ValidationException", NULL, "%d validation error%s detected: %s", c.n, c.n > 1 ? "s" : "",
-                        c.found.status == LI_OK ? c.found.data : "no memory to name them");
+                        c.found.status == LI_OK ? c.found.data : "out of memory while listing them");
     lii_buf_fini(&c.found);
     return c.wrong_type || c.n > 0 ? -1 : 0;
 }

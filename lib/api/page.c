@@ -20,7 +20,7 @@ int lii_page_of(lii_request *request, lii_page *page, const char *name, const ch
         return -1;
     if (lii_request_query(request, "Marker", marker, sizeof marker) < 0 ||
         (marker[0] && (strncmp(marker, list, len) != 0 || marker[len] != '/' || strlen(marker + len + 1) >= sizeof page->after))) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The marker is of another list.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The Marker is not valid for this list.");
         return -1;
     }
     page->is_behind = !marker[0];
@@ -50,7 +50,8 @@ int lii_page_end(lii_request *request, lii_page *page)
     char marker[200];
 
     if (!page->is_behind) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "What this marker stood for has gone: begin the list again.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "The Marker is no longer valid. List again from the first page.");
         return -1;
     }
     lii_json_close(&page->w, ']');

@@ -45,6 +45,6 @@ int lii_request_event_id(lii_request *request, li_id *id)
 {
     if (li_id_parse(request->parts[0].ptr, request->parts[0].len, id) == LI_OK)
         return 0;
-    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "A request id is a UUID.");
+    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The request ID must be a UUID.");
     return -1;
 }

@@ -343,14 +343,22 @@ static void broken_json(lii_request *request, const li_error *err)
                     err->text, err->line, err->column);
 }
 
+/* Returns the rejected value, which is the last word of the engine's message. */
+static long long last_number(const li_error *err)
+{
+    const char *space = strrchr(err->text, ' ');
+
+    return space ? strtoll(space, NULL, 10) : 0;
+}
+
 static void wrong_retries(lii_request *request, const li_error *err)
 {
-    lii_reply_range(request, err->subject, NULL, strtoll(err->text, NULL, 10), 0, 2);
+    lii_reply_range(request, err->subject, NULL, last_number(err), 0, 2);
 }
 
 static void wrong_age(lii_request *request, const li_error *err)
 {
-    lii_reply_range(request, err->subject, NULL, strtoll(err->text, NULL, 10), 60, 21600);
+    lii_reply_range(request, err->subject, NULL, last_number(err), 60, 21600);
 }
 
 static void wrong_timeout(lii_request *request, const li_error *err)

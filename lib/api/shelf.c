@@ -153,7 +153,8 @@ static li_status put_locked(lii_shelf *shelf, const char *name, const char *data
     li_status status = LI_OK;
 
     if (shelf->locked.bytes - (old ? old->len : 0) + len > shelf->limit)
-        return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, name, LI_Z, "code has %llu bytes in all, at most", (unsigned long long)shelf->limit);
+        return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, name, LI_Z, "the total code storage is limited to %llu bytes",
+                        (unsigned long long)shelf->limit);
     if (shelf->directory)
         status = lii_io_status(write_file(shelf, name, data, len));
     if (status == LI_OK && old) {

@@ -120,17 +120,17 @@ const char *lii_signature_refusal(lii_request *request, const char *service, con
         return refuse(code, "MissingAuthenticationTokenException", "Missing Authentication Token");
     if ((given.ptr && has_query) || !(has_query ? read_query(request, &s) : read_header(request, given, &s)) || !strchr(s.credential, '/'))
         return refuse(code, "IncompleteSignatureException",
-                      "The request signature does not conform to AWS standards: one of AWS4-HMAC-SHA256, with Credential, SignedHeaders, "
-                      "Signature and X-Amz-Date, in the header Authorization or in the query.");
+                      "The request signature does not conform to AWS standards. It must use AWS4-HMAC-SHA256 with Credential, "
+                      "SignedHeaders, Signature and X-Amz-Date, in the Authorization header or the query.");
     slash = strchr(s.credential, '/');
     snprintf(scope, sizeof scope, "/%.8s/%s/%.40s/aws4_request", s.time, li_engine_get_region(request->engine), service);
     if (strcmp(slash, scope) != 0)
         return refuse(code, "InvalidSignatureException", "Credential should be scoped to the date of the request, to this region and to the service.");
     if (!is_now(&s, o->signature_skew_s ? (time_t)o->signature_skew_s : SKEW_S))
-        return refuse(code, "InvalidSignatureException", "Signature expired, or the clocks differ by more than they may, which is five minutes or "
-                                                         "as set.");
+        return refuse(code, "InvalidSignatureException", "Signature expired, or the client's clock differs from the server's by more than "
+                      "the allowed skew (default: 5 minutes).");
     if (!covers(request, &s))
-        return refuse(code, "InvalidSignatureException", "The signed headers are host and all that begin with x-amz-, at least.");
+        return refuse(code, "InvalidSignatureException", "SignedHeaders must include host and all x-amz-* headers.");
     is_known = o->secret(o->user, lii_slice(s.credential, (size_t)(slash - s.credential)), secret, sizeof secret);
     is_good = lii_signature_matches(request, &s, secret);     /* of an unknown key, too: so that it takes as long */
     explicit_bzero(secret, sizeof secret);

@@ -238,7 +238,7 @@ li_status li_api_code_open(li_api *api, const char *sha256, size_t len, li_api_c
         snprintf(text, sizeof text, "%.47s", strlen(arn) < sizeof text ? arn : "");
     lii_code_name(text, name);
     if (!lii_shelf_has(&api->shelf, name, NULL))
-        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, "code", LI_Z, "There is no code of %.*s here", LII_TEXT(hash));
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, "code", LI_Z, "No code package with the hash %.*s is stored", LII_TEXT(hash));
     pthread_mutex_lock(&api->unpacked->locked.lock);
     status = take_locked(api->unpacked, name, &code, err);
     pthread_mutex_unlock(&api->unpacked->locked.lock);

@@ -53,11 +53,11 @@ LII_COLD li_status lii_allocator_read(const li_allocator *given, li_allocator *o
     }
     if (ops->size < offsetof(li_allocator_ops, free) + sizeof ops->free || ops->size > 4096)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_OPTIONS_SIZE, "li_allocator_ops",
-                         "li_allocator_ops has %zu bytes; %zu are expected", ops->size, sizeof *ops);
+                         "li_allocator_ops.size is %zu, but must be %zu", ops->size, sizeof *ops);
     missing = ops->alloc == NULL ? "alloc" : ops->realloc == NULL ? "realloc" : ops->free == NULL ? "free" : NULL;
     if (missing)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, missing,
-                         "the allocator's table has no %s; alloc, realloc and free are required", missing);
+                         "li_allocator_ops.%s is NULL; alloc, realloc and free are required", missing);
     *out = *given;
     return LI_OK;
 }

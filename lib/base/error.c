@@ -95,10 +95,10 @@ li_status lii_failed(li_error *err, li_status status)
 
 li_status lii_no_memory(li_error *err, const char *what)
 {
-    return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "no memory for %s", what);
+    return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "out of memory while allocating %s", what);
 }
 
 li_status lii_is_null(li_error *err, const char *what)
 {
-    return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s is NULL", what);
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s must not be NULL", what);
 }

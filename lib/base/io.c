@@ -131,7 +131,7 @@ li_status lii_io_read(lii_io *out, const li_io *io, li_error *err)
     if (status == LI_OK && (!out->ops.open || !out->ops.close || !out->ops.pread || !out->ops.pwrite || !out->ops.fdatasync ||
                             !out->ops.truncate || !out->ops.lock || !out->ops.rename || !out->ops.unlink ||
                             !out->ops.make_directory || !out->ops.sync_directory))
-        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "li_io_ops", "an io needs all of its methods but free");
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "li_io_ops", "every I/O method except free must be set");
     if (status != LI_OK)
         lii_io_end(out);
     return status;

@@ -24,13 +24,13 @@ static int is_possible(size_t size)
 static LII_COLD li_status bad_size(size_t size, size_t known, const char *what, li_error *err)
 {
     return lii_error(err, LI_E_INVALID, LI_DETAIL_OPTIONS_SIZE, what,
-                     "%s has a size of %zu bytes; this library knows %zu: begin with its INIT macro", what, size, known);
+                     "%s has an invalid size of %zu bytes (expected %zu); initialize it with its INIT macro", what, size, known);
 }
 
 static LII_COLD li_status is_newer(size_t at, size_t known, const char *what, li_error *err)
 {
     return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, what,
-                     "%s sets a member at byte %zu; this library knows %zu bytes", what, at, known);
+                     "%s sets a member at byte %zu, but this library version knows only %zu bytes; upgrade the library", what, at, known);
 }
 
 /* The caller's bytes over ours; our size stays. */

@@ -12,9 +12,11 @@ li_status lii_room_for(const li_queue_host *host, uint64_t events, uint64_t byte
 {
     if (is_over(events, more, host->max_events))
         return lii_error(err, LI_E_FULL, LI_DETAIL_QUEUE_FULL, "limits.queued_events",
-                         "%llu events are queued; limits.queued_events is %llu", (unsigned long long)events, (unsigned long long)host->max_events);
+                         "the queue is full: %llu events are queued, and limits.queued_events is %llu",
+                         (unsigned long long)events, (unsigned long long)host->max_events);
     if (is_over(bytes, more_bytes, host->max_bytes))
         return lii_error(err, LI_E_FULL, LI_DETAIL_QUEUE_FULL, "limits.queued_bytes",
-                         "%llu bytes are queued; limits.queued_bytes is %llu", (unsigned long long)bytes, (unsigned long long)host->max_bytes);
+                         "the queue is full: %llu bytes are queued, and limits.queued_bytes is %llu",
+                         (unsigned long long)bytes, (unsigned long long)host->max_bytes);
     return LI_OK;
 }

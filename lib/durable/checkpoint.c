@@ -30,7 +30,7 @@ static lii_json_value take(reader *r, lii_json_value object, const char *name, i
         return v;
     if (v.type != LII_JSON_NONE && v.type != LII_JSON_NULL) {
         r->wrong = name;
-        r->wanted = type == LII_JSON_STRING ? "a text" : type == LII_JSON_NUMBER ? "a whole number" : "an object";
+        r->wanted = type == LII_JSON_STRING ? "a string" : type == LII_JSON_NUMBER ? "a whole number" : "an object";
     }
     return none;
 }
@@ -63,7 +63,7 @@ static uint64_t take_number(reader *r, lii_json_value object, const char *name)
 
     if (v.type == LII_JSON_NUMBER && (lii_json_i64(v, &n) != 0 || n < 0)) {
         r->wrong = name;
-        r->wanted = "a whole number, and not below 0";
+        r->wanted = "a non-negative whole number";
         n = 0;
     }
     return (uint64_t)n;
@@ -135,7 +135,7 @@ static li_status read_updates(reader *r, li_slice json, li_error *err)
         return lii_no_memory(err, "a checkpoint");
     for (at = 0; r->n < n && lii_json_next(all, &at, &key, &value); r->n++)
         take_update(r, value, &r->updates[r->n]);
-    return r->wrong ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s of an update has to be %s.", r->wrong, r->wanted) : LI_OK;
+    return r->wrong ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s of an update must be %s.", r->wrong, r->wanted) : LI_OK;
 }
 
 /* ---- names that only this side can give: of callbacks, and of executions that will be */

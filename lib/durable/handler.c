@@ -210,7 +210,8 @@ static int32_t fail_as_other(const call *c)
     const lii_update *u = &c->update;
     char text[400];
 
-    snprintf(text, sizeof text, "Operation %s was %s \"%.*s\" before, and is %s \"%.*s\" now: a handler has to make the same calls in each turn.",
+    snprintf(text, sizeof text,
+             "Operation %s was %s \"%.*s\" before, and is %s \"%.*s\" now: a durable handler must make the same calls on every replay.",
              c->id, lii_operation_names[c->o->type], LII_TEXT(c->o->name), lii_operation_names[u->type], LII_TEXT(u->name));
     return fail_with(c->d, "Durable.NotDeterministic", text);
 }
@@ -264,7 +265,7 @@ static int32_t begin(call *c, li_durable *d, int8_t type, li_slice sub_type, con
     c->d = d;
     len = write_id(c->id, d->id, ++d->n_calls);
     if (len == 0)
-        return fail_with(d, "Durable.Depth", "Children are nested too deeply.");
+        return fail_with(d, "Durable.Depth", "Child contexts are nested too deeply.");
     memset(&c->update, 0, sizeof c->update);
     c->update.id = lii_slice(c->id, len);
     c->update.type = type;
@@ -454,7 +455,7 @@ int32_t li_durable_callback(li_durable *d, const char *name, const li_durable_ca
     if ((verdict = begin(&c, d, LII_TYPE_CALLBACK, LII_S("Callback"), name)) != LI_DONE)
         return verdict;
     if (lii_options_read(&o, sizeof o, options, "li_durable_callback_options", NULL) != LI_OK)
-        return fail_with(d, "Durable.Options", "The options of the callback are of a newer version.");
+        return fail_with(d, "Durable.Options", "The callback options require a newer version of the library.");
     lii_buf_init(&id, d->live->registry->allocator);
     lii_callback_id(d->live, c.update.id, &id);
     lii_buf_add_byte(&id, '\0');

@@ -68,17 +68,18 @@ static li_status check(lii_durables *r, li_durable_job *job, li_function_info *i
     if (status != LI_OK)
         return status;
     if (!(info->flags & LI_FUNCTION_DURABLE))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info->name, LI_Z, "%s is not durable", info->name);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info->name, LI_Z, "%s is not a durable function", info->name);
     if (version.ptr && !lii_slice_is(version, info->version))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, version.ptr, version.len, "%.*s is an alias: executions are stopped by $LATEST or a version's number",
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, version.ptr, version.len,
+                        "%.*s is an alias; specify $LATEST or a version number to stop executions",
                         LII_TEXT(version));
     if (!(job->flags & (LI_DURABLE_JOB_RUNNING | LI_DURABLE_JOB_PAUSED)))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "ExecutionStatuses is RUNNING, PAUSED, or both");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "ExecutionStatuses must be RUNNING, PAUSED, or both");
     if (job->started_before_ms > now_ms + SKEW_MS)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "StartedBefore is at most 15 minutes from now");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "StartedBefore must be at most 15 minutes from now");
     job->reason = lii_measured(job->reason);
     if (job->reason.len > REASON_MOST)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason has at most %d bytes", REASON_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes", REASON_MOST);
     job->function = lii_slice(info->name, LI_Z);
     job->version = version.ptr ? lii_slice(info->version, LI_Z) : version;
     job->start_ms = now_ms;
@@ -115,9 +116,11 @@ li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, l
     if (status != LI_OK)
         lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
     else if (c.is_taken)
-        status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, info.name, LI_Z, "Another job stops executions of %s: wait for its end, or cancel it.", info.name);
+        status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, info.name, LI_Z,
+                          "Another job is already stopping executions of %s. Wait for it to finish, or cancel it.", info.name);
     else if (c.n_active >= JOBS_AT_ONCE)
-        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "%d jobs run: wait for the end of one, or cancel it.", JOBS_AT_ONCE);
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "%d jobs are already running. Wait for one to finish, or cancel one.",
+                          JOBS_AT_ONCE);
     if (status == LI_OK)
         status = lii_job_begin(r, &id, &job, err);
     if (status == LI_OK)
@@ -154,7 +157,8 @@ li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t jo
         job.status = LI_DURABLE_JOB_CANCELLING;
         status = lii_job_write(r, &id, &job, err);
     } else if (!lii_job_is_active(&job) && job.status != LI_DURABLE_JOB_CANCELLED) {
-        status = lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, name.ptr, name.len, "The job has ended: it is %s.", li_durable_job_status_name(job.status));
+        status = lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, name.ptr, name.len, "The job has already ended with status %s.",
+                          li_durable_job_status_name(job.status));
     }
     pthread_mutex_unlock(&r->jobs_lock);
     if (status == LI_OK && told)

@@ -214,7 +214,7 @@ void lii_turn_read(const lii_live *live, li_slice answer, int32_t function_error
 extern char lii_asleep[1];
 int32_t lii_durable_sleep(li_invocation *invocation);           /* what a handler in C answers that has to wait */
 int lii_is_without_code(const lii_durables *r, li_slice error);       /* this host lacks it, and others share the execution */
-#define LII_ERROR_FORM "an object whose ErrorType, ErrorMessage and ErrorData are texts, and its StackTrace a list of them"
+#define LII_ERROR_FORM "an object whose ErrorType, ErrorMessage and ErrorData are strings, and whose StackTrace is a list of strings"
 li_status lii_error_check(li_slice json, li_error *err);    /* LI_E_JSON: it is none */
 int lii_error_is_one(lii_json_value error);                 /* 1: it has that form; or it is NONE */
 li_slice lii_error_read(li_slice document, lii_buf *out);   /* a runtime's error document as an error of executions */

@@ -39,7 +39,7 @@ li_status lii_error_check(li_slice json, li_error *err)
     li_status status = lii_json_validate(json.ptr, json.len, err);
 
     if (status == LI_OK && !lii_error_is_one(lii_json_root(json.ptr, json.len)))
-        status = lii_fail(err, LI_E_JSON, LI_DETAIL_NONE, NULL, 0, "An error has to be " LII_ERROR_FORM ".");
+        status = lii_fail(err, LI_E_JSON, LI_DETAIL_NONE, NULL, 0, "The error must be " LII_ERROR_FORM ".");
     return status;
 }
 

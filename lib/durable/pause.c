@@ -59,9 +59,9 @@ static li_status read_options(li_durable_pause_options *o, const li_durable_paus
     o->reason = lii_measured(o->reason);
     o->client_token = lii_measured(o->client_token);
     if (o->reason.len > REASON_MOST)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason has at most %d bytes", REASON_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes", REASON_MOST);
     if (o->client_token.len > TOKEN_MOST)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a client token has at most %d characters", TOKEN_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a client token must have at most %d characters", TOKEN_MOST);
     return LI_OK;
 }
 

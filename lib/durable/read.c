@@ -78,13 +78,13 @@ static li_status read_event(lii_buf *texts, lii_json_value given, li_durable_eve
     if (e->kind == LI_DURABLE_INVOCATION_COMPLETED || read_data(texts, details, e) == 0)
         return LI_OK;
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->name.ptr, e->name.len,
-                    "event %u: %s has no data: a history is replayed with all of it (--include-execution-data)", (unsigned)e->number,
+                    "event %u: %s has no data; export the history with --include-execution-data to replay it", (unsigned)e->number,
                     li_durable_event_name(e->kind));
 }
 
 li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_event_taker each, void *user, li_error *err)
 {
-    static const char no_history[] = "it is no history: GetDurableExecutionHistory answers {\"Events\": [...]}";
+    static const char no_history[] = "it is no history: expected a GetDurableExecutionHistory response, {\"Events\": [...]}";
     li_status status = lii_json_validate(json.ptr, json.len, err);
     lii_json_value root, events, key, value;
     uint32_t n = 0;
@@ -107,10 +107,12 @@ li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_eve
         else
             status = read_event(&texts, value, &e, err);
         if (status == LI_OK && e.number != ++n)
-            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "event %u expected, got %u: a history is replayed whole, the oldest event first",
+            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                              "event %u expected, got %u: the history must be complete, with the oldest event first",
                               (unsigned)n, (unsigned)e.number);
         if (status == LI_OK && (n == 1) != (e.kind == LI_DURABLE_EXECUTION_STARTED))
-            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "event %u: ExecutionStarted is the first event of a history, and no other", (unsigned)n);
+            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                              "event %u: ExecutionStarted must be the first event of a history, and must occur only once", (unsigned)n);
         if (status == LI_OK && e.kind != 0 && e.kind != LI_DURABLE_EXECUTION_PAUSED && e.kind != LI_DURABLE_EXECUTION_RESUMED)   /* kinds of later years say nothing of operations known today */
             status = each(user, &e, err);
     }

@@ -67,7 +67,8 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
         return LI_OK;
     }
     if (n == r->cap)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "event %u: an execution has at most %d operations", (unsigned)e->number, LII_OPERATIONS_MOST);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "event %u: an execution can have at most %d operations",
+                        (unsigned)e->number, LII_OPERATIONS_MOST);
     lii_buf_init(&text, l->registry->allocator);
     if (e->kind == LI_DURABLE_CONTEXT_SUCCEEDED && (o = lii_operation_find(&l->x, e->id)) != NULL && lii_has_branches(o->sub_type))
         e->payload = lii_record_add(e->payload, &text);
@@ -357,7 +358,8 @@ static li_status run_program(lii_live *l, const program *p, li_error *err)
         status = compare_call(l, call, &text);
     lii_buf_fini(&text);
     if (status != LI_OK)
-        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, status == LI_E_NOMEM ? "no memory for a replay" : "the program of the function does not say what it has called");
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, status == LI_E_NOMEM ? "out of memory for a replay" :
+                        "the function's process did not report which operations it called");
     return compare_end(l, lii_json_text_is(ended, "SUCCEEDED", 9) ? LI_DURABLE_EXECUTION_SUCCEEDED
                           : lii_json_text_is(ended, "FAILED", 6)  ? LI_DURABLE_EXECUTION_FAILED
                                                                   : 0);
@@ -373,10 +375,11 @@ static li_status check_function(li_engine *engine, li_slice name, const program 
     if (status != LI_OK)
         return status;
     if (!(info.flags & LI_FUNCTION_DURABLE))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info.name, LI_Z, "%s is not durable", info.name);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info.name, LI_Z, "%s is not a durable function", info.name);
     if (!p && strncmp(info.binding, "c:", 2) != 0)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, info.name, LI_Z,
-                        "%s runs in a process of its own, where new steps could not be kept from running: li_durable_replay_program is for those", info.name);
+                        "%s runs in a separate process, where a replay cannot prevent new steps from running; use "
+                        "li_durable_replay_program", info.name);
     memset(head, 0, sizeof *head);       /* without a status no list shows it */
     snprintf(head->function, sizeof head->function, "%s", info.name);
     snprintf(head->version, sizeof head->version, "%s", info.version);

@@ -100,7 +100,7 @@ li_status lii_live_remove(lii_live *l, int was_refused, li_error *err)
     is_out = l->is_out || (l->is_beginning && !was_refused);
     pthread_mutex_unlock(&l->lock);
     if (is_out || has_event(l, was_refused))
-        return lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, NULL, 0, "The end of the execution is being delivered: try again.");
+        return lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, NULL, 0, "The result of the execution is still being delivered. Try again later.");
     pthread_mutex_lock(&l->lock);
     status = l->x.status ? forget(l, err) : LI_OK;
     pthread_mutex_unlock(&l->lock);

@@ -205,9 +205,9 @@ static const char *check(batch *b, size_t i, const struct rule *rule, const lii_
     b->n_new += !o && !before;
     b->bytes += u->payload.len + u->error.len;
     if (b->x->n + b->n_new > LII_OPERATIONS_MOST)
-        return "An execution has at most 3000 operations.";
+        return "An execution can have at most 3000 operations.";
     if (b->x->written + b->bytes > LII_WRITTEN_MOST)
-        return "An execution writes at most 104857600 bytes.";
+        return "An execution can write at most 104857600 bytes.";
     return wrong_content(u);
 }
 

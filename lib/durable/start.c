@@ -50,7 +50,7 @@ lii_live *lii_live_begin(lii_durables *r, const li_id *id, const char *parent, l
     }
     if (l->x.n_events > 0) {
         lii_live_close(l);
-        *status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, NULL, 0, "the execution has begun already");
+        *status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, NULL, 0, "the execution has already started");
         return NULL;
     }
     e.kind = LI_DURABLE_EXECUTION_STARTED;
@@ -74,7 +74,8 @@ static li_status check_name(li_slice name, li_error *err)
             break;
     if (name.len >= 1 && name.len <= 64 && i == name.len)
         return LI_OK;
-    return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, name.ptr, name.len, "the name of an execution is 1 to 64 of a-z, A-Z, 0-9, - and _");
+    return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, name.ptr, name.len,
+                    "an execution name must have 1 to 64 characters of a-z, A-Z, 0-9, - and _");
 }
 
 #define NOT_ACCEPTED "{\"ErrorType\":\"Durable.NotAccepted\"}"
@@ -237,7 +238,7 @@ li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent
     info.size = sizeof info;
     status = li_function_describe(r->engine, function.ptr, function.len, qualifier.ptr, qualifier.len, &info, err);
     if (status == LI_OK && !(info.flags & LI_FUNCTION_DURABLE))
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info.name, LI_Z, "%s is not durable", info.name);
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info.name, LI_Z, "%s is not a durable function", info.name);
     if (status == LI_OK && name.ptr)
         status = check_name(name, err);
     if (status != LI_OK)
@@ -282,10 +283,12 @@ li_status li_durable_start(li_engine *engine, const char *name, size_t name_len,
     if (given.len == 0)
         given = LII_S("{}");
     if (lii_measured(o.tenant).len >= LI_DURABLE_TENANT_SIZE)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "tenant", LI_Z, "the id of a tenant has at most %d bytes", LI_DURABLE_TENANT_SIZE - 1);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "tenant", LI_Z, "the id of a tenant must have at most %d bytes",
+                        LI_DURABLE_TENANT_SIZE - 1);
     li_config_get(engine, "limits.client_context_bytes", &most);
     if ((lii_measured(o.client_context).len + 2) / 3 * 4 > (uint64_t)most)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, "client_context", LI_Z, "client context has at most %lld bytes as base64", (long long)most);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, "client_context", LI_Z,
+                        "client context must have at most %lld bytes as base64", (long long)most);
     status = lii_json_validate(given.ptr, given.len, err);
     return status == LI_OK ? lii_durable_begin(r, NULL, "", lii_slice(name, name_len), given, &o, arn, err) : status;
 }

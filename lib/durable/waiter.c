@@ -54,7 +54,8 @@ static void run_out(lii_timer *timer)
     if (!is_there)
         return;
     info.input = info.pause_reason = lii_slice(NULL, 0);         /* they may go, as it goes on */
-    info.error = LII_S("{\"ErrorType\":\"Sandbox.Timedout\",\"ErrorMessage\":\"The execution goes on, and its caller does not wait any longer.\"}");
+    info.error = LII_S("{\"ErrorType\":\"Sandbox.Timedout\",\"ErrorMessage\":\"The synchronous invocation timed out, but the durable "
+                       "execution continues.\"}");
     info.status = LI_DURABLE_RUNNING;
     w->told(w->user, &info);
     lii_engine_await(r->engine, -1);

@@ -247,7 +247,8 @@ static li_status pool_check_locked(const li_engine *engine, const struct row *ro
     if (!is_less || promised == 0 || account - promised >= least)
         return LI_OK;
     return lii_error(err, LI_E_BUSY, LI_DETAIL_RESERVED_MINIMUM, text_at(row->name),
-                     "%s of %lld would leave %lld beside the %lld that are reserved or provisioned; limits.min_unreserved is %lld",
+                     "setting %s to %lld would leave %lld unreserved, since %lld are reserved or provisioned; "
+                     "limits.min_unreserved is %lld",
                      text_at(row->name), (long long)value, (long long)(account - promised), (long long)promised, (long long)least);
 }
 
@@ -258,7 +259,7 @@ static li_status set(li_engine *engine, const struct row *row, int64_t value, li
     int64_t used = limit_used(engine, name, &refusal);
 
     if (refusal != LI_OK && value < used)
-        return lii_error(err, LI_E_BUSY, LI_DETAIL_LIMIT_IN_USE, name, "%s cannot be %lld while %lld are in use", name,
+        return lii_error(err, LI_E_BUSY, LI_DETAIL_LIMIT_IN_USE, name, "%s cannot be set to %lld while %lld are in use", name,
                          (long long)value, (long long)used);
     pthread_mutex_lock(&engine->lock);
     status = pool_check_locked(engine, row, value, err);
@@ -283,11 +284,11 @@ li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_e
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
     if (!row)
-        return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_LIMIT_NAME, name, "there is no setting \"%s\"",
+        return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_LIMIT_NAME, name, "unknown setting \"%s\"",
                          name ? name : "(null)");
     if (value < row->lowest || value > row->highest)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, name,
-                         "%s is %lld to %lld, not %lld", name, (long long)row->lowest, (long long)row->highest,
+                         "%s must be between %lld and %lld, but is %lld", name, (long long)row->lowest, (long long)row->highest,
                          (long long)value);
     lii_settings_begin(engine);          /* what was checked against the old value is there when it is written */
     status = set(engine, row, value, err);

@@ -91,12 +91,12 @@ static int is_label(const char *text)
 static li_status read_identity(li_engine *engine, const li_engine_options *o, li_error *err)
 {
     if (copy_field(engine->partition, sizeof engine->partition, o->partition, "aws") != 0 || !is_label(engine->partition))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_TEXT, "partition", "partition is like \"aws\"");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TEXT, "partition", "partition must be an AWS partition name such as \"aws\"");
     if (copy_field(engine->region, sizeof engine->region, o->region, "us-east-1") != 0 || !is_label(engine->region))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_TEXT, "region", "region is like \"us-east-1\"");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TEXT, "region", "region must be an AWS region name such as \"us-east-1\"");
     if (copy_field(engine->account, sizeof engine->account, o->account, "000000000000") != 0 ||
         !is_digits(engine->account, 12))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_TEXT, "account", "account has 12 digits");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TEXT, "account", "account must have 12 digits");
     return LI_OK;
 }
 
@@ -127,7 +127,7 @@ static li_status take_queue(li_engine *engine, li_queue *given, li_error *err)
     if (!ops->open || !ops->lane || !ops->lanes || !ops->put || !ops->take || !ops->next_due || !ops->ack || !ops->delay ||
         !ops->stats || !ops->close)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "queue",
-                         "a queue needs open, lane, lanes, put, take, next_due, ack, delay, stats and close");
+                         "a queue backend must implement open, lane, lanes, put, take, next_due, ack, delay, stats and close");
     return LI_OK;
 }
 
@@ -142,7 +142,7 @@ static li_status take_retry_policy(li_engine *engine, li_retry_policy *given, li
         return status;
     engine->retry = given->self;
     if (!engine->retry_ops.next)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "retry policy", "a retry policy needs next");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "retry policy", "a retry policy must implement next");
     return LI_OK;
 }
 
@@ -157,7 +157,7 @@ static li_status take_metrics_sink(li_engine *engine, const li_metrics_sink *giv
         return status;
     engine->metrics = given->self;
     if (!engine->metrics_ops.sample)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "metrics sink", "a metrics sink needs sample");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "metrics sink", "a metrics sink must implement sample");
     lii_detour_set(engine, LII_DETOUR_SAMPLES, 1);
     return LI_OK;
 }

@@ -61,7 +61,7 @@ li_status li_engine_connect(li_engine *engine, const li_part *part, const li_end
         return status;
     if (part->size < offsetof(li_part, connect) + sizeof part->connect || !part->connect || !part->services)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, part->name,
-                         "the library \"%s\" has no clients of services; a queue or a store is opened with li_part_open", part->name);
+                         "the library \"%s\" has no service clients; use li_part_open to open a queue or a store", part->name);
     for (i = 0; i < n; i++) {
         li_slice service = lii_measured(endpoints[i].service);
 
@@ -93,10 +93,10 @@ li_status li_part_open_data(const li_part *const *parts, size_t n_parts, const c
     if (directory) {
         if (len > 0 && (unsigned char)directory[len - 1] <= ' ' && access(directory, F_OK) != 0)
             status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, directory, len,
-                              "\"%.200s\": the name of a new directory has a blank behind it", directory);
+                              "\"%.200s\": the name of a new directory must not end with a space", directory);
         else if (mkdir(directory, 0700) != 0 && errno != EEXIST)
             status = lii_error(err, errno == EACCES || errno == EROFS ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, directory,
-                               "%.300s cannot be made: %s", directory, strerror(errno));
+                               "cannot create %.300s: %s", directory, strerror(errno));
         if (status != LI_OK)           /* --data may have been given a URI that was meant for --queue */
             return lii_redact_error(err, status, lii_slice(directory, len));
         n = snprintf(uri, sizeof uri, "sqlite:%s/lambdainvoke.db", directory);

@@ -219,7 +219,8 @@ static li_status enlist(li_process *process, li_error *err)
         all->locked.first = process;
     }
     pthread_mutex_unlock(&all->locked.lock);
-    return is_full ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "process", LI_Z, "%d programs run already", LII_PROCESSES_MAX) : LI_OK;
+    return is_full ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "process", LI_Z,
+                              "cannot start another process: the maximum of %d are already running", LII_PROCESSES_MAX) : LI_OK;
 }
 
 /* From here on its output, and then its end, wake the thread. Who ignores SIGCHLD has reaped a quick one already: that is an end, too. */
@@ -233,7 +234,7 @@ static li_status watch(li_process *process, li_error *err)
         process->pid_fd = eventfd(1, EFD_CLOEXEC);
     if (process->pid_fd < 0 || epoll_ctl(epoll, EPOLL_CTL_ADD, process->calls.output, &output) != 0 ||
         epoll_ctl(epoll, EPOLL_CTL_ADD, process->pid_fd, &end) != 0)
-        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "process", LI_Z, "a process cannot be watched: %s", strerror(errno));
+        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "process", LI_Z, "cannot monitor the process: %s", strerror(errno));
     return LI_OK;
 }
 
@@ -243,7 +244,8 @@ static li_status run(li_process *process, const li_process_options *options, li_
     li_status status;
 
     if (pipe2(pair, O_CLOEXEC) != 0)
-        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "process", LI_Z, "no pipe for its output: %s", strerror(errno));
+        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "process", LI_Z,
+                        "cannot create a pipe for the output of the process: %s", strerror(errno));
     fcntl(pair[0], F_SETFL, O_NONBLOCK);         /* our end alone: the program waits for us */
     process->calls.output = pair[0];
     status = spawn(process, options, pair[1], err);

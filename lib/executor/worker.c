@@ -47,7 +47,8 @@ static int answer(li_engine *engine, li_slice function, const lii_wire *call, co
         head.function_error = result->function_error;
     } else {
         print(NULL, 0, err.text, strlen(err.text));
-        out[0] = LII_S("{\"errorType\":\"Runtime.Unknown\",\"errorMessage\":\"The function cannot be called where it runs; its log says why\"}");
+        out[0] = LII_S("{\"errorType\":\"Runtime.Unknown\",\"errorMessage\":\"The worker process could not call the handler; see the "
+                       "function logs\"}");
         head.function_error = LI_FUNCTION_ERROR_UNHANDLED;
     }
     head.len[0] = out[0].len;

@@ -87,7 +87,7 @@ static li_status start(const workers *all, worker *w, li_error *err)
     li_status status;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
-        return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "worker", LI_Z, "no socket for a worker: %s", strerror(errno));
+        return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "worker", LI_Z, "cannot create a socket for a worker process: %s", strerror(errno));
     memcpy(arguments, all->arguments, (all->n + 2) * sizeof *arguments);
     arguments[all->n] = w->name;
     options.arguments = arguments;
@@ -110,7 +110,7 @@ static int32_t init_worker(void *self, li_init *init, void **environment)
     li_error err = LI_ERROR_INIT;
 
     if (!w) {
-        li_init_fail(init, "Runtime.OutOfMemory", "There is no memory for a worker");
+        li_init_fail(init, "Runtime.OutOfMemory", "Out of memory for a worker");
         return LI_FAILED;
     }
     w->fd = -1;
@@ -220,7 +220,8 @@ li_status li_workers_new(li_processes *processes, const char *const *arguments, 
     while (arguments && arguments[n])
         n++;
     if (!processes || !executor || n == 0 || n > 60)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "arguments", LI_Z, "a worker has 1 to 60 arguments");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "arguments", LI_Z,
+                        "the command of a worker process must have 1 to 60 arguments");
     all = lii_calloc(&lii_malloc_allocator, 1, sizeof *all + (n + 2) * sizeof *all->arguments);
     if (!all)
         return lii_no_memory(err, "workers");

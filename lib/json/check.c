@@ -17,14 +17,16 @@ static LII_COLD const char *reason_of(const lii_json_cursor *c, lii_json_bytes t
     if (p == c->end)
         return c->reason;
     if (p == text && *p == 0xEF)
-        return "JSON begins without a byte-order mark";
+        return "JSON must not begin with a byte-order mark";
     if (p <= text + 1 && (*p == 0 || *p >= 0xFE))
-        return "this is UTF-16; JSON is UTF-8";
+        return "the text is UTF-16, but JSON must be UTF-8";
+    if (*p == '/' && p + 1 < c->end && (p[1] == '/' || p[1] == '*'))
+        return "JSON does not allow comments";
     if (*p == '}' || *p == ']') {
         while (p > text && p[-1] <= ' ')
             p--;
         if (p > text && p[-1] == ',')
-            return "the comma before this is one too many";
+            return "JSON does not allow a trailing comma";
     }
     return c->reason;
 }
@@ -62,7 +64,7 @@ static inline __attribute__((always_inline)) int check(const char *text, size_t 
         p = lii_json_pass_space(p, c.end, wide);
         if (p == c.end)
             return 0;
-        lii_json_fail(&c, p, "nothing may follow the value");
+        lii_json_fail(&c, p, "unexpected text after the end of the JSON value");
     }
     if (error)
         lii_json_locate(&c, begin, error);

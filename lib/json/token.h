@@ -17,11 +17,11 @@ typedef struct lii_json_cursor {
     const char *reason;
 } lii_json_cursor;
 
-static const char lii_json_want_value[] = "a value is needed here";
-static const char lii_json_want_key[] = "a member begins with its name in double quotes";
-static const char lii_json_want_colon[] = "a colon is needed after a member's name";
-static const char lii_json_want_object_more[] = "a comma or a closing brace is needed here";
-static const char lii_json_want_array_more[] = "a comma or a closing bracket is needed here";
+static const char lii_json_want_value[] = "expected a value";
+static const char lii_json_want_key[] = "expected a key in double quotes";
+static const char lii_json_want_colon[] = "expected a colon after the key";
+static const char lii_json_want_object_more[] = "expected a comma or a closing brace";
+static const char lii_json_want_array_more[] = "expected a comma or a closing bracket";
 
 /* What may follow a backslash has 1 (u is apart), a hexadecimal digit 2. */
 static const unsigned char lii_json_letters[256] = {
@@ -71,18 +71,18 @@ static inline lii_json_bytes lii_json_pass_unicode(lii_json_cursor *c, lii_json_
 
     for (i = 0, p++; i < 4; i++, p++)
         if (p == c->end || !lii_json_is_hex(*p))
-            return lii_json_fail(c, p, "\\u takes four hexadecimal digits");
+            return lii_json_fail(c, p, "\\u must be followed by four hexadecimal digits");
     return p;
 }
 
 static inline lii_json_bytes lii_json_pass_escape(lii_json_cursor *c, lii_json_bytes p)
 {
     if (p == c->end)
-        return lii_json_fail(c, p, "the string has no end");
+        return lii_json_fail(c, p, "the string has no closing quote");
     if (lii_json_is_escape(*p))
         return p + 1;
     if (*p != 'u')
-        return lii_json_fail(c, p, "after a backslash stands one of \" \\ / b f n r t u");
+        return lii_json_fail(c, p, "a backslash must be followed by one of \" \\ / b f n r t u");
     return lii_json_pass_unicode(c, p);
 }
 
@@ -91,7 +91,7 @@ static inline lii_json_bytes lii_json_pass_sequence(lii_json_cursor *c, lii_json
     size_t good, len = lii_utf8_length(p, (size_t)(c->end - p), &good);
 
     if (len == 0)
-        return lii_json_fail(c, p + good, p + good == c->end ? "the string has no end" : "strings are UTF-8");
+        return lii_json_fail(c, p + good, p + good == c->end ? "the string has no closing quote" : "the string is not valid UTF-8");
     return p + len;
 }
 
@@ -101,7 +101,7 @@ static inline lii_json_bytes lii_json_pass_special(lii_json_cursor *c, lii_json_
     if (*p == '\\')
         return lii_json_pass_escape(c, p + 1);
     if (*p < 0x20)
-        return lii_json_fail(c, p, "control characters in strings are written as escapes");
+        return lii_json_fail(c, p, "control characters in strings must be escaped");
     do /* such letters come in runs */
         p = lii_json_pass_sequence(c, p);
     while (p && p < c->end && *p >= 0x80);
@@ -149,7 +149,7 @@ LII_JSON_INLINE lii_json_bytes lii_json_pass_bytes(lii_json_cursor *c, lii_json_
             return p + 1;
         p = lii_json_is_plain(*p) ? p + 1 : lii_json_pass_special(c, p);
     }
-    return p ? lii_json_fail(c, p, "the string has no end") : NULL;
+    return p ? lii_json_fail(c, p, "the string has no closing quote") : NULL;
 }
 
 static __attribute__((noinline, unused)) lii_json_bytes lii_json_pass_rest(lii_json_cursor *c, lii_json_bytes p)
@@ -186,18 +186,18 @@ LII_JSON_INLINE lii_json_bytes lii_json_pass_number(lii_json_cursor *c, lii_json
 
     p += *p == '-';
     if (!lii_json_is_digit(p, end))
-        return lii_json_fail(c, p, "a number has a digit here");
+        return lii_json_fail(c, p, "expected a digit");
     p = *p == '0' ? p + 1 : lii_json_pass_digits(p, end);
     if (p < end && *p == '.') {
         if (!lii_json_is_digit(++p, end))
-            return lii_json_fail(c, p, "a decimal point is followed by a digit");
+            return lii_json_fail(c, p, "expected a digit after the decimal point");
         p = lii_json_pass_digits(p, end);
     }
     if (p < end && (*p | 0x20) == 'e') {
         p++;
         p += p < end && (*p == '+' || *p == '-');
         if (!lii_json_is_digit(p, end))
-            return lii_json_fail(c, p, "an exponent has a digit here");
+            return lii_json_fail(c, p, "expected a digit in the exponent");
         p = lii_json_pass_digits(p, end);
     }
     return p;
@@ -207,7 +207,7 @@ static inline lii_json_bytes lii_json_pass_word(lii_json_cursor *c, lii_json_byt
 {
     for (; *word; word++, p++)
         if (p == c->end || *p != (unsigned char)*word)
-            return lii_json_fail(c, p, "the words are true, false and null");
+            return lii_json_fail(c, p, "expected true, false or null");
     return p;
 }
 

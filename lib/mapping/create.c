@@ -20,12 +20,13 @@ static li_status compile_filters(li_mapping *m, const li_filter_ops *filtering, 
     if (m->filters.len == 0 || m->filter)
         return LI_OK;
     if (!m->ops.view || !m->ops.data)
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_OPTIONS, "filters", "the source has no filters");
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_OPTIONS, "filters", "this event source does not support filters");
     status = lii_ops_read(&m->filtering, sizeof m->filtering, filtering ? filtering : li_pattern_filter_ops(), "li_filter_ops", err);
     if (status != LI_OK)
         return status;
     if (!m->filtering.compile || !m->filtering.passes || !m->filtering.free)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "filtering", "filters need compile, passes and free");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "filtering",
+                         "a filter backend must implement compile, passes and free");
     li_config_get(m->engine, "limits.mapping_filters", &most);
     return m->filtering.compile(m->registry->allocator, m->ops.data, m->filters.data, m->filters.len, (size_t)most, &m->filter, err);
 }
@@ -107,7 +108,7 @@ static li_status check_pair(li_mapping *m, li_slice replaces, li_mapping **there
     } else if (!*there) {
         take_id_locked(m);
         if (r->by_uuid.count >= (uint64_t)limit)
-            status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.mappings", "limits.mappings is %lld and reached",
+            status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.mappings", "too many event source mappings: limits.mappings is %lld",
                                (long long)limit);
     } else if ((*there)->locked.is_restored) {
         take_place_locked(m, *there);

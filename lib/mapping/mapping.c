@@ -114,7 +114,7 @@ li_status lii_mappings_get(li_engine *engine, lii_mappings **out, li_error *err)
     pthread_mutex_unlock(&r->changing);
     if (status == LI_OK)
         return LI_OK;
-    return lii_error(err, status, LI_DETAIL_NONE, NULL, "the store does not give its mappings: %s", li_strerror(status));
+    return lii_error(err, status, LI_DETAIL_NONE, NULL, "cannot read the event source mappings from the store: %s", li_strerror(status));
 }
 
 li_status lii_mappings_live(li_engine *engine)
@@ -370,12 +370,12 @@ const char *li_mapping_get_uuid(const li_mapping *mapping)
 const char *lii_mapping_reason_locked(const li_mapping *m)
 {
     if (m->locked.is_enabled && !m->locked.is_open && !m->locked.why)
-        return "waits for its queue, or for its program to make it again";
+        return "waiting for its source queue to exist, or for the application to create the mapping again";
     if (m->locked.why && (m->locked.is_enabled || m->locked.is_ended))
         return m->locked.why;
     if (!m->locked.is_ended)
         return "USER_INITIATED";
-    return m->locked.trouble == LI_OK ? "the source has ended" : li_strerror(m->locked.trouble);
+    return m->locked.trouble == LI_OK ? "the event source has been closed" : li_strerror(m->locked.trouble);
 }
 
 static void describe_locked(const li_mapping *m, li_mapping_info *info)

@@ -238,7 +238,7 @@ static int32_t load_row(void *user, li_slice key, li_slice value)
     if (status == LI_E_NOMEM)
         l->status = status;
     else if (status != LI_OK)
-        lii_engine_journal(l->registry->engine, LI_STEP_ENGINE, NULL, "", 0, "a stored setting is damaged and was left out");
+        lii_engine_journal(l->registry->engine, LI_STEP_ENGINE, NULL, "", 0, "a stored setting is damaged and was skipped");
     return 0;
 }
 

@@ -77,7 +77,7 @@ li_status lii_mapping_check_source(li_mapping *m, li_error *err)
         return status;
     if (!ops->open || !ops->lanes || !ops->start || !ops->fetch || !ops->encoded_size || !ops->encode || !ops->settle || !ops->release || !ops->close)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "source",
-                         "a source needs open, lanes, start, fetch, encoded_size, encode, settle, release and close");
+                         "an event source must implement open, lanes, start, fetch, encoded_size, encode, settle, release and close");
     if (!ops->traits && ops->caps & (LI_SOURCE_SHARDED | LI_SOURCE_REVOKES | LI_SOURCE_GROUPS))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name, "a source with shards, partitions or message groups must implement traits");
     if (ops->traits && (ops->traits->size < sizeof *ops->traits ||

@@ -327,7 +327,7 @@ static int pass_event(walker *w, const lii_match_index *x)
     return i != NULL && w->s->status == LI_OK;
 }
 
-static const char want_event[] = "an event is a JSON object";
+static const char want_event[] = "the event must be a JSON object";
 
 /* Not an event: where that is seen first, and why. */
 static li_status explain(const walker *w, const lii_json_cursor *c, const char *event, li_error *err)
@@ -339,7 +339,7 @@ static li_status explain(const walker *w, const lii_json_cursor *c, const char *
         return lii_fail(err, w->s->status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(w->s->status));
     lii_json_locate(c, (lii_json_bytes)event, &error);
     lii_fail(err, status, c->reason == want_event ? LI_DETAIL_EVENT_OBJECT : LI_DETAIL_EVENT_JSON, NULL, 0,
-             "not an event at byte %zu (line %u, column %u): %s", error.offset, (unsigned)error.line, (unsigned)error.column,
+             "invalid event at byte %zu (line %u, column %u): %s", error.offset, (unsigned)error.line, (unsigned)error.column,
              error.reason);
     lii_fail_at(err, error.offset, error.line, error.column);
     return status;
@@ -374,7 +374,7 @@ li_status lii_walk_event(lii_scratch *s, const char *event, size_t len, uint32_t
     walker w;
 
     if (len >= UINT32_MAX)
-        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "an event has less than 4 GiB");
+        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "the event must be smaller than 4 GiB");
     w.s = s;
     w.end = begin + len;
     w.text = lii_json_pass_space(begin, w.end, LII_JSON_WIDE);

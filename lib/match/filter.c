@@ -136,7 +136,7 @@ static li_status read_pattern(filter *f, lii_pattern_plan *plan, size_t i, li_sl
         n_characters += (text.ptr[at] & 0xC0) != 0x80;
     if (n_characters > PATTERN_CHARACTERS)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "filters", LI_Z,
-                        "a filter pattern has at most %d characters", PATTERN_CHARACTERS);
+                        "a filter pattern must have at most %d characters", PATTERN_CHARACTERS);
     status = compile_without(f, r, plan, text, 0, &error);
     if (status == LI_OK && f->data->rule == LI_FILTER_OBJECT && r->texts != 0)
         return wrong(i, &error, err);
@@ -166,7 +166,7 @@ static li_status read_all(filter *f, lii_json_value list, li_error *err)
         } else if (value.type != LII_JSON_STRING) {
             status = wrong(i, &none, err);
         } else if (lii_buf_reserve(&f->event, value.len) != LI_OK) {
-            status = lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for filters");
+            status = lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for filters");
         } else {
             text = lii_slice(f->event.data, lii_json_unescape(value.ptr + 1, value.len - 2, f->event.data));
             status = read_pattern(f, &plan, i, text, err);
@@ -195,13 +195,14 @@ static li_status filter_compile(const li_allocator *allocator, const li_source_d
     for (n = 0; n <= max && lii_json_next(list, &at, NULL, NULL); n++)
         continue;
     if (n > max)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "filters", LI_Z, "a mapping has at most %zu filters", max);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "filters", LI_Z,
+                        "an event source mapping can have at most %zu filters", max);
     *out = NULL;
     if (n == 0)
         return LI_OK;
     f = lii_calloc(&ours, 1, sizeof *f + n * sizeof f->rules[0]);
     if (f == NULL)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for filters");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for filters");
     f->allocator = ours;
     f->data = data;
     f->n = (uint32_t)n;

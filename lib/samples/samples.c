@@ -402,7 +402,7 @@ li_status li_event_sample(const li_allocator *allocator, const char *service, si
     size_t i;
 
     if (!service || !event || !write || (n_values > 0 && !values))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "service, event and write are needed");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "service, event and write must not be NULL");
     status = lii_allocator_read(allocator, &memory, err);
     if (status == LI_OK)
         status = find_row(lii_slice(service, service_len), lii_slice(event, event_len), &row, err);
@@ -420,5 +420,5 @@ li_status li_event_sample(const li_allocator *allocator, const char *service, si
     if (status == LI_OK)
         write(user, out.data, out.len);
     lii_buf_fini(&out);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for the sample");
+    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for the sample");
 }

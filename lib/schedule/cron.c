@@ -19,12 +19,12 @@ typedef struct field {
 } field;
 
 static const field fields[FIELDS] = {
-    { 0, 59, NULL, 1, 1, "minutes are 0 to 59" },
+    { 0, 59, NULL, 1, 1, "minutes must be between 0 and 59" },
     { 0, 23, NULL, 1, 1, "hours are 0 to 23" },
-    { 1, 31, NULL, 1, 1, "days of the month are 1 to 31, L, LW, L-n or nW" },
-    { 1, 12, "JANFEBMARAPRMAYJUNJULAUGSEPOCTNOVDEC", 1, 1, "months are 1 to 12 or JAN to DEC" },
-    { 1, 7, "SUNMONTUEWEDTHUFRISAT", 0, 1, "days of the week are 1 (Sunday) to 7 or SUN to SAT, L, nL or n#k" },
-    { LII_YEAR_FIRST, LII_YEAR_LAST, NULL, 1, 0, "years are 1970 to 2199" },
+    { 1, 31, NULL, 1, 1, "days of the month must be between 1 and 31, L, LW, L-n or nW" },
+    { 1, 12, "JANFEBMARAPRMAYJUNJULAUGSEPOCTNOVDEC", 1, 1, "months must be 1 to 12 or JAN to DEC" },
+    { 1, 7, "SUNMONTUEWEDTHUFRISAT", 0, 1, "days of the week must be 1 (Sunday) to 7 or SUN to SAT, L, nL or n#k" },
+    { LII_YEAR_FIRST, LII_YEAR_LAST, NULL, 1, 0, "years must be between 1970 and 2199" },
 };
 
 /* One field being read. Bits are counted from 0 in minutes and hours, from 1 in days and months, from 1970 in years. */
@@ -101,11 +101,11 @@ static li_status read_step(reader *r, int32_t *step)
     if (peek(r) != '/')
         return LI_OK;
     if (!r->f->may_step)
-        return wrong(r, first, "days of the week have no steps");
+        return wrong(r, first, "the day-of-week field does not allow steps");
     r->at++;
     *step = is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 4) : 0;
     if (*step < 1 || *step > r->f->highest)
-        return wrong(r, first + 1, "a step is 1 to the highest value of the field");
+        return wrong(r, first + 1, "a step must be between 1 and the highest value of the field");
     return LI_OK;
 }
 
@@ -179,7 +179,7 @@ static li_status read_days(reader *r, lii_cron_days *days)
         if (r->at == r->end)
             return LI_OK;
         if (r->is_strict)
-            return wrong(r, r->at, "L stands alone");
+            return wrong(r, r->at, "L cannot be combined with other values");
         if (peek(r) == 'W') {
             r->at++;
             days->rule = LII_LAST_WEEKDAY;
@@ -187,9 +187,9 @@ static li_status read_days(reader *r, lii_cron_days *days)
             r->at++;
             days->day = is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 2) : 0;
             if (days->day < 1 || days->day > 30)
-                return wrong(r, first + 2, "an offset from the last day is 1 to 30");
+                return wrong(r, first + 2, "an offset from the last day must be between 1 and 30");
         }
-        return r->at == r->end ? LI_OK : wrong(r, r->at, "L, LW and L-n stand alone");
+        return r->at == r->end ? LI_OK : wrong(r, r->at, "L, LW and L-n cannot be combined with other values");
     }
     n = lii_expression_digits(r->e, &i, r->end, 4);
     if (i > first && i < r->end && r->e.ptr[i] == 'W') {
@@ -197,7 +197,7 @@ static li_status read_days(reader *r, lii_cron_days *days)
             return wrong(r, first, r->f->right);
         days->rule = LII_NEAREST_WEEKDAY;
         days->day = n;
-        return i + 1 == r->end ? LI_OK : wrong(r, i + 1, "nW stands alone");
+        return i + 1 == r->end ? LI_OK : wrong(r, i + 1, "nW cannot be combined with other values");
     }
     return read_list(r);
 }
@@ -222,15 +222,15 @@ static li_status read_weekdays(reader *r, lii_cron_days *days)
         if (peek(r) == 'L' && !(is_name && r->is_strict)) {
             days->rule = LII_LAST_DAY_OF_WEEK;
             r->at++;
-            return r->at == r->end ? LI_OK : wrong(r, r->at, "nL stands alone");
+            return r->at == r->end ? LI_OK : wrong(r, r->at, "nL cannot be combined with other values");
         }
         if (peek(r) == '#') {
             days->rule = LII_NTH_DAY_OF_WEEK;
             first = ++r->at;
             days->nth = is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 1) : 0;
             if (days->nth < 1 || days->nth > 5)
-                return wrong(r, first, "the k of n#k is 1 to 5");
-            return r->at == r->end ? LI_OK : wrong(r, r->at, "n#k stands alone");
+                return wrong(r, first, "the k of n#k must be between 1 and 5");
+            return r->at == r->end ? LI_OK : wrong(r, r->at, "n#k cannot be combined with other values");
         }
         r->at = first;
     }
@@ -254,16 +254,16 @@ static li_status split(li_slice e, size_t at, size_t end, int is_rule, size_t be
         if (at == end)
             break;
         if (n == FIELDS)
-            return lii_expression_wrong(e, at, "there are six fields: minutes hours days months weekdays years", err);
+            return lii_expression_wrong(e, at, "cron requires six fields: minutes hours day-of-month month day-of-week year", err);
         begins[n] = at;
         while (at < end && !is_space(e.ptr[at]))
             at++;
         ends[n] = at - (at - begins[n] > 1 && e.ptr[at - 1] == ',');
         if (ends[n++] < at && !is_rule)
-            return lii_expression_wrong(e, at - 1, "white space alone stands between fields", err);
+            return lii_expression_wrong(e, at - 1, "fields must be separated by white space only", err);
     }
     if (n < FIELDS)
-        return lii_expression_wrong(e, end, "there are six fields: minutes hours days months weekdays years", err);
+        return lii_expression_wrong(e, end, "cron requires six fields: minutes hours day-of-month month day-of-week year", err);
     return LI_OK;
 }
 
@@ -277,7 +277,7 @@ static li_status read_field(reader *r, int which, size_t begin, size_t end, lii_
     r->f = &fields[which];
     memset(r->set, 0, sizeof r->set);
     if (peek(r) == '?')
-        return wrong(r, begin, "? stands alone, and only in one of the two day fields");
+        return wrong(r, begin, "? is only allowed by itself, in the day-of-month or day-of-week field");
     if (which == DAYS)
         status = read_days(r, days);
     else if (which == WEEKDAYS)
@@ -307,7 +307,7 @@ li_status lii_cron_read(li_slice e, size_t at, size_t end, int is_strict, int is
     for (i = 0; i < FIELDS; i++)
         has[i] = ends[i] - begins[i] != 1 || e.ptr[begins[i]] != '?' || (i != DAYS && i != WEEKDAYS);
     if (has[DAYS] == has[WEEKDAYS])
-        return lii_expression_wrong(e, begins[WEEKDAYS], "one of the two day fields, and only one, is ?", err);
+        return lii_expression_wrong(e, begins[WEEKDAYS], "exactly one of day-of-month and day-of-week must be ?", err);
     for (i = 0; i < FIELDS; i++) {
         status = has[i] ? read_field(&r, i, begins[i], ends[i], &days) : LI_OK;
         if (status != LI_OK)

@@ -8,7 +8,7 @@ typedef struct unit {
     int64_t seconds;
 } unit;
 
-static const char want_value[] = "a rate's value is a positive integer, as in rate(5 minutes)";
+static const char want_value[] = "a rate's value must be a positive integer, as in rate(5 minutes)";
 static const unit units[] = { { "minute", "minutes", 60 }, { "hour", "hours", 3600 }, { "day", "days", 86400 } };
 
 /* The digits at *at: a positive integer without sign, fraction or leading zero, and one space behind it. */
@@ -32,7 +32,8 @@ static li_status read_value(li_slice e, size_t *at, size_t end, int64_t *value, 
         return LI_OK;
     i += i < end && e.ptr[i] == ' ';         /* the second one is too many */
     return lii_expression_wrong(e, i, i < end && (e.ptr[i] == '.' || e.ptr[i] == ',')
-                                          ? want_value : "one space stands between value and unit, as in rate(5 minutes)", err);
+                                          ? want_value :
+                                              "the value and the unit must be separated by one space, as in rate(5 minutes)", err);
 }
 
 li_status lii_rate_read(li_slice e, size_t at, size_t end, int is_free, int64_t *period_s, li_error *err)
@@ -52,13 +53,13 @@ li_status lii_rate_read(li_slice e, size_t at, size_t end, int is_free, int64_t 
         if (!is_one && !is_many)
             continue;
         if (!is_free && value == 1 && is_many)
-            return lii_expression_wrong(e, at, "1 needs the singular: minute, hour or day", err);
+            return lii_expression_wrong(e, at, "a value of 1 requires a singular unit: minute, hour or day", err);
         if (!is_free && value > 1 && is_one)
-            return lii_expression_wrong(e, at, "more than 1 needs the plural: minutes, hours or days", err);
+            return lii_expression_wrong(e, at, "a value above 1 requires a plural unit: minutes, hours or days", err);
         if (value > INT64_MAX / u->seconds)
             return lii_expression_wrong(e, first, "the value is too large", err);
         *period_s = value * u->seconds;
         return LI_OK;
     }
-    return lii_expression_wrong(e, at, "a unit is minute, minutes, hour, hours, day or days", err);
+    return lii_expression_wrong(e, at, "the unit must be minute, minutes, hour, hours, day or days", err);
 }

@@ -202,17 +202,17 @@ static li_status find_form(li_slice e, int32_t kind, int32_t *form, size_t *at, 
     size_t i, len;
 
     if (e.len == 0 || e.len > EXPRESSION_MAX)
-        return lii_expression_wrong(e, e.len == 0 ? 0 : EXPRESSION_MAX, "an expression has 1 to 256 characters", err);
+        return lii_expression_wrong(e, e.len == 0 ? 0 : EXPRESSION_MAX, "an expression must have 1 to 256 characters", err);
     for (i = 0; i < e.len; i++)
         if ((unsigned char)e.ptr[i] > '~')
-            return lii_expression_wrong(e, i, "this is no ASCII: perhaps a no-break space or a long dash", err);
+            return lii_expression_wrong(e, i, "found a non-ASCII character, such as a no-break space or a long dash", err);
     for (i = 0; i < sizeof words / sizeof *words; i++) {
         len = strlen(words[i]);
         if (e.len < len || memcmp(e.ptr, words[i], len) != 0)
             continue;
         *form = (int32_t)i + LI_SCHEDULE_RATE;
         if (*form == LI_SCHEDULE_AT && kind == LI_SCHEDULE_RULE)
-            return lii_expression_wrong(e, 0, "a rule has rate( or cron(; at( is EventBridge Scheduler's", err);
+            return lii_expression_wrong(e, 0, "a rule must use rate() or cron(); at() is only supported by EventBridge Scheduler", err);
         close = memchr(e.ptr + len, ')', e.len - len);
         *at = len;
         *end = close ? (size_t)(close - e.ptr) : e.len;
@@ -220,8 +220,8 @@ static li_status find_form(li_slice e, int32_t kind, int32_t *form, size_t *at, 
     }
     return lii_expression_wrong(e, 0,
                                 kind == LI_SCHEDULE_RULE
-                                    ? "it begins with rate( or cron( in lower case, without a space before the bracket"
-                                    : "it begins with rate(, cron( or at( in lower case, without a space before the bracket",
+                                    ? "it must begin with rate( or cron( in lower case, with no space before the parenthesis"
+                                    : "it must begin with rate(, cron( or at( in lower case, with no space before the parenthesis",
                                 err);
 }
 
@@ -242,9 +242,9 @@ static li_status parse(li_schedule *s, li_slice e, const li_schedule_options *o,
     if (status != LI_OK)
         return status;
     if (end == e.len)
-        return lii_expression_wrong(e, end, "the closing bracket is missing", err);
+        return lii_expression_wrong(e, end, "the closing parenthesis is missing", err);
     if (end + 1 != e.len)
-        return lii_expression_wrong(e, end + 1, "nothing stands behind the closing bracket", err);
+        return lii_expression_wrong(e, end + 1, "unexpected text after the closing parenthesis", err);
     if (s->form == LI_SCHEDULE_AT) {
         s->at_s = first_shown(s->zone, local_s);
         s->start_s = INT64_MIN;
@@ -256,15 +256,15 @@ static li_status parse(li_schedule *s, li_slice e, const li_schedule_options *o,
 static li_status check_options(const li_schedule_options *o, li_error *err)
 {
     if (o->kind != LI_SCHEDULE_RULE && o->kind != LI_SCHEDULE_SCHEDULER)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "kind", "kind is LI_SCHEDULE_RULE or LI_SCHEDULE_SCHEDULER");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "kind", "kind must be LI_SCHEDULE_RULE or LI_SCHEDULE_SCHEDULER");
     if (o->overlap != LI_OVERLAP_ONCE && o->overlap != LI_OVERLAP_BOTH)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "overlap", "overlap is LI_OVERLAP_ONCE or LI_OVERLAP_BOTH");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "overlap", "overlap must be LI_OVERLAP_ONCE or LI_OVERLAP_BOTH");
     if (o->kind == LI_SCHEDULE_RULE && o->zone.len > 0 && !lii_slice_is(o->zone, "UTC"))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_ZONE, o->zone.ptr, o->zone.len,
-                        "rules always run in UTC; zones are EventBridge Scheduler's");
+                        "rules always run in UTC; time zones are only supported by EventBridge Scheduler");
     if (o->kind == LI_SCHEDULE_RULE && (o->start_s != INT64_MIN || o->end_s != INT64_MAX))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "start_s",
-                         "a rule has no start and no end; they are EventBridge Scheduler's");
+                         "start and end dates are only supported by EventBridge Scheduler, not by rules");
     return LI_OK;
 }
 

@@ -48,7 +48,7 @@ static size_t block_size(const counts *c, size_t time_size)
 static LII_COLD const char *read_header(const unsigned char *data, size_t len, counts *c)
 {
     if (len < HEADER || memcmp(data, "TZif", 4) != 0)
-        return "it does not begin as a TZif file";
+        return "it is not a TZif file";
     c->n_ut = read_u32(data + 20);
     c->n_std = read_u32(data + 24);
     c->n_leap = read_u32(data + 28);
@@ -57,7 +57,7 @@ static LII_COLD const char *read_header(const unsigned char *data, size_t len, c
     c->n_chars = read_u32(data + 40);
     if (c->n_times > MAX_CHANGES || c->n_types > 256 || c->n_chars > MAX_CHANGES || c->n_leap > MAX_CHANGES ||
         c->n_std > 256 || c->n_ut > 256)
-        return "a count in its header is impossible";
+        return "its header has an invalid count";
     return NULL;
 }
 
@@ -71,7 +71,7 @@ static LII_COLD const char *find_block(const unsigned char *data, size_t len, bl
     if (reason)
         return reason;
     if (block_size(&b->c, 4) > (size_t)(end - at))
-        return "it is cut short";
+        return "it is truncated";
     b->time_size = 4;
     if (data[4] >= '2') {
         at += block_size(&b->c, 4);
@@ -80,18 +80,18 @@ static LII_COLD const char *find_block(const unsigned char *data, size_t len, bl
             return reason;
         at += HEADER;
         if (block_size(&b->c, 8) > (size_t)(end - at))
-            return "it is cut short";
+            return "it is truncated";
         b->time_size = 8;
         line = at + block_size(&b->c, 8);
         if (line == end || *line != '\n' || !memchr(line + 1, '\n', (size_t)(end - line - 1)))
-            return "its last line is cut short";
+            return "its last line is truncated";
         *rule = (const char *)line + 1;
         *rule_len = (size_t)((const char *)memchr(*rule, '\n', (size_t)(end - line - 1)) - *rule);
     }
     b->times = at;
     b->indexes = at + b->c.n_times * (size_t)b->time_size;
     b->types = b->indexes + b->c.n_times;
-    return b->c.n_types == 0 ? "it has no type of local time" : NULL;
+    return b->c.n_types == 0 ? "it defines no local time type" : NULL;
 }
 
 static void add(table *t, int64_t change, int32_t offset)
@@ -123,9 +123,9 @@ static LII_COLD const char *read_changes(const block *b, table *t)
         int64_t change = read_time(b->times + i * (size_t)b->time_size, b->time_size);
 
         if (b->indexes[i] >= b->c.n_types)
-            return "a change is to a type that is not there";
+            return "a transition refers to an undefined local time type";
         if (i > 0 && change <= last)
-            return "its changes are not in order";
+            return "its transitions are not in order";
         add(t, change, (int32_t)read_u32(b->types + b->indexes[i] * (size_t)6));
         last = change;
     }

@@ -68,13 +68,13 @@ static li_status load(const li_zone_source_ops *ops, void *self, loading *l, li_
         return LI_OK;
     lii_zone_release(l->zone);
     if (status == LI_E_NOMEM)
-        return lii_error(err, status, LI_DETAIL_NONE, NULL, "no memory for the zone %s", l->name);
+        return lii_error(err, status, LI_DETAIL_NONE, NULL, "out of memory for the zone %s", l->name);
     if (status == LI_E_CORRUPT && l->reason)
-        return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name, "the file of the zone %s is damaged: %s", l->name,
+        return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name, "the time zone file for %s is damaged: %s", l->name,
                          l->reason);
     if (status == LI_E_NOT_FOUND)
-        return lii_error(err, status, LI_DETAIL_ZONE, l->name, "there is no time zone %s", l->name);
-    return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name, "the file of the zone %s cannot be read", l->name);
+        return lii_error(err, status, LI_DETAIL_ZONE, l->name, "unknown time zone %s", l->name);
+    return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name, "cannot read the time zone file for %s", l->name);
 }
 
 static lii_zone *kept(li_zones *zones, li_slice name)
@@ -113,7 +113,7 @@ li_status lii_zones_get(li_zones *zones, const li_allocator *allocator, li_slice
     }
     if (!is_name(name))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_ZONE, name.ptr, name.len,
-                        "a zone is Area/City or UTC, of at most %d letters, digits, _ + and -, with / between parts",
+                        "a time zone must be Area/City or UTC, with at most %d letters, digits, _, +, - or /",
                         LII_ZONE_NAME_MAX);
     *zone = zones ? kept(zones, name) : NULL;
     if (*zone)
@@ -138,7 +138,7 @@ static li_status read_source(const li_zone_source *source, li_zone_source_ops *o
     li_status status = lii_ops_read(ops, sizeof *ops, source->ops, "li_zone_source_ops", err);
 
     if (status == LI_OK && !ops->read)
-        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "read", "a source of zones needs the method read");
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "read", "a time zone source must implement read");
     return status;
 }
 

@@ -133,7 +133,7 @@ static li_status prepare(li_trigger *t, li_error *err)
         a = NULL;
     }
     if (!a)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a trigger");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a trigger");
     lii_table_init(&a->locked.by_identity, lii_engine_allocator(t->engine));
     t->state = a;
     while (lii_json_next(sources, &at, NULL, &entry)) {
@@ -436,7 +436,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
         lii_trigger_release(t);
     if (o)
         lii_occasion_free(o);
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory to ask an authorizer") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory to ask an authorizer") : status;
 }
 
 static const lii_kind_code code = { .prepare = prepare, .finish = finish, .build = build, .answer = answer, .begin = begin };
@@ -448,9 +448,9 @@ static const lii_field fields[] = {
     { .name = "format", .label = "Type and payload format", .type = LII_FIELD_ENUM, .standard = "\"TOKEN\"",
       .choices = "TOKEN|REQUEST|1.0|2.0" },
     { .name = "identitySources", .label = "Identity sources", .type = LII_FIELD_LIST, .max = SOURCES_MAX, .pattern = ".+",
-      .help = "header.Authorization, querystring.key, …; all have to be there; none: the occurrence's token" },
+      .help = "header.Authorization, querystring.key, …; all must be present (default: the source event's token)" },
     { .name = "ttl", .label = "Cache (seconds)", .type = LII_FIELD_INTEGER, .standard = "300", .min = 0, .max = 3600,
-      .help = "an answer is kept so long for the same identity; 0: not at all" },
+      .help = "how long a result is cached for the same identity; 0 disables caching" },
     { .name = NULL }
 };
 
@@ -462,7 +462,7 @@ const lii_trigger_kind lii_authorizer_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
     .answer_ms = LII_QUOTA_REST_MS,
-    .retries = "none; the answer is kept for ttl seconds",
+    .retries = "none; the result is cached for ttl seconds",
     .fields = fields,
     .members = "authorizer:s! token:s methodArn:s! resource:s routeKey:s path:s rawQueryString:s httpMethod:s headers:o "
                "cookies:a queryStringParameters:o pathParameters:o stageVariables:o sourceIp:s userAgent:s stage:s "

@@ -133,7 +133,7 @@ static li_status group_prepare(li_trigger *t, li_error *err)
     if (!lii_option_number(t, "healthCheck"))
         return LI_OK;
     g->firing.period_ms = (uint64_t)lii_option_number(t, "healthInterval") * 1000;
-    return path.ptr[0] == '/' ? LI_OK : lii_option_wrong("healthPath", err, "a path begins with /");
+    return path.ptr[0] == '/' ? LI_OK : lii_option_wrong("healthPath", err, "a path must begin with /");
 }
 
 /* The check's event has one header, and neither body nor query (TRG-112). */
@@ -270,11 +270,11 @@ static const lii_field alb_fields[] = {
       .pattern = LII_ARN("elasticloadbalancing", "targetgroup/.+") },
     { .name = "loadBalancer", .label = "Load balancer", .max = 256, .pattern = ".+" },
     { .name = "listener", .label = "Listener", .max = 256, .pattern = ".+" },
-    { .name = "host", .label = "Host", .max = 128, .help = "with * and ?; none: every host", .pattern = ".+" },
-    { .name = "path", .label = "Path", .max = 128, .help = "with * and ?; none: every path", .pattern = ".+" },
+    { .name = "host", .label = "Host", .max = 128, .help = "may contain * and ? (default: every host)", .pattern = ".+" },
+    { .name = "path", .label = "Path", .max = 128, .help = "may contain * and ? (default: every path)", .pattern = ".+" },
     { .name = "multiValueHeaders", .label = "Multi-value headers", .type = LII_FIELD_BOOL, .standard = "false" },
     { .name = "healthCheck", .label = "Health checks", .type = LII_FIELD_BOOL, .standard = "false",
-      .help = "each is an invocation" },
+      .help = "each health check invokes the function" },
     { .name = "healthPath", .label = "Health check path", .standard = "\"/\"", .min = 1, .max = 1024,
       .show_if = "healthCheck=true" },
     { .name = "healthInterval", .label = "Health check interval (seconds)", .type = LII_FIELD_INTEGER, .standard = "35",
@@ -290,7 +290,7 @@ const lii_trigger_kind lii_alb_kind = {
     .source_arn = "${$targetGroup}",
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
-    .retries = "none: the client",
+    .retries = "none; the client must retry",
     .fields = alb_fields,
     .members = LII_HTTP_MEMBERS,
     .place = "loadBalancer",
@@ -321,7 +321,7 @@ const lii_trigger_kind lii_lattice_kind = {
     .source_arn = "${$targetGroup}",
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
-    .retries = "none: the client",
+    .retries = "none; the client must retry",
     .fields = lattice_fields,
     .members = LII_HTTP_MEMBERS,
     .same = "targetGroup",

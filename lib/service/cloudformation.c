@@ -16,9 +16,9 @@ static li_status read(lii_occurrence *o, li_error *err)
     if (!is_known(type))
         return lii_occurrence_wrong("requestType", err, "Create, Update or Delete");
     if (!is_create && lii_occurrence_get(o, "physicalResourceId").type == LII_JSON_NONE)
-        return lii_occurrence_wrong("physicalResourceId", err, "it is needed for Update and Delete");
+        return lii_occurrence_wrong("physicalResourceId", err, "it is required for Update and Delete");
     if (lii_json_text_is(type, "Update", LI_Z) && lii_occurrence_get(o, "oldResourceProperties").type == LII_JSON_NONE)
-        return lii_occurrence_wrong("oldResourceProperties", err, "it is needed for Update");
+        return lii_occurrence_wrong("oldResourceProperties", err, "it is required for Update");
     return LI_OK;
 }
 
@@ -132,11 +132,11 @@ static const lii_kind_code code = { .read = read, .forget = forget, .matches = m
 
 static const lii_field fields[] = {
     { .name = "resourceType", .label = "Resource type", .max = 60, .min = 1, .pattern = "[A-Za-z0-9:@_\\-]+",
-      .help = "AWS::CloudFormation::CustomResource or Custom::NAME; none: all that name the function" },
-    { .name = "serviceTimeout", .label = "Service time-out (seconds)", .type = LII_FIELD_INTEGER, .standard = "3600",
-      .min = 1, .max = 3600, .help = "an operation without an answer has failed then" },
+      .help = "AWS::CloudFormation::CustomResource or Custom::NAME (default: all types whose ServiceToken is the function)" },
+    { .name = "serviceTimeout", .label = "Service timeout (seconds)", .type = LII_FIELD_INTEGER, .standard = "3600",
+      .min = 1, .max = 3600, .help = "the operation fails if no response arrives within this time" },
     { .name = "cleanUp", .label = "Clean up", .type = LII_FIELD_BOOL, .standard = "true",
-      .help = "an Update that names a new resource is followed by Delete for the old one" },
+      .help = "delete the old resource after an Update returns a new physical resource ID" },
     { .name = "roleArn", .label = "Role of the stack operation", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_ROLE },
     { .name = NULL }
 };
@@ -148,7 +148,7 @@ const lii_trigger_kind lii_cfn_kind = {
     .source_arn = "",
     .type = LI_EVENT,
     .flags = LII_KIND_ROLE | LII_KIND_ONE,
-    .retries = "the function's queue; the stack waits for the answer at ResponseURL",
+    .retries = "Lambda's asynchronous retries; the stack waits for the response at ResponseURL",
     .fields = fields,
     .members = "requestType:s! responseURL:s responseBase:s stackId:s! logicalResourceId:s! resourceType:s! requestId:s "
                "physicalResourceId:s resourceProperties:o oldResourceProperties:o serviceToken:s",

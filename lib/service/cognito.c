@@ -50,7 +50,7 @@ static li_status prepare(li_trigger *t, li_error *err)
     int is_sender = lii_slice_is(name, "CustomSMSSender") || lii_slice_is(name, "CustomEmailSender");
 
     if (is_sender && lii_option_text(t, "kmsKeyId").len == 0)
-        return lii_option_wrong("kmsKeyId", err, "a sender needs the key that its codes are encrypted with");
+        return lii_option_wrong("kmsKeyId", err, "a custom sender trigger requires the KMS key that encrypts its codes");
     if (is_sender)
         t->type = LI_EVENT;
     return LI_OK;
@@ -136,7 +136,7 @@ static void answer(const li_trigger *t, const lii_occurrence *o, li_status statu
     (void)o;
     lii_reaction_plain(t, status, result, a);
     if (status == LI_E_TIMEOUT) {
-        static const char text[] = "The function did not answer in time";
+        static const char text[] = "The function did not respond in time";
 
         exception(a, "UnexpectedLambdaException", "UnexpectedLambdaException", text, LI_Z);
         a->again = 1;
@@ -149,7 +149,7 @@ static void answer(const li_trigger *t, const lii_occurrence *o, li_status statu
     } else {
         document = lii_json_root(result->payload, result->payload_len);
         if (lii_json_get(document, "response", LI_Z).type != LII_JSON_OBJECT) {
-            lii_reaction_malformed(a, "it must be the event, with an object in its member response");
+            lii_reaction_malformed(a, "it must be the event, with an object in its response field");
             exception(a, "InvalidLambdaResponseException", "InvalidLambdaResponseException",
                       "Invalid lambda function output : Invalid JSON", LI_Z);
         }
@@ -168,7 +168,7 @@ static const lii_field fields[] = {
                  "CustomEmailSender|InboundFederation" },
     { .name = "eventVersion", .label = "Event version", .type = LII_FIELD_ENUM, .choices = "V1_0|V2_0|V3_0",
       .show_if = "trigger=PreTokenGeneration" },
-    { .name = "kmsKeyId", .label = "Key of the senders", .max = 2048, .pattern = ".+" },
+    { .name = "kmsKeyId", .label = "KMS key for custom senders", .max = 2048, .pattern = ".+" },
     { .name = NULL }
 };
 
@@ -181,7 +181,7 @@ const lii_trigger_kind lii_cognito_kind = {
     .flags = LII_KIND_ONE,
     .answer_ms = 5000,
     .tries = 3,
-    .retries = "Cognito: 5 seconds, three tries",
+    .retries = "Cognito makes three attempts of 5 seconds each",
     .fields = fields,
     .members = "userPool:s! userPoolId:s! triggerSource:s! userName:s! clientId:s awsSdkVersion:s request:o",
     .match = "userPool=userPool",

@@ -199,14 +199,14 @@ static const struct {
     int (*is_right)(const reply *a, lii_json_value value);
     const char *wrong;
 } members[] = {
-    { "Status", is_status, "Status is SUCCESS or FAILED." },
-    { "Reason", is_reason, "Reason is needed when Status is FAILED." },
-    { "PhysicalResourceId", is_resource_id, "Invalid PhysicalResourceId: a text of 1 to 1024 bytes." },
-    { "StackId", is_stack, "StackId is not that of the request." },
-    { "RequestId", is_request, "RequestId is not that of the request." },
-    { "LogicalResourceId", is_resource, "LogicalResourceId is not that of the request." },
-    { "NoEcho", is_flag, "NoEcho is true or false." },
-    { "Data", is_data, "Data is an object." },
+    { "Status", is_status, "Status must be SUCCESS or FAILED." },
+    { "Reason", is_reason, "Reason is required when Status is FAILED." },
+    { "PhysicalResourceId", is_resource_id, "Invalid PhysicalResourceId: it must be a string of 1 to 1024 bytes." },
+    { "StackId", is_stack, "StackId does not match the request." },
+    { "RequestId", is_request, "RequestId does not match the request." },
+    { "LogicalResourceId", is_resource, "LogicalResourceId does not match the request." },
+    { "NoEcho", is_flag, "NoEcho must be true or false." },
+    { "Data", is_data, "Data must be an object." },
 };
 
 /* Say what is wrong with an answer; NULL: nothing is. */
@@ -241,14 +241,14 @@ li_status lii_custom_resource_respond(li_engine *engine, li_slice token, li_slic
     lii_buf_init(&kept, lii_engine_allocator(engine));
     if (later && lii_buf_add(&kept, answer.ptr, answer.len) != LI_OK) {
         lii_later_release(later);
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for an answer; the operation still waits");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for the response; the operation is still waiting");
     }
     if (!later || !lii_later_take(later)) {
         if (later)
             lii_later_release(later);
         lii_buf_fini(&kept);
         return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_ANSWER_NOT_AWAITED, token.ptr, token.len,
-                        "nothing waits for an answer there: it was answered, is too late, or never was");
+                        "no operation is waiting at this ResponseURL: it already has a response, has timed out or does not exist");
     }
     wrong = wrong_with(r, answer, &is_success);
     if (wrong) {
@@ -285,7 +285,7 @@ static void told(void *user, const li_trigger_answer *a)
     r->invoked = a->request_id;
     if ((a->n_matched == 0 || a->n_refused > 0) && lii_later_take(&r->later)) {
         if (a->n_matched == 0)
-            fail(r, 404, "nobody", "No function takes custom resources of this type.");
+            fail(r, 404, "nobody", "No function handles custom resources of this type.");
         else
             fail(r, 502, "refused", "The function could not be invoked.");
         part(r);
@@ -367,5 +367,5 @@ li_status lii_custom_resource_begin(li_engine *engine, lii_json_value object, li
             lii_later_release(&r->later);
         }
     }
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for an operation") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for an operation") : status;
 }

@@ -41,7 +41,7 @@ static li_status add_pattern(li_trigger *t, rule *r, li_error *err)
     if (status == LI_OK)
         return LI_OK;
     if (status == LI_E_NOMEM)
-        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for a pattern");
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a pattern");
     return lii_option_wrong("pattern", err, "%s", error.text);
 }
 
@@ -55,9 +55,9 @@ static li_status prepare_inputs(const li_trigger *t, rule *r, li_error *err)
     r->template = lii_option_text(t, "inputTemplate");
     if ((r->input.ptr != NULL) + (r->path.ptr != NULL) + (r->template.ptr != NULL) > 1)
         return lii_option_wrong(r->template.ptr ? "inputTemplate" : "inputPath", err,
-                                "a target has one of input, inputPath and inputTemplate");
+                                "only one of input, inputPath and inputTemplate can be set");
     if (r->map.type != LII_JSON_NONE && !r->template.ptr)
-        return lii_option_wrong("inputTemplate", err, "inputPathsMap needs it");
+        return lii_option_wrong("inputTemplate", err, "it is required with inputPathsMap");
     wrong = r->path.ptr ? lii_event_path_wrong(r->path) : NULL;
     if (wrong)
         return lii_option_wrong("inputPath", err, "%s", wrong);
@@ -87,9 +87,9 @@ static li_status prepare(li_trigger *t, li_error *err)
         r->target_id = lii_slice(t->id, LI_Z);
     r->pattern = lii_option_text(t, "pattern");
     if (!r->pattern.ptr && schedule.len == 0)
-        return lii_option_wrong("pattern", err, "a rule has a pattern, a schedule or both");
+        return lii_option_wrong("pattern", err, "a rule must have a pattern, a schedule or both");
     if (schedule.len > 0 && !lii_slice_is(lii_bus_short_name(lii_option_text(t, "bus")), "default"))
-        return lii_option_wrong("schedule", err, "only rules of the default bus have one");
+        return lii_option_wrong("schedule", err, "schedules are only supported on the default event bus");
     status = lii_service_target_prepare(t, &r->target, err);
     if (status == LI_OK)
         status = prepare_inputs(t, r, err);
@@ -114,21 +114,21 @@ static li_status check(const li_trigger *mine, const li_trigger *other, li_error
         return LI_OK;
     if (lii_slice_equal(r->target_id, theirs->target_id))
         return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->target_id.ptr, r->target_id.len,
-                        "the rule has a target %.*s already: trigger %s", LII_TEXT(r->target_id), other->id);
+                        "the rule already has a target %.*s (trigger %s)", LII_TEXT(r->target_id), other->id);
     if (!lii_slice_equal(r->pattern, theirs->pattern) ||
         !lii_slice_equal(lii_option_text(mine, "schedule"), lii_option_text(other, "schedule")))
         return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->name.ptr, r->name.len,
-                        "the rule %.*s is there with another pattern or schedule: trigger %s", LII_TEXT(r->name), other->id);
+                        "the rule %.*s already exists with a different pattern or schedule (trigger %s)", LII_TEXT(r->name), other->id);
     if (++r->n_others >= LII_QUOTA_RULE_TARGETS)
         return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, r->name.ptr, r->name.len,
-                        "the rule %.*s has %d targets, the most there can be", LII_TEXT(r->name), LII_QUOTA_RULE_TARGETS);
+                        "the rule %.*s already has the maximum of %d targets", LII_TEXT(r->name), LII_QUOTA_RULE_TARGETS);
     return LI_OK;
 }
 
 /* ---- building */
 
-static const char no_json[] = "what its input template makes of an event is no JSON, as a list or an object between quotes does: it is "
-                              "not delivered";
+static const char no_json[] =
+    "the input template produced invalid JSON, so the event is not delivered; check for an array or object inside quotes";
 
 /* What the target gets of an event: what its template makes, or the value at its path. LI_E_JSON: no JSON. */
 static void make_input(const li_trigger *t, lii_json_value from, lii_buf *event)
@@ -236,20 +236,20 @@ static const lii_kind_code code = { .prepare = prepare, .finish = finish, .check
 
 static const lii_field fields[] = {
     { "ruleName", "Rule", LII_FIELD_TEXT, LII_FIELD_REQUIRED, NULL, 1, 64, "[\\.\\-_A-Za-z0-9]+", NULL, NULL,
-      "a rule has up to five targets: each is a trigger", "name" },
+      "a rule can have up to five targets; add one trigger for each", "name" },
     { "description", "Description", LII_FIELD_TEXT, 0, NULL, 0, 512, NULL, NULL, NULL, NULL, NULL },
     { "bus", "Event bus", LII_FIELD_TEXT, 0, "\"default\"", 1, 1600, BUS, NULL, NULL,
-      "name or ARN; it is made when it is not there", NULL },
+      "name or ARN; the bus is created if it does not exist", NULL },
     { "pattern", "Event pattern", LII_FIELD_JSON, 0, NULL, 0, PATTERN_MAX, NULL, NULL, NULL, "{\"source\":[\"my.app\"]}", NULL },
     { "schedule", "Schedule", LII_FIELD_EXPRESSION, 0, NULL, 1, 256, NULL, NULL, NULL,
       "rate(5 minutes) or cron(0 9 ? * MON-FRI *); default bus only", NULL },
-    { "missed", "Missed firings", LII_FIELD_ENUM, 0, "\"none\"", 0, 0, NULL, "none|one", NULL,
-      "how many of those missed are made up for", NULL },
+    { "missed", "Missed invocations", LII_FIELD_ENUM, 0, "\"none\"", 0, 0, NULL, "none|one", NULL,
+      "how many missed scheduled invocations are run late", NULL },
     { "targetId", "Target id", LII_FIELD_TEXT, 0, NULL, 1, 64, "[\\.\\-_A-Za-z0-9]+", NULL, NULL,
-      "once in the rule; the trigger's id when it is not given", NULL },
-    { "input", "Constant input", LII_FIELD_JSON, 0, NULL, 0, INPUT_MAX, NULL, NULL, NULL, "JSON instead of the event", NULL },
-    { "inputPath", "Part of the event", LII_FIELD_TEXT, 0, NULL, 1, 256, NULL, NULL, NULL, "$.detail", NULL },
-    { "inputPathsMap", "Names for the template", LII_FIELD_KEYVALUE, 0, NULL, 0, 100, NULL, NULL, NULL,
+      "must be unique within the rule (default: the trigger's ID)", NULL },
+    { "input", "Constant input", LII_FIELD_JSON, 0, NULL, 0, INPUT_MAX, NULL, NULL, NULL, "JSON that is sent instead of the event", NULL },
+    { "inputPath", "Input path", LII_FIELD_TEXT, 0, NULL, 1, 256, NULL, NULL, NULL, "$.detail", NULL },
+    { "inputPathsMap", "Input paths map", LII_FIELD_KEYVALUE, 0, NULL, 0, 100, NULL, NULL, NULL,
       "{\"id\":\"$.detail.id\"}", NULL },
     { "inputTemplate", "Input template", LII_FIELD_TEXT, 0, NULL, 1, INPUT_MAX, NULL, NULL, NULL, "{\"order\":<id>}", NULL },
     LII_TARGET_FIELDS,
@@ -263,7 +263,7 @@ const lii_trigger_kind lii_events_kind = {
     .source_arn = "",
     .type = LI_EVENT,
     .flags = 0,
-    .retries = "EventBridge, up to 185 times in 24 hours; then the function's queue",
+    .retries = "EventBridge retries delivery up to 185 times in 24 hours; then Lambda's asynchronous retries apply",
     .fields = fields,
     .members = "source:s detailType:s detail:so bus:s resources:a time:sn replayName:s Entries:a",
     .shape = "version:s! id:s! detail-type:s! source:s! account:s! time:s! region:s! resources:a! detail:o!",

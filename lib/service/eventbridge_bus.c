@@ -200,7 +200,7 @@ static lii_bus *find(buses *b, li_slice name)
 
 static li_status no_memory(li_error *err)
 {
-    return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for an event bus");
+    return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for an event bus");
 }
 
 /* Another thread may have been quicker: then its bus is the one. */
@@ -242,7 +242,7 @@ li_status lii_bus_get(li_engine *engine, li_slice given, int is_made, lii_bus **
     if (!b)
         return no_memory(err);
     if (name.len > LII_BUS_NAME_MAX)
-        return lii_option_wrong("bus", err, "a bus has a name of 1 to %d characters", LII_BUS_NAME_MAX);
+        return lii_option_wrong("bus", err, "an event bus name must have 1 to %d characters", LII_BUS_NAME_MAX);
     *bus = find(b, name);
     return *bus || !is_made ? LI_OK : make(b, name, bus, err);
 }

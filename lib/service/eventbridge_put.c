@@ -113,10 +113,10 @@ static const char *refuse(const entry *e, int is_put, const li_allocator *alloca
     *text = !is_text(e->source)        ? "Parameter Source is not valid. Reason: Source is a required argument."
             : !is_text(e->detail_type) ? "Parameter DetailType is not valid. Reason: DetailType is a required argument."
             : e->detail.type == LII_JSON_NONE ? "Parameter Detail is not valid. Reason: Detail is a required argument."
-            : !are_texts(e->resources) ? "Parameter Resources is not valid. Reason: Resources are texts."
-            : !read_time(e->time, &at_s) ? "Parameter Time is not valid. Reason: Time is a timestamp."
+            : !are_texts(e->resources) ? "Parameter Resources is not valid. Reason: Resources must be strings."
+            : !read_time(e->time, &at_s) ? "Parameter Time is not valid. Reason: Time must be a timestamp."
             : e->bus.type != LII_JSON_NONE && !is_text(e->bus)
-                ? "Parameter EventBusName is not valid. Reason: it is a name or an ARN."
+                ? "Parameter EventBusName is not valid. Reason: it must be a name or an ARN."
                 : NULL;
     if (*text)
         return "InvalidArgument";
@@ -234,7 +234,7 @@ li_status lii_events_read(lii_occurrence *o, li_error *err)
     li_status status;
 
     if (!e)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for an event");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for an event");
     o->state = e;
     lii_buf_init(&e->envelope, allocator);
     read_entry(o->json, form_of(o->json), &in);
@@ -244,7 +244,7 @@ li_status lii_events_read(lii_occurrence *o, li_error *err)
         status = write_envelope(o, &in, &e->envelope);
     if (status == LI_OK)
         status = match(e, bus, allocator, err);
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for an event") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for an event") : status;
 }
 
 void lii_events_forget(lii_occurrence *o)
@@ -374,7 +374,7 @@ static void entry_answered(void *user, const li_trigger_answer *a)
 static void put_entry(putting *p, lii_json_value object)
 {
     struct put_result *r = &p->results[p->n++];
-    const char *text = "an entry is an object";
+    const char *text = "an entry must be an object";
     lii_occasion *o = NULL;
     li_status status;
     uint64_t n = 0;
@@ -434,7 +434,7 @@ static li_status begin_put(li_engine *engine, lii_json_value entries, li_trigger
         n++;
     }
     if (n < 1 || n > LII_QUOTA_PUT_ENTRIES)
-        return lii_occurrence_wrong("Entries", err, "there are 1 to %d entries", LII_QUOTA_PUT_ENTRIES);
+        return lii_occurrence_wrong("Entries", err, "there must be 1 to %d entries", LII_QUOTA_PUT_ENTRIES);
     if (bytes >= LII_QUOTA_PUT_BYTES)
         return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_OCCURRENCE, "Entries", LI_Z,
                         "Total size of the entries in the request is over the limit.");
@@ -444,7 +444,7 @@ static li_status begin_put(li_engine *engine, lii_json_value entries, li_trigger
     /* The answer's memory is got before anything is put: what was put is always told. */
     if (!p || lii_buf_reserve(&p->body, LII_QUOTA_PUT_ENTRIES * (TEXT_MAX + 128) + 64) != LI_OK) {
         lii_free(lii_engine_allocator(engine), p);
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for events; nothing was put");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory; no events were sent");
     }
     p->engine = engine;
     p->done = done;

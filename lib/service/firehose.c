@@ -73,9 +73,9 @@ static void divide(const li_trigger *t, const lii_occurrence *o, lii_json_value 
             if (pass == 1 && is_failed) {
                 n_failed++;
                 write_failed(&w, t, o, record, whole_code ? whole_code : ok ? "Lambda.ProcessingFailedStatus" : "Lambda.MissingRecordId",
-                             whole_code ? "the function could not be asked"
+                             whole_code ? "the function could not be invoked"
                              : ok       ? "ProcessingFailed status set for record"
-                                        : "a record id is missing, is there twice, or has no result that there is",
+                                        : "a recordId is missing or duplicated, or its result is not valid",
                              attempts);
             }
         }
@@ -115,10 +115,10 @@ li_status lii_firehose_check(lii_json_value object, li_error *err)
     while (lii_json_next(lii_json_get(object, "records", LI_Z), &at, NULL, &record)) {
         id = lii_json_get(record, "recordId", LI_Z);
         if ((id.type != LII_JSON_NONE && id.type != LII_JSON_STRING) || lii_json_get(record, "data", LI_Z).type != LII_JSON_STRING)
-            return lii_occurrence_wrong("records", err, "each needs data, as base64; a recordId is a text");
+            return lii_occurrence_wrong("records", err, "each record must have base64-encoded data, and its recordId must be a string");
         n++;
     }
-    return n > 0 ? LI_OK : lii_occurrence_wrong("records", err, "at least one record is needed");
+    return n > 0 ? LI_OK : lii_occurrence_wrong("records", err, "at least one record is required");
 }
 
 static const lii_kind_code code = { .begin = lii_firehose_begin, .answer = answer };
@@ -127,14 +127,14 @@ static const lii_field fields[] = {
     { .name = "deliveryStream", .label = "Delivery stream", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 64,
       .pattern = "[a-zA-Z0-9_.\\-]+" },
     { .name = "bufferSize", .label = "Buffer size (KB)", .type = LII_FIELD_INTEGER, .standard = "1024", .min = 200, .max = 3072,
-      .help = "of data; a full buffer is transformed at once" },
+      .help = "the function is invoked as soon as the buffer is full" },
     { .name = "bufferInterval", .label = "Buffer interval (seconds)", .type = LII_FIELD_INTEGER, .standard = "60", .min = 0,
-      .max = 900, .help = "from the first record on; 0: each occurrence is a batch" },
+      .max = 900, .help = "measured from the first record; 0 sends each source event as its own batch" },
     { .name = "retries", .label = "Retries", .type = LII_FIELD_INTEGER, .standard = "3", .min = 0, .max = 300 },
-    { .name = "timeout", .label = "Time-out (ms)", .type = LII_FIELD_INTEGER, .standard = "300000", .min = 1000,
+    { .name = "timeout", .label = "Timeout (ms)", .type = LII_FIELD_INTEGER, .standard = "300000", .min = 1000,
       .max = 300000 },
     { .name = "failureArn", .label = "Processing-failed output", .type = LII_FIELD_ARN, .max = 1024,
-      .help = "a destination that gets each failed record", .pattern = ".+" },
+      .help = "destination that receives each failed record", .pattern = ".+" },
     { .name = "roleArn", .label = "Role of the stream", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_ROLE },
     { .name = NULL }
 };
@@ -147,7 +147,7 @@ const lii_trigger_kind lii_firehose_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_ONE,
     .answer_ms = 300000,
-    .retries = "Firehose: three times, then the processing-failed output",
+    .retries = "Firehose retries three times, then sends the records to the processing-failed output",
     .fields = fields,
     .members = "deliveryStream:s! records:a! sourceKinesisStreamArn:s",
     .match = "deliveryStream=deliveryStream",

@@ -428,5 +428,5 @@ li_status lii_firehose_begin(li_engine *engine, lii_json_value object, li_trigge
         lii_trigger_release(t);
     if (o)
         lii_occasion_free(o);
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for the records") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for the records") : status;
 }

@@ -80,7 +80,7 @@ static li_status check_path(const li_trigger *t, const char *member, li_slice pa
 {
     (void)t;
     if (path.len == 0 || path.ptr[0] != '/')
-        return lii_option_wrong(member, err, "a path begins with /");
+        return lii_option_wrong(member, err, "a path must begin with /");
     return LI_OK;
 }
 
@@ -122,7 +122,7 @@ static li_status set_route_arn(li_trigger *t, li_slice method, li_slice path, li
                      li_engine_get_region(t->engine), li_engine_get_account(t->engine), LII_TEXT(api), (int)method.len, method.ptr,
                      (int)path.len, path.len ? path.ptr : "");
 
-    return n <= SOURCE_MAX ? LI_OK : lii_option_wrong("routeKey", err, "with it the source's ARN has over %d bytes", (int)SOURCE_MAX);
+    return n <= SOURCE_MAX ? LI_OK : lii_option_wrong("routeKey", err, "it makes the source ARN longer than %d bytes", (int)SOURCE_MAX);
 }
 
 static li_status http_api_prepare(li_trigger *t, li_error *err)
@@ -134,7 +134,7 @@ static li_status http_api_prepare(li_trigger *t, li_error *err)
     if (lii_slice_is(key, "$default"))
         return set_route_arn(t, key, lii_slice(NULL, 0), err);
     if (!blank)
-        return lii_option_wrong("routeKey", err, "$default, or METHOD /path");
+        return lii_option_wrong("routeKey", err, "it must be $default or METHOD /path");
     path = lii_slice(blank + 1, key.len - (size_t)(blank + 1 - key.ptr));
     status = check_path(t, "routeKey", path, err);
     return status == LI_OK ? set_route_arn(t, lii_slice(key.ptr, (size_t)(blank - key.ptr)), path, err) : status;
@@ -171,20 +171,23 @@ static const lii_field rest_fields[] = {
     { .name = "apiName", .label = "API name", .max = 1024 },
     { .name = "stage", .label = "Stage", .standard = "\"prod\"", .min = 1, .max = 128, .pattern = "[a-zA-Z0-9_\\-]+" },
     { .name = "path", .label = "Path", .standard = "\"/{proxy+}\"", .min = 1, .max = 1024,
-      .help = "with {name} and {proxy+}", .pattern = ".+" },
+      .help = "may contain {name} and {proxy+}", .pattern = ".+" },
     { .name = "method", .label = "Method", .type = LII_FIELD_ENUM, .standard = "\"ANY\"",
       .choices = "ANY|GET|POST|PUT|DELETE|PATCH|HEAD|OPTIONS" },
     { .name = "security", .label = "Security", .type = LII_FIELD_ENUM, .standard = "\"Open\"",
-      .choices = "Open|IAM|API key", .help = "kept, and not checked by the library" },
-    { .name = "timeout", .label = "Time-out (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_REST_MS),
-      .min = 50, .max = LII_QUOTA_REST_RAISED_MS, .help = "more than " LII_QUOTA_TEXT(LII_QUOTA_REST_MS) " for Regional and private APIs only" },
+      .choices = "Open|IAM|API key", .help = "stored, but not enforced" },
+    { .name = "timeout", .label = "Timeout (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_REST_MS),
+      .min = 50, .max = LII_QUOTA_REST_RAISED_MS, .help = "more than " LII_QUOTA_TEXT(LII_QUOTA_REST_MS)
+          " is allowed for Regional and private APIs only" },
     { .name = "integration", .label = "Integration", .type = LII_FIELD_ENUM, .standard = "\"AWS_PROXY\"",
-      .choices = "AWS_PROXY|AWS", .help = "AWS: the function gets the body alone, and responses choose the status" },
+      .choices = "AWS_PROXY|AWS", .help =
+          "with AWS (non-proxy), the function receives only the body, and the integration responses select the status code" },
     { .name = "responses", .label = "Responses", .type = LII_FIELD_LIST, .flags = LII_FIELD_JSON_LIST, .max = 50,
       .standard = "[{\"statusCode\":200}]", .show_if = "integration=AWS",
       .help = "{\"statusCode\", \"selectionPattern\"}: the pattern takes the whole errorMessage; without one it is the default" },
-    { .name = "preflight", .label = "Answer to OPTIONS", .type = LII_FIELD_KEYVALUE, .max = 20,
-      .help = "headers of the mock integration that OPTIONS has at this path; of a list the first, or the page's origin if a later one takes it" },
+    { .name = "preflight", .label = "OPTIONS response", .type = LII_FIELD_KEYVALUE, .max = 20,
+      .help = "response headers of the mock integration for OPTIONS at this path; for a list, the request's origin is returned if a later "
+          "entry matches it, and otherwise the first entry" },
     { .name = "binaryMediaTypes", .label = "Binary media types", .type = LII_FIELD_LIST, .max = 100 },
     { .name = "stageVariables", .label = "Stage variables", .type = LII_FIELD_KEYVALUE, .max = 100 },
     { .name = NULL }
@@ -197,7 +200,7 @@ const lii_trigger_kind lii_apigw_rest_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
     .answer_ms = LII_QUOTA_REST_MS,
-    .retries = "none: the client",
+    .retries = "none; the client must retry",
     .fields = rest_fields,
     .members = LII_HTTP_MEMBERS,
     .place = "apiId",
@@ -217,13 +220,13 @@ static const lii_field http_api_fields[] = {
     { .name = "routeKey", .label = "Route", .standard = "\"$default\"", .min = 1, .max = 1100,
       .help = "$default, or METHOD /path with {name} and {proxy+}", .pattern = ".+" },
     { .name = "security", .label = "Security", .type = LII_FIELD_ENUM, .standard = "\"Open\"", .choices = "Open|IAM|JWT",
-      .help = "kept, and not checked by the library" },
+      .help = "stored, but not enforced" },
     { .name = "payloadFormat", .label = "Payload format", .type = LII_FIELD_ENUM, .standard = "\"2.0\"",
       .choices = "1.0|2.0" },
-    { .name = "timeout", .label = "Time-out (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_HTTP_API_MS),
+    { .name = "timeout", .label = "Timeout (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_HTTP_API_MS),
       .min = 50, .max = LII_QUOTA_HTTP_API_MS },
     { .name = "cors", .label = "CORS", .type = LII_FIELD_JSON, .max = 20000,
-      .help = "of the whole API, as a function URL has it: {\"AllowOrigins\":[\"*\"]}" },
+      .help = "applies to the whole API, in the format of a function URL: {\"AllowOrigins\":[\"*\"]}" },
     { .name = "stageVariables", .label = "Stage variables", .type = LII_FIELD_KEYVALUE, .max = 100 },
     { .name = NULL }
 };
@@ -235,7 +238,7 @@ const lii_trigger_kind lii_apigw_http_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
     .answer_ms = LII_QUOTA_HTTP_API_MS,
-    .retries = "none: the client",
+    .retries = "none; the client must retry",
     .fields = http_api_fields,
     .members = LII_HTTP_MEMBERS,
     .place = "apiId",

@@ -28,7 +28,7 @@ static li_status check_members(lii_json_value response, li_error *err)
     while (is_right && lii_json_next(response, &at, &key, &value))
         is_right = lii_json_text_is(key, "statusCode", LI_Z) || lii_json_text_is(key, "selectionPattern", LI_Z);
     if (!is_right)
-        return lii_option_wrong("responses", err, "each is {\"statusCode\", \"selectionPattern\"} and nothing else");
+        return lii_option_wrong("responses", err, "each entry must be an object with only \"statusCode\" and \"selectionPattern\"");
     return LI_OK;
 }
 
@@ -43,13 +43,14 @@ static li_status check_response(lii_json_value response, int64_t *code, int *is_
     if (status != LI_OK)
         return status;
     if (!lii_http_status(lii_json_get(response, "statusCode", LI_Z), code))
-        return lii_option_wrong("responses", err, "a statusCode is an integer from 100 to 599");
+        return lii_option_wrong("responses", err, "a statusCode must be an integer from 100 to 599");
     if (!read_pattern(response, room, &pattern))
-        return lii_option_wrong("responses", err, "a selectionPattern is a text of at most %d bytes", PATTERN_MAX);
+        return lii_option_wrong("responses", err, "a selectionPattern must be a string of at most %d bytes", PATTERN_MAX);
     *is_default = pattern.len == 0;
     wrong = *is_default ? NULL : lii_selection_check(pattern, &at);
     if (wrong)
-        return lii_option_wrong("responses", err, "selectionPattern of %d: expected at byte %zu: %s", (int)*code, at, wrong);
+        return lii_option_wrong("responses", err, "invalid selectionPattern for status %d: at byte %zu, expected %s",
+                                (int)*code, at, wrong);
     return LI_OK;
 }
 
@@ -61,7 +62,7 @@ li_status lii_custom_prepare(const li_trigger *t, li_error *err)
     int n_defaults = 0;
 
     if (list.type == LII_JSON_STRING)
-        return lii_option_wrong("responses", err, "it has to be a list");
+        return lii_option_wrong("responses", err, "it must be a list");
     while (lii_json_next(list, &at, NULL, &response)) {
         int is_default = 0;
         int64_t code = 0;
@@ -71,11 +72,11 @@ li_status lii_custom_prepare(const li_trigger *t, li_error *err)
             return status;
         n_defaults += is_default;
         if (seen[code / 64] >> (code & 63) & 1)
-            return lii_option_wrong("responses", err, "a status code has one response; %d has two", (int)code);
+            return lii_option_wrong("responses", err, "there is more than one response for status code %d", (int)code);
         seen[code / 64] |= UINT64_C(1) << (code & 63);
     }
     if (n_defaults > 1)
-        return lii_option_wrong("responses", err, "one of them at most has no selectionPattern");
+        return lii_option_wrong("responses", err, "only one response can omit selectionPattern");
     return LI_OK;
 }
 

@@ -65,11 +65,11 @@ static void split_query(lii_http *h, size_t max)
 static li_status check(const li_http_occurrence *given, li_error *err)
 {
     if (given->method.len == 0 || given->method.len > 32)
-        return lii_occurrence_wrong("method", err, "a method has 1 to 32 characters");
+        return lii_occurrence_wrong("method", err, "a method must have 1 to 32 characters");
     if (given->target.len == 0 || given->target.ptr[0] != '/')
-        return lii_occurrence_wrong("target", err, "a target begins with /");
+        return lii_occurrence_wrong("target", err, "the request target must begin with /");
     if (given->n_headers > LII_HTTP_HEADERS)
-        return lii_occurrence_wrong("headers", err, "a request has at most %d headers", (int)LII_HTTP_HEADERS);
+        return lii_occurrence_wrong("headers", err, "a request can have at most %d headers", (int)LII_HTTP_HEADERS);
     return LI_OK;
 }
 
@@ -120,7 +120,7 @@ static li_status keep(lii_occurrence *o, const li_http_occurrence *given, li_err
     pairs = (g.n_headers + n_parameters) * sizeof(lii_pair);
     h = lii_calloc(lii_engine_allocator(o->engine), 1, texts + pairs + 1);
     if (!h)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for the request");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for the request");
     o->state = h;
     h->headers = (lii_pair *)(void *)((char *)h + texts);
     h->parameters = h->headers + g.n_headers;
@@ -170,7 +170,8 @@ static li_status read_headers(lii_json_value object, lii_arena *arena, li_trigge
             if (value.type == LII_JSON_STRING)
                 entry = value;
             if (entry.type != LII_JSON_STRING || *n == LII_HTTP_HEADERS)
-                return lii_occurrence_wrong("headers", err, "up to %d texts or lists of texts", (int)LII_HTTP_HEADERS);
+                return lii_occurrence_wrong("headers", err, "it must have at most %d values, each a string or a list of strings",
+                                            (int)LII_HTTP_HEADERS);
             list[*n].name = name;
             list[(*n)++].value = lii_arena_text(arena, entry);
             if (value.type == LII_JSON_STRING)
@@ -189,7 +190,7 @@ static li_status read_body(const lii_occurrence *o, lii_arena *arena, li_slice *
         return LI_OK;
     n = lii_base64_read(body->ptr, body->len, arena->at);
     if (n == SIZE_MAX)
-        return lii_occurrence_wrong("body", err, "it is not base64");
+        return lii_occurrence_wrong("body", err, "it is not valid base64");
     *body = lii_slice(arena->at, n);
     arena->at += n;
     return LI_OK;
@@ -215,7 +216,7 @@ li_status lii_http_read(lii_occurrence *o, li_error *err)
         return LI_OK;
     room = lii_alloc(lii_engine_allocator(o->engine), 2 * o->json.len + 1);
     if (!room)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for the request");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for the request");
     arena.at = room;
     for (i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i].out = lii_arena_text(&arena, lii_occurrence_get(o, texts[i].name));
@@ -250,14 +251,15 @@ li_status li_http_occur_begin(li_engine *engine, const char *kind, size_t kind_l
     li_status status;
 
     if (!engine || !occurrence || !done)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine, occurrence and done are needed");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine, occurrence and done must not be NULL");
     status = lii_engine_check_fork(engine, err);
     if (status == LI_OK)
         status = lii_options_read(&g, sizeof g, occurrence, "li_http_occurrence", err);
     if (status == LI_OK)
         status = lii_kind_find(engine, lii_slice(kind, kind_len), &k, err);
     if (status == LI_OK && (!k->code || k->code->read != lii_http_read))
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, k->name, LI_Z, "%s takes no HTTP requests", k->name);
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, k->name, LI_Z,
+                          "triggers of kind %s do not accept HTTP requests", k->name);
     if (status == LI_OK)
         status = lii_occasion_new(engine, k, NULL, 0, &o, err);
     if (status != LI_OK)

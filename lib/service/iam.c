@@ -98,22 +98,23 @@ static void roles_free(void *registry)
 static li_status roles_of(li_engine *engine, roles **r, li_error *err)
 {
     li_status status = engine ? lii_engine_check_fork(engine, err)
-                              : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine is NULL");
+                              : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine must not be NULL");
 
     *r = status == LI_OK ? lii_engine_registry(engine, LII_REGISTRY_ROLES, roles_make, roles_free) : NULL;
-    return status != LI_OK || *r ? status : lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for roles");
+    return status != LI_OK || *r ? status : lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for roles");
 }
 
 static li_status check(li_slice arn, li_slice document, li_error *err)
 {
     if (arn.len < 5 || arn.len > ARN_MAX || !lii_looks_like_arn(arn.ptr, arn.len))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_ROLE, arn.ptr, arn.len, "a role is named by an ARN of up to %d bytes", (int)ARN_MAX);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_ROLE, arn.ptr, arn.len, "a role must be an ARN of at most %d bytes", (int)ARN_MAX);
     if (document.len > DOCUMENT_MAX)
-        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_ROLE, arn.ptr, arn.len, "a role's policy has at most %d bytes", (int)DOCUMENT_MAX);
+        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_ROLE, arn.ptr, arn.len, "a role's policy must have at most %d bytes",
+                        (int)DOCUMENT_MAX);
     if (lii_json_check(document.ptr, document.len, 128, NULL) != 0 ||
         lii_iam_allows(lii_json_root(document.ptr, document.len), LII_S("a"), LII_S("b")) < 0)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_ROLE, arn.ptr, arn.len,
-                        "a role's policy is JSON with a Statement, each of whose entries has the Effect Allow or Deny");
+                        "a role's policy must be JSON with a Statement whose entries have the Effect Allow or Deny");
     return LI_OK;
 }
 
@@ -131,7 +132,7 @@ li_status li_role_put(li_engine *engine, const char *arn, size_t arn_len, const 
         return status;
     one = lii_alloc(r->allocator, sizeof *one + name.len + text.len);
     if (!one)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a role");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a role");
     one->arn_len = name.len;
     one->len = text.len;
     memcpy(one->bytes, name.ptr, name.len);
@@ -152,7 +153,7 @@ li_status li_role_put(li_engine *engine, const char *arn, size_t arn_len, const 
     lii_free(r->allocator, one);
     return status == LI_OK ? LI_OK
                            : lii_fail(err, status, LI_DETAIL_ROLE, name.ptr, name.len,
-                                      status == LI_E_FULL ? "an engine has at most 10000 roles" : "no memory for a role");
+                                      status == LI_E_FULL ? "an engine can have at most 10000 roles" : "out of memory for a role");
 }
 
 li_status li_role_remove(li_engine *engine, const char *arn, size_t arn_len, li_error *err)

@@ -151,7 +151,7 @@ static int call(sql *s, li_slice name, value *v)
         if (s->o)
             from_json(lii_occurrence_get(s->o, "clientId"), v);
     } else {
-        return fail(s, "topic(n), timestamp() or clientid(); other functions are not understood");
+        return fail(s, "topic(n), timestamp() or clientid(); other functions are not supported");
     }
     return 1;
 }
@@ -166,7 +166,7 @@ static int primary(sql *s, value *v)
     memset(v, 0, sizeof *v);
     if (sign(s, "(")) {
         if (++s->depth > DEPTH)
-            return fail(s, "fewer brackets inside each other");
+            return fail(s, "fewer nested parentheses");
         condition(s, v);
         s->depth--;
         return sign(s, ")") || fail(s, "a closing bracket");
@@ -189,7 +189,7 @@ static int primary(sql *s, value *v)
         s->p++;
     text = lii_slice(from, (size_t)(s->p - from));
     if (text.len == 0)
-        return fail(s, "a member, a number or a text in single quotes");
+        return fail(s, "a field, a number or a string in single quotes");
     if ((*from >= '0' && *from <= '9') || *from == '-') {
         lii_json_value number = { text.ptr, (uint32_t)text.len, LII_JSON_NUMBER };
 
@@ -410,7 +410,8 @@ static li_status prepare(li_trigger *t, li_error *err)
     run(&s, NULL);
     if (!s.wrong)
         return LI_OK;
-    return lii_fail(err, LI_E_INVALID, LI_DETAIL_IOT_SQL, "sql", LI_Z, "sql: at byte %zu there should be %s", (size_t)(s.p - s.begin), s.wrong);
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_IOT_SQL, "sql", LI_Z, "sql: syntax error at byte %zu: expected %s",
+                    (size_t)(s.p - s.begin), s.wrong);
 }
 
 static int matches(const li_trigger *t, const lii_occurrence *o)
@@ -464,7 +465,7 @@ const lii_trigger_kind lii_iot_kind = {
     .principal = "iot.amazonaws.com",
     .source_arn = "arn:${@partition}:iot:${@region}:${@account}:rule/${$ruleName}",
     .type = LI_EVENT,
-    .retries = "IoT, then the function's queue",
+    .retries = "IoT retries delivery; then Lambda's asynchronous retries apply",
     .fields = fields,
     .members = "topic:s! payload:o! clientId:s",
     .shape = "",

@@ -24,7 +24,7 @@ static li_status prepare(li_trigger *t, li_error *err)
 {
     t->state = lii_calloc(lii_engine_allocator(t->engine), 1, sizeof(filter));
     if (!t->state)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a trigger");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a trigger");
     return lii_log_pattern_check(lii_option_text(t, "filterPattern"), err);
 }
 
@@ -51,14 +51,14 @@ static li_status read(lii_occurrence *o, li_error *err)
 
     while (lii_json_next(list, &at, NULL, &event)) {
         if (lii_json_get(event, "message", LI_Z).type != LII_JSON_STRING)
-            return lii_occurrence_wrong("logEvents", err, "each has a message");
+            return lii_occurrence_wrong("logEvents", err, "each log event must have a message");
         n++;
     }
     if (n == 0)
-        return lii_occurrence_wrong("logEvents", err, "at least one is needed");
+        return lii_occurrence_wrong("logEvents", err, "at least one log event is required");
     m = lii_alloc(lii_engine_allocator(o->engine), sizeof *m + n * sizeof m->texts[0] + list.len);
     if (!m)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for the messages");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for the messages");
     arena.at = (char *)&m->texts[n];
     for (at = 0, m->n = 0; lii_json_next(list, &at, NULL, &event); m->n++)
         m->texts[m->n] = lii_arena_text(&arena, lii_json_get(event, "message", LI_Z));
@@ -187,7 +187,7 @@ static const char *lint(const li_trigger *t)
     size_t n = sizeof own - 1, len = strcspn(t->journal_name, ":");
 
     return group.len == n + len && memcmp(group.ptr, own, n) == 0 && memcmp(group.ptr + n, t->journal_name, len) == 0
-               ? "the log group is the function's own: what it writes would invoke it again"
+               ? "the function is subscribed to its own log group, so its logs would invoke it in a loop"
                : NULL;
 }
 
@@ -198,7 +198,7 @@ static const lii_field fields[] = {
     { .name = "logGroup", .label = "Log group", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 512,
       .pattern = "[\\.\\-_/#A-Za-z0-9]+" },
     { .name = "filterName", .label = "Filter name", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 512, .pattern = "[^:*]+" },
-    { .name = "filterPattern", .label = "Filter pattern", .max = 1024, .help = "none: every event" },
+    { .name = "filterPattern", .label = "Filter pattern", .max = 1024, .help = "default: every log event" },
     { .name = "distribution", .label = "Distribution", .type = LII_FIELD_ENUM, .choices = "ByLogStream|Random" },
     { .name = NULL }
 };
@@ -210,7 +210,8 @@ const lii_trigger_kind lii_logs_kind = {
     .source_arn = "arn:${@partition}:logs:${@region}:${@account}:log-group:${$logGroup}:*",
     .type = LI_EVENT,
     .flags = LII_KIND_ASKS,
-    .retries = "Logs for 24 hours; denied or missing: off for ten minutes; then the function's queue",
+    .retries = "CloudWatch Logs retries delivery for 24 hours, and pauses for ten minutes if access is denied or the function is missing; "
+        "then Lambda's asynchronous retries apply",
     .fields = fields,
     .members = "logGroup:s! logStream:s! logEvents:a!",
     .match = "logGroup=logGroup",

@@ -173,7 +173,7 @@ static int read_selector(reader *r, lii_json_value *found)
         while (r->p < r->end && !strchr(is_place ? "]" : ". []=!<>&|)}", *r->p))
             r->p++;
         if (r->p == from || (is_place && r->p == r->end))
-            return fail(r, "a name after the dot, or a place in brackets");
+            return fail(r, "a name after the dot, or an index in brackets");
         if (found->type != LII_JSON_NONE)
             *found = lii_json_path(*found, from, (size_t)(r->p - from));
         r->p += is_place;
@@ -204,7 +204,7 @@ static int read_comparison(reader *r)
 
     if (take(r, "(")) {
         if (++r->depth > DEPTH)
-            return fail(r, "fewer brackets inside each other");
+            return fail(r, "fewer nested parentheses");
         result = read_or(r);
         r->depth--;
         return take(r, ")") ? result : fail(r, "a closing bracket");
@@ -424,7 +424,8 @@ li_status lii_log_pattern_check(li_slice pattern, li_error *err)
     takes(&r, none, 1, names, values, &n);
     if (!r.wrong)
         return LI_OK;
-    return lii_fail(err, LI_E_INVALID, LI_DETAIL_FILTER_PATTERN, "filterPattern", LI_Z, "filterPattern: at byte %zu: %s",
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_FILTER_PATTERN, "filterPattern", LI_Z,
+                    "filterPattern: syntax error at byte %zu: expected %s",
                     (size_t)(r.p - pattern.ptr), r.wrong);
 }
 

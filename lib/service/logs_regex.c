@@ -38,7 +38,7 @@ static int read_escape(regex *x, lii_byte_set *set)
     char c;
 
     if (x->p == x->end || (unsigned char)*x->p >= 0x80) {
-        fail(x, "something to escape");
+        fail(x, "a character after the backslash");
         return -1;
     }
     c = *x->p++;
@@ -57,7 +57,7 @@ static int read_escape(regex *x, lii_byte_set *set)
         return high * 16 + low;
     }
     if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')) {
-        fail(x, "one of d D s S w W x behind the backslash, or a sign");
+        fail(x, "d, D, s, S, w, W, x or a symbol after the backslash");
         return -1;
     }
     return (unsigned char)c;
@@ -95,7 +95,7 @@ static void read_list(regex *x, lii_byte_set *set)
             x->p++;
             to = read_listed(x, set);
             if (to < from)
-                fail(x, "a range that goes up");
+                fail(x, "a range in ascending order");
         }
         if (from >= 0 && !x->wrong)
             lii_byte_set_add(set, (unsigned)from, (unsigned)to);
@@ -148,8 +148,9 @@ static void read_set(regex *x, lii_byte_set *set)
         lii_byte_set_add(set, (unsigned char)c, (unsigned char)c);
     } else {
         x->p--;
-        fail(x, x->is_selection ? "ASCII and operators, no brackets but (.|\\n); what is none of these behind a backslash"
-                                : "letters, digits, the signs : _ # = @ / ; , - and operators; others behind a backslash");
+        fail(x, x->is_selection ?
+             "ASCII characters and operators, with no parentheses except (.|\\n); escape other symbols with a backslash"
+                                : "letters, digits, operators or one of : _ # = @ / ; , - (escape other symbols with a backslash)");
     }
 }
 
@@ -180,7 +181,7 @@ static void read_times(regex *x, unsigned *least, unsigned *most)
         x->p++;
         *most = x->p < x->end && *x->p == '}' ? 0 : read_count(x);
         if (*most != 0 && *most < *least)
-            fail(x, "a greater count behind the comma");
+            fail(x, "a greater count after the comma");
     } else if (*least == 0) {
         fail(x, "a count that is not 0");
     }
@@ -198,7 +199,7 @@ static unsigned emit(regex *x, int kind, unsigned set, unsigned next, unsigned o
 static int has_room(regex *x)
 {
     if (x->n_atoms++ >= ATOMS_MOST)
-        fail(x, "a simpler expression: counts multiply what they count");
+        fail(x, "a simpler expression with smaller repetition counts");
     return !x->wrong;
 }
 
@@ -250,7 +251,7 @@ static void read_alternative(regex *x)
     has_end = !x->wrong && x->p < x->end && *x->p == '$';
     x->p += has_end;
     if (has_end && x->p < x->end && *x->p != '|')
-        fail(x, "nothing behind the $ but another alternative");
+        fail(x, "| or the end of the expression after $");
     if (x->n_atoms == first && !(has_begin && has_end)) /* ^$ is an empty text */
         fail(x, "an expression");
     if (!has_room(x))

@@ -56,10 +56,10 @@ static void tell(const reading *r, int32_t status, const char *verdict, const li
 static const struct fault {
     int32_t status;
     const char *code, *text;
-} timed_out = { 400, "LambdaTimeout", "No response came within 60 seconds." },
-  unanswered = { 500, "LambdaResponseNotReceived", "The function ended without WriteGetObjectResponse." },
+} timed_out = { 400, "LambdaTimeout", "No response was received within 60 seconds." },
+  unanswered = { 500, "LambdaResponseNotReceived", "The function returned without calling WriteGetObjectResponse." },
   not_found = { 404, "LambdaNotFound", "The function does not exist." },
-  denied = { 403, "LambdaPermissionError", "The function may not be invoked." },
+  denied = { 403, "LambdaPermissionError", "Permission to invoke the function was denied." },
   not_invoked = { 400, "LambdaInvocationFailed", "The function could not be invoked." },
   failed = { 400, "LambdaRuntimeError", "The function failed." },
   invalid = { 400, "LambdaInvalidResponse", "The function's response is not valid." };
@@ -177,7 +177,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
 
     if (context.type == LII_JSON_OBJECT && lii_json_get(context, "outputToken", LI_Z).type == LII_JSON_NONE) {
         status = read_object(engine, object, context, done, user, n_matched, err);
-        return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for a request") : status;
+        return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a request") : status;
     }
     status = lii_occasion_new(engine, &lii_s3ol_kind, object.ptr, object.len, &o, err);
     return status == LI_OK ? lii_occasion_run(o, done, user, n_matched, err) : status;
@@ -188,7 +188,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
 static li_status not_awaited(li_slice token, li_error *err)
 {
     return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_ANSWER_NOT_AWAITED, token.ptr, token.len,
-                    "nothing waits for a response with this route and token: it was answered, is too late, or never was");
+                    "no request is waiting for this route and token: it already has a response, has timed out or does not exist");
 }
 
 static li_status check_response(const li_s3_object_response *a, li_error *err)
@@ -196,12 +196,13 @@ static li_status check_response(const li_s3_object_response *a, li_error *err)
     size_t i;
 
     if (!a->token.ptr || a->n_headers > LI_S3_OBJECT_HEADERS || (a->n_headers > 0 && !a->headers))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_ANSWER, "token", LI_Z, "a token is needed, and at most %d headers", LI_S3_OBJECT_HEADERS);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_ANSWER, "token", LI_Z, "the response must have a token and at most %d headers",
+                        LI_S3_OBJECT_HEADERS);
     if (a->status < 200 || a->status > 599)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_ANSWER, "status", LI_Z, "a status is 200 to 599");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_ANSWER, "status", LI_Z, "status must be between 200 and 599");
     for (i = 0; i < a->n_headers; i++)
         if (a->headers[i].name.len == 0)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_ANSWER, "headers", LI_Z, "a header has a name");
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_ANSWER, "headers", LI_Z, "a header must have a name");
     return LI_OK;
 }
 
@@ -249,7 +250,7 @@ static li_status answer(li_engine *engine, const li_s3_object_response *a, li_er
         body = lii_slice(xml.data, xml.len);
     }
     if (status != LI_OK || xml.status != LI_OK) {
-        status = lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a response; the reader still waits");
+        status = lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for the response; the request is still waiting");
     } else if (!lii_later_take(&r->later)) {
         status = not_awaited(a->token, err);
     } else {
@@ -266,7 +267,7 @@ li_status li_s3_object_respond(li_engine *engine, const li_s3_object_response *r
 {
     li_s3_object_response a = LI_S3_OBJECT_RESPONSE_INIT;
     li_status status = engine && response ? lii_engine_check_fork(engine, err)
-                                          : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine and response are needed");
+                                          : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine and response must not be NULL");
 
     if (status == LI_OK)
         status = lii_options_read(&a, sizeof a, response, "li_s3_object_response", err);
@@ -432,7 +433,7 @@ const lii_trigger_kind lii_s3ol_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_ONE,
     .answer_ms = 60000,
-    .retries = "none: the client",
+    .retries = "none; the client must retry",
     .fields = s3ol_fields,
     .members = "accessPoint:s! getObjectContext:o headObjectContext:o listObjectsContext:o listObjectsV2Context:o "
                "userRequest:o! userIdentity:o",

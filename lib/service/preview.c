@@ -81,7 +81,7 @@ static li_status parse(li_engine *engine, const lii_trigger_kind *kind, lii_json
     options.overlap = lii_json_text_is(lii_json_get(values, "overlap", LI_Z), "both", LI_Z) ? LI_OVERLAP_BOTH : LI_OVERLAP_ONCE;
     if (options.kind == LI_SCHEDULE_SCHEDULER &&
         !(read_instant(values, "start", &room, &options.start_s) && read_instant(values, "end", &room, &options.end_s)))
-        status = lii_option_wrong("start", err, "start and end are times as 2026-01-01T00:00:00Z");
+        status = lii_option_wrong("start", err, "start and end must be timestamps such as 2026-01-01T00:00:00Z");
     if (status == LI_OK && strcmp(kind->name, "secrets") == 0)
         status = lii_rotation_check(expression, err);
     if (status == LI_OK)
@@ -210,7 +210,7 @@ static li_status try(li_engine *engine, const lii_trigger_kind *kind, const li_t
 
     unanswered = status == LI_OK && (spec->flags & LI_TRIGGER_BY_FORM) ? lii_form_unanswered(*made) : NULL;
     if (unanswered)
-        return lii_option_wrong(unanswered->name, err, "it has to be acknowledged by true");
+        return lii_option_wrong(unanswered->name, err, "it must be set to true to acknowledge the warning");
     memset(&info, 0, sizeof info);
     info.size = sizeof info;
     return status == LI_OK ? li_function_describe(engine, spec->function.ptr, spec->function.len, NULL, 0, &info, err) : status;
@@ -262,7 +262,7 @@ li_status li_trigger_preview(li_engine *engine, const li_trigger_spec *spec, con
     const lii_trigger_kind *kind = NULL;
     li_status status = engine && spec && write
                            ? lii_engine_check_fork(engine, err)
-                           : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine, spec and write are needed");
+                           : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine, spec and write must not be NULL");
     lii_json_writer w;
     lii_buf out;
 
@@ -283,5 +283,5 @@ li_status li_trigger_preview(li_engine *engine, const li_trigger_spec *spec, con
     if (status == LI_OK)
         write(user, out.data, out.len);
     lii_buf_fini(&out);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for a preview");
+    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a preview");
 }

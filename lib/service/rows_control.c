@@ -9,7 +9,7 @@ static const lii_service_retry alarm_retry = { for_ever, 1, 0, 0, 0 };
 static const lii_field alarm_fields[] = {
     { .name = "alarm", .label = "Alarm", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED, .max = 1024,
       .pattern = LII_ARN("cloudwatch", "alarm:.+") },
-    { .name = "states", .label = "States that act", .type = LII_FIELD_LIST, .flags = LII_FIELD_REQUIRED,
+    { .name = "states", .label = "Alarm states that invoke the function", .type = LII_FIELD_LIST, .flags = LII_FIELD_REQUIRED,
       .standard = "[\"ALARM\"]", .max = 3, .min = 1, .choices = "OK|ALARM|INSUFFICIENT_DATA" },
     { .name = NULL }
 };
@@ -19,7 +19,8 @@ const lii_trigger_kind lii_alarm_kind = {
     .principal = "lambda.alarms.cloudwatch.amazonaws.com",
     .source_arn = "${$alarm}",
     .type = LI_EVENT,
-    .retries = "CloudWatch until it is accepted, not when denied or missing; then the function's queue",
+    .retries = "CloudWatch retries until the event is accepted, unless access is denied or the function is missing; then Lambda's "
+        "asynchronous retries apply",
     .fields = alarm_fields,
     .members = "alarmArn:s! alarmName:s! state:s! reason:s reasonData:* previousState:o configuration:o "
                "actionsSuppressedBy:s actionsSuppressedReason:s",
@@ -47,7 +48,7 @@ static const lii_field codecommit_fields[] = {
     { .name = "triggerName", .label = "Trigger name", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 100, .pattern = ".+" },
     { .name = "events", .label = "Events", .type = LII_FIELD_LIST, .flags = LII_FIELD_REQUIRED, .standard = "[\"all\"]",
       .min = 1, .max = 4, .choices = "all|updateReference|createReference|deleteReference" },
-    { .name = "branches", .label = "Branches", .type = LII_FIELD_LIST, .max = 10, .help = "none: all branches and tags",
+    { .name = "branches", .label = "Branches", .type = LII_FIELD_LIST, .max = 10, .help = "default: all branches and tags",
       .pattern = ".+" },
     { .name = "customData", .label = "Custom data", .max = 1000 },
     { .name = NULL }
@@ -79,7 +80,7 @@ const lii_trigger_kind lii_codecommit_kind = {
     .principal = "codecommit.amazonaws.com",
     .source_arn = "arn:${@partition}:codecommit:${@region}:${@account}:${$repository}",
     .type = LI_EVENT,
-    .retries = "the function's queue",
+    .retries = "Lambda's asynchronous retries",
     .fields = codecommit_fields,
     .members = "repository:s! references:a! event:s eventName:s userIdentityARN:s",
     .match = "repository=repository events=event",
@@ -101,7 +102,7 @@ const lii_trigger_kind lii_codecommit_kind = {
 
 static const lii_field codepipeline_fields[] = {
     { .name = "pipeline", .label = "Pipeline", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 100, .pattern = LII_NAME },
-    { .name = "action", .label = "Action", .max = 100, .help = "none: every Lambda action of the pipeline",
+    { .name = "action", .label = "Action", .max = 100, .help = "default: every Lambda action of the pipeline",
       .pattern = LII_NAME },
     { .name = "userParameters", .label = "User parameters", .max = 1000 },
     { .name = "roleArn", .label = "Role of the pipeline", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_ROLE },
@@ -114,7 +115,7 @@ const lii_trigger_kind lii_codepipeline_kind = {
     .source_arn = "arn:${@partition}:codepipeline:${@region}:${@account}:${$pipeline}",
     .type = LI_EVENT,
     .flags = LII_KIND_ROLE,
-    .retries = "the function's queue; the job waits for its result",
+    .retries = "Lambda's asynchronous retries; the job waits for its result",
     .fields = codepipeline_fields,
     .members = "pipeline:s! action:s userParameters:s inputArtifacts:a outputArtifacts:a artifactCredentials:o "
                "continuationToken:s encryptionKey:o",
@@ -141,7 +142,7 @@ const lii_trigger_kind lii_iotevents_kind = {
     .principal = "iotevents.amazonaws.com",
     .source_arn = "arn:${@partition}:iotevents:${@region}:${@account}:detectorModel/${$detectorModel}",
     .type = LI_EVENT,
-    .retries = "the function's queue",
+    .retries = "Lambda's asynchronous retries",
     .fields = iotevents_fields,
     .members = "detectorModel:s! eventName:s! payload:o!",
     .match = "detectorModel=detectorModel",
@@ -152,7 +153,7 @@ const lii_trigger_kind lii_iotevents_kind = {
 };
 
 static const lii_field s3batch_fields[] = {
-    { .name = "job", .label = "Job", .max = 128, .help = "none: every job", .pattern = LII_NAME },
+    { .name = "job", .label = "Job", .max = 128, .help = "default: every job", .pattern = LII_NAME },
     { .name = "schemaVersion", .label = "Schema version", .type = LII_FIELD_ENUM, .standard = "\"1.0\"",
       .choices = "1.0|2.0" },
     { .name = "roleArn", .label = "Role of the job", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_ROLE },
@@ -180,7 +181,7 @@ const lii_trigger_kind lii_s3batch_kind = {
     .source_arn = "",
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_ONE,
-    .retries = "the job tries TemporaryFailure and throttles again",
+    .retries = "the job retries tasks that return TemporaryFailure or are throttled",
     .fields = s3batch_fields,
     .members = "job:s! bucket:s! key:s! versionId:sz userArguments:o",
     .match = "job=job",

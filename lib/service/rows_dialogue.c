@@ -19,7 +19,7 @@ const lii_trigger_kind lii_alexa_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
     .answer_ms = 8000,
-    .retries = "none: the user hears an error",
+    .retries = "none; the user hears an error",
     .fields = alexa_fields,
     .members = "skillId:s! request:o! session:o context:o",
     .match = "skillId=skillId",
@@ -57,7 +57,7 @@ const lii_trigger_kind lii_alexa_home_kind = {
 
 static const lii_field lex_fields[] = {
     { .name = "bot", .label = "Bot", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 100, .pattern = LII_NAME },
-    { .name = "intent", .label = "Intent", .max = 100, .help = "none: every intent", .pattern = LII_NAME },
+    { .name = "intent", .label = "Intent", .max = 100, .help = "default: every intent", .pattern = LII_NAME },
     { .name = NULL }
 };
 const lii_trigger_kind lii_lex_kind = {
@@ -125,7 +125,7 @@ const lii_trigger_kind lii_lexv2_kind = {
 static const lii_field connect_fields[] = {
     { .name = "instance", .label = "Instance", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED, .max = 1024,
       .pattern = LII_ARN("connect", "instance/.+") },
-    { .name = "timeout", .label = "Time-out (ms)", .type = LII_FIELD_INTEGER, .standard = "8000", .min = 1000, .max = 8000 },
+    { .name = "timeout", .label = "Timeout (ms)", .type = LII_FIELD_INTEGER, .standard = "8000", .min = 1000, .max = 8000 },
     { .name = NULL }
 };
 const lii_trigger_kind lii_connect_kind = {
@@ -136,7 +136,7 @@ const lii_trigger_kind lii_connect_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
     .answer_ms = 8000,
-    .retries = "Connect on throttles and 5xx",
+    .retries = "Amazon Connect retries after throttling and 5xx errors",
     .fields = connect_fields,
     .members = "instance:s! contactId:s channel:s attributes:o parameters:o customerEndpoint:oz systemEndpoint:oz queue:oz "
                "initiationMethod:s",
@@ -173,7 +173,7 @@ static const lii_kind_code bedrock_code = { .build = bedrock_build };
 static const lii_field bedrock_fields[] = {
     { .name = "agent", .label = "Agent", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED, .max = 1024,
       .pattern = LII_ARN("bedrock", "agent/.+") },
-    { .name = "actionGroup", .label = "Action group", .max = 100, .help = "none: every one", .pattern = LII_NAME },
+    { .name = "actionGroup", .label = "Action group", .max = 100, .help = "default: all", .pattern = LII_NAME },
     { .name = NULL }
 };
 const lii_trigger_kind lii_bedrock_kind = {

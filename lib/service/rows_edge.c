@@ -9,10 +9,10 @@ static const lii_field ws_fields[] = {
     { .name = "apiId", .label = "API id", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 64, .pattern = LII_NAME },
     { .name = "stage", .label = "Stage", .standard = "\"production\"", .min = 1, .max = 128, .pattern = LII_NAME },
     { .name = "routeKey", .label = "Route", .standard = "\"$default\"", .min = 1, .max = 128,
-      .help = "$connect, $disconnect, $default or what the selection expression gives", .pattern = ".+" },
+      .help = "$connect, $disconnect, $default or a value of the route selection expression", .pattern = ".+" },
     { .name = "routeResponse", .label = "Route response", .type = LII_FIELD_BOOL, .standard = "false",
-      .help = "the body of the answer goes back to the client" },
-    { .name = "timeout", .label = "Time-out (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_WEBSOCKET_MS),
+      .help = "send the body of the function's response back to the client" },
+    { .name = "timeout", .label = "Timeout (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_WEBSOCKET_MS),
       .min = 50, .max = LII_QUOTA_WEBSOCKET_MS },
     { .name = NULL }
 };
@@ -98,7 +98,7 @@ static const lii_field edge_fields[] = {
       .standard = "\"origin-request\"", .choices = "viewer-request|viewer-response|origin-request|origin-response" },
     { .name = "includeBody", .label = "Include the body", .type = LII_FIELD_BOOL, .standard = "false" },
     { .name = "confirmReplication", .label = "I know that the function is replicated world-wide", .type = LII_FIELD_BOOL,
-      .flags = LII_FIELD_MUST_BE_TRUE, .help = "forms cannot be submitted without it" },
+      .flags = LII_FIELD_MUST_BE_TRUE, .help = "you must confirm this to submit the form" },
     { .name = NULL }
 };
 
@@ -111,7 +111,7 @@ static li_status edge_prepare(li_trigger *t, li_error *err)
         ;
     if (!colon || p < end || colon + 1 == end)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, t->function.ptr, t->function.len,
-                        "Lambda@Edge takes a published version, NAME:NUMBER, and no alias or $LATEST");
+                        "Lambda@Edge requires a published version (NAME:NUMBER), not an alias or $LATEST");
     return LI_OK;
 }
 static const lii_kind_code edge_code = { .prepare = edge_prepare, .answer = lii_edge_answer };
@@ -124,7 +124,7 @@ const lii_trigger_kind lii_edge_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_ONE,
     .answer_ms = 30000,
-    .retries = "none: 502 or 503 to the viewer",
+    .retries = "none; the viewer receives status 502 or 503",
     .fields = edge_fields,
     .members = "distribution:s! eventType:s! request:o! response:o domainName:s",
     .match = "distribution=distribution event=eventType",
@@ -145,7 +145,7 @@ const lii_trigger_kind lii_edge_kind = {
 
 static const lii_field appsync_fields[] = {
     { .name = "api", .label = "API id", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 64, .pattern = LII_NAME },
-    { .name = "dataSource", .label = "Data source", .max = 64, .help = "none: every one", .pattern = LII_NAME },
+    { .name = "dataSource", .label = "Data source", .max = 64, .help = "default: all", .pattern = LII_NAME },
     { .name = "roleArn", .label = "Role of the data source", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_ROLE },
     { .name = NULL }
 };
@@ -174,7 +174,7 @@ const lii_trigger_kind lii_appsync_kind = {
 static const lii_field pipes_fields[] = {
     { .name = "pipe", .label = "Pipe", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 64, .pattern = "[\\.\\-_A-Za-z0-9]+" },
     { .name = "invocationType", .label = "Invocation type", .type = LII_FIELD_ENUM, .standard = "\"RequestResponse\"",
-      .choices = "Event|RequestResponse", .help = "as target; an enrichment is always RequestResponse" },
+      .choices = "Event|RequestResponse", .help = "applies to a target; an enrichment always uses RequestResponse" },
     { .name = "roleArn", .label = "Role of the pipe", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_ROLE },
     { .name = NULL }
 };
@@ -193,7 +193,7 @@ const lii_trigger_kind lii_pipes_kind = {
     .source_arn = "arn:${@partition}:pipes:${@region}:${@account}:pipe/${$pipe}",
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_TYPED,
-    .retries = "the pipe, as its source does it",
+    .retries = "the pipe retries according to its source",
     .fields = pipes_fields,
     .members = "pipe:s! records:a!",
     .match = "pipe=pipe",
@@ -226,7 +226,7 @@ const lii_trigger_kind lii_rds_kind = {
     .source_arn = "${$cluster}",
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_TYPED | LII_KIND_ONE,
-    .retries = "none: the answer goes to the statement",
+    .retries = "none; the result is returned to the SQL statement",
     .fields = rds_fields,
     .members = "cluster:s! payload:*!",
     .match = "cluster=cluster",
@@ -297,7 +297,7 @@ const lii_trigger_kind lii_analytics_kind = {
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_ONE,
     .answer_ms = 300000,
-    .retries = "the service",
+    .retries = "Kinesis Analytics retries the invocation",
     .fields = analytics_fields,
     .members = "application:s! records:a! streamArn:s",
     .match = "application=application",

@@ -21,7 +21,7 @@
       .min = 1, .max = 10 },                                                                                            \
     { .name = "retries", .label = "Retry attempts", .type = LII_FIELD_INTEGER, .standard = "-1", .min = -1, .max = 10000 }, \
     { .name = "maxAge", .label = "Maximum age (seconds)", .type = LII_FIELD_INTEGER, .standard = "-1", .min = -1,      \
-      .max = 604800, .help = "-1, or 60 and more" },                                                                    \
+      .max = 604800, .help = "-1 (unlimited), or at least 60" },                                                                    \
     { .name = "bisect", .label = "Split batch on error", .type = LII_FIELD_BOOL, .standard = "false" },                 \
     { .name = "tumbling", .label = "Tumbling window (seconds)", .type = LII_FIELD_INTEGER, .standard = "0", .min = 0,   \
       .max = 900 },                                                                                                     \
@@ -86,7 +86,8 @@ static const lii_field documentdb_fields[] = {
 
 #define POLLED(symbol, kind_name, text, form, event_shape)                                                             \
     const lii_trigger_kind symbol = { .name = kind_name, .label = text, .principal = "", .source_arn = "",              \
-                                      .type = LI_REQUEST_RESPONSE, .flags = LII_KIND_POLLED, .retries = "the mapping", \
+                                      .type = LI_REQUEST_RESPONSE, .flags = LII_KIND_POLLED, .retries = \
+                                          "the event source mapping retries failed batches", \
                                       .fields = form, .members = "", .shape = event_shape,                              \
                                       .options_example = "", .example = "" }
 

@@ -29,11 +29,12 @@ static li_status check_members(lii_json_value object, const char *what, const ch
     size_t at = 0, n;
 
     if (object.type != LII_JSON_OBJECT)
-        return lii_option_wrong(what, err, "it has to be an object");
+        return lii_option_wrong(what, err, "it must be an object");
     while (lii_json_next(object, &at, &key, &value)) {
         n = lii_json_text(key, name, sizeof name);
         if (n > sizeof name || lii_word_place(known, ' ', lii_slice(name, n)) < 0)
-            return lii_option_wrong(what, err, "its members are %s, not \"%.*s\"", known, (int)(n < sizeof name ? n : sizeof name), name);
+            return lii_option_wrong(what, err, "the valid fields are %s, not \"%.*s\"",
+                                    known, (int)(n < sizeof name ? n : sizeof name), name);
     }
     return LI_OK;
 }
@@ -50,11 +51,11 @@ static li_status read_rule(lii_json_value rule, lii_json_writer *w, int seen[2],
     if (status != LI_OK)
         return status;
     if (name.type != LII_JSON_STRING || value.type != LII_JSON_STRING)
-        return lii_option_wrong("FilterRules", err, "a rule has a Name and a Value, which are texts");
+        return lii_option_wrong("FilterRules", err, "a filter rule must have a Name and a Value, both strings");
     if (!is_suffix && (n != 6 || strncasecmp(text, "prefix", 6) != 0))
-        return lii_option_wrong("FilterRules", err, "the Name of a rule is prefix or suffix");
+        return lii_option_wrong("FilterRules", err, "the Name of a filter rule must be prefix or suffix");
     if (seen[is_suffix]++)
-        return lii_option_wrong("FilterRules", err, "one prefix and one suffix at most");
+        return lii_option_wrong("FilterRules", err, "a filter can have at most one prefix and one suffix");
     lii_json_key(w, is_suffix ? "suffix" : "prefix");
     lii_json_raw(w, value.ptr, value.len);
     return LI_OK;
@@ -72,7 +73,7 @@ static li_status read_filter(lii_json_value filter, lii_json_writer *w, li_error
     if (status == LI_OK && key.type != LII_JSON_NONE)
         status = check_members(key, "Key", "FilterRules", err);
     if (status == LI_OK && rules.type != LII_JSON_NONE && rules.type != LII_JSON_ARRAY)
-        return lii_option_wrong("FilterRules", err, "it has to be a list");
+        return lii_option_wrong("FilterRules", err, "it must be a list");
     while (status == LI_OK && lii_json_next(rules, &at, NULL, &rule))
         status = read_rule(rule, w, seen, err);
     return status;
@@ -85,10 +86,10 @@ static li_status check_id(const reading *x, lii_json_value id, li_error *err)
     if (id.type == LII_JSON_NONE)
         return LI_OK;
     if (id.type != LII_JSON_STRING)
-        return lii_option_wrong("Id", err, "it has to be a text");
+        return lii_option_wrong("Id", err, "it must be a string");
     for (i = 0; i < x->n; i++)
         if (x->pieces[i].id.len == id.len && memcmp(x->pieces[i].id.ptr, id.ptr, id.len) == 0)
-            return lii_option_wrong("Id", err, "the Ids of a document are unique");
+            return lii_option_wrong("Id", err, "each configuration must have a unique Id");
     return LI_OK;
 }
 
@@ -105,9 +106,9 @@ static li_status read_configuration(reading *x, lii_json_value one, li_error *er
     if (status != LI_OK)
         return status;
     if (function.type != LII_JSON_STRING)
-        return lii_option_wrong("LambdaFunctionArn", err, "it has to be a text");
+        return lii_option_wrong("LambdaFunctionArn", err, "it must be a string");
     if (events.type != LII_JSON_ARRAY)
-        return lii_option_wrong("Events", err, "it has to be a list of event types");
+        return lii_option_wrong("Events", err, "it must be a list of event types");
     p->id = id;
     p->function = x->texts.len;
     if (lii_buf_reserve(&x->texts, function.len) == LI_OK)
@@ -135,7 +136,8 @@ static li_status check_destination(lii_json_value document, const char *name, li
 
     if (list.type == LII_JSON_NONE || (list.type == LII_JSON_ARRAY && list.len == 2))
         return LI_OK;
-    return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_TRIGGER_OPTIONS, name, LI_Z, "%s: a bucket's events go to functions here", name);
+    return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_TRIGGER_OPTIONS, name, LI_Z,
+                    "%s is not supported: bucket notifications can only invoke functions", name);
 }
 
 static li_status read_list(reading *x, lii_json_value list, li_error *err)
@@ -146,14 +148,15 @@ static li_status read_list(reading *x, lii_json_value list, li_error *err)
     size_t at = 0;
 
     if (list.type != LII_JSON_NONE && list.type != LII_JSON_ARRAY)
-        return lii_option_wrong(name, err, "it has to be a list");
+        return lii_option_wrong(name, err, "it must be a list");
     while (status == LI_OK && lii_json_next(list, &at, NULL, &one)) {
         if (x->n == MOST)
-            return lii_fail(err, LI_E_FULL, LI_DETAIL_TRIGGER_OPTIONS, name, LI_Z, "a bucket has at most %d configurations", (int)MOST);
+            return lii_fail(err, LI_E_FULL, LI_DETAIL_TRIGGER_OPTIONS, name, LI_Z,
+                            "a bucket can have at most %d notification configurations", (int)MOST);
         status = read_configuration(x, one, err);
     }
     if (status == LI_OK && x->texts.status != LI_OK)
-        return lii_fail(err, x->texts.status, LI_DETAIL_NONE, NULL, 0, "no memory for a bucket's configuration");
+        return lii_fail(err, x->texts.status, LI_DETAIL_NONE, NULL, 0, "out of memory for a bucket's configuration");
     return status;
 }
 
@@ -170,7 +173,7 @@ static li_status read_document(reading *x, lii_json_value document, int *to_bus,
     if (status == LI_OK)
         status = check_destination(document, "QueueConfigurations", err);
     if (status == LI_OK && bus.type != LII_JSON_NONE && bus.type != LII_JSON_OBJECT)
-        status = lii_option_wrong("EventBridgeConfiguration", err, "it has to be an object");
+        status = lii_option_wrong("EventBridgeConfiguration", err, "it must be an object");
     *to_bus = bus.type != LII_JSON_NONE;
     if (status == LI_OK)
         status = read_list(x, lii_json_get(document, "LambdaFunctionConfigurations", LI_Z), err);
@@ -213,17 +216,17 @@ li_status li_s3_notification_put(li_engine *engine, const char *bucket, size_t b
     reading *x;
 
     if (!engine || !bucket || !configuration)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine, bucket and configuration are needed");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "engine, bucket and configuration must not be NULL");
     status = lii_engine_check_fork(engine, err);
     if (status == LI_OK && (name.len == 0 || name.len > BUCKET_MAX))
-        status = lii_option_wrong("bucket", err, "a bucket's name has 1 to %d bytes", (int)BUCKET_MAX);
+        status = lii_option_wrong("bucket", err, "a bucket's name must have 1 to %d bytes", (int)BUCKET_MAX);
     if (status == LI_OK)
         status = lii_object_read(text.ptr, text.len, "configuration", LI_DETAIL_TRIGGER_OPTIONS, &document, err);
     if (status != LI_OK)
         return status;
     x = lii_calloc(lii_engine_allocator(engine), 1, sizeof *x);
     if (!x)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a bucket's configuration");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a bucket's configuration");
     x->bucket = name;
     lii_buf_init(&x->texts, lii_engine_allocator(engine));
     status = read_document(x, document, &to_bus, err);

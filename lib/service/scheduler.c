@@ -21,9 +21,9 @@ static li_status check_window(const li_trigger *t, li_error *err)
     int64_t window = lii_option_number(t, "window");
 
     if (is_flexible && window == 0)
-        return lii_option_wrong("window", err, "a flexible window has 1 to 1440 minutes");
+        return lii_option_wrong("window", err, "a flexible time window must be between 1 and 1440 minutes");
     if (!is_flexible && window > 0)
-        return lii_option_wrong("window", err, "it is only there when flexible is FLEXIBLE");
+        return lii_option_wrong("window", err, "it can only be set when flexible is FLEXIBLE");
     return LI_OK;
 }
 
@@ -50,7 +50,7 @@ static li_status check(const li_trigger *mine, const li_trigger *other, li_error
 {
     if (strcmp(mine->source_arn, other->source_arn) != 0)
         return LI_OK;
-    return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, mine->source_arn, LI_Z, "the schedule %s is there already: trigger %s",
+    return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, mine->source_arn, LI_Z, "the schedule %s already exists (trigger %s)",
                     mine->source_arn, other->id);
 }
 
@@ -162,26 +162,26 @@ static const lii_kind_code code = { .prepare = prepare, .finish = lii_firing_end
 
 static const lii_field fields[] = {
     { "name", "Name", LII_FIELD_TEXT, LII_FIELD_REQUIRED, NULL, 1, 64, "[0-9a-zA-Z\\-_.]+", NULL, NULL,
-      "of the schedule, once in its group", NULL },
+      "name of the schedule; must be unique within its group", NULL },
     { "group", "Group", LII_FIELD_TEXT, 0, "\"default\"", 1, GROUP_MAX, "[0-9a-zA-Z\\-_.]+", NULL, NULL, NULL, NULL },
     { "description", "Description", LII_FIELD_TEXT, 0, NULL, 0, 512, NULL, NULL, NULL, NULL, NULL },
     { "expression", "Schedule", LII_FIELD_EXPRESSION, LII_FIELD_REQUIRED, NULL, 1, 256, NULL, NULL, NULL,
       "rate(5 minutes), cron(0 9 ? * MON-FRI *) or at(2026-11-20T13:00:00)", NULL },
-    { "timezone", "Time zone", LII_FIELD_TEXT, 0, "\"UTC\"", 1, 50, NULL, NULL, NULL, "as Europe/Berlin", NULL },
-    { "overlap", "Hour that happens twice", LII_FIELD_ENUM, 0, "\"once\"", 0, 0, NULL, "once|both", NULL,
+    { "timezone", "Time zone", LII_FIELD_TEXT, 0, "\"UTC\"", 1, 50, NULL, NULL, NULL, "for example Europe/Berlin", NULL },
+    { "overlap", "Repeated hour (daylight saving time)", LII_FIELD_ENUM, 0, "\"once\"", 0, 0, NULL, "once|both", NULL,
       "whether a cron time runs again when clocks are set back", NULL },
     { "start", "Start date", LII_FIELD_DATE, 0, NULL, 1, 40, NULL, NULL, NULL, "2026-01-01T00:00:00Z", NULL },
     { "end", "End date", LII_FIELD_DATE, 0, NULL, 1, 40, NULL, NULL, NULL, "2026-12-31T00:00:00Z", NULL },
     { "flexible", "Flexible time window", LII_FIELD_ENUM, 0, "\"OFF\"", 0, 0, NULL, "OFF|FLEXIBLE", NULL, NULL, NULL },
     { "window", "Maximum window", LII_FIELD_INTEGER, 0, NULL, 1, 1440, NULL, NULL, "flexible=FLEXIBLE", "minutes", NULL },
-    { "missed", "Missed firings", LII_FIELD_ENUM, 0, "\"none\"", 0, 0, NULL, "none|one", NULL,
-      "how many of those missed are made up for", NULL },
+    { "missed", "Missed invocations", LII_FIELD_ENUM, 0, "\"none\"", 0, 0, NULL, "none|one", NULL,
+      "how many missed scheduled invocations are run late", NULL },
     { "input", "Input", LII_FIELD_JSON, 0, NULL, 0, LII_QUOTA_SCHEDULE_INPUT, NULL, NULL, NULL,
-      "JSON, in which <aws.scheduler.scheduled-time> and the like are replaced", NULL },
+      "JSON; placeholders such as <aws.scheduler.scheduled-time> are replaced", NULL },
     { "afterCompletion", "Action after completion", LII_FIELD_ENUM, 0, "\"NONE\"", 0, 0, NULL, "NONE|DELETE", NULL, NULL, NULL },
     LII_TARGET_FIELDS,
-    { "roleArn", "Role", LII_FIELD_ARN, 0, NULL, 1, 1600, LII_ARN_ROLE, NULL, NULL, "noted, not looked at", NULL },
-    { "kmsKeyArn", "Key", LII_FIELD_ARN, 0, NULL, 1, 2048, LII_ARN("kms", ".+"), NULL, NULL, "noted, not looked at", NULL },
+    { "roleArn", "Role", LII_FIELD_ARN, 0, NULL, 1, 1600, LII_ARN_ROLE, NULL, NULL, "stored, but not used", NULL },
+    { "kmsKeyArn", "Key", LII_FIELD_ARN, 0, NULL, 1, 2048, LII_ARN("kms", ".+"), NULL, NULL, "stored, but not used", NULL },
     LII_FIELDS_END
 };
 
@@ -192,7 +192,7 @@ const lii_trigger_kind lii_scheduler_kind = {
     .source_arn = "",
     .type = LI_EVENT,
     .flags = LII_KIND_SCHEDULED | LII_KIND_ROLE | LII_KIND_COUNTS,
-    .retries = "Scheduler, up to 185 times in 24 hours; then the function's queue",
+    .retries = "Scheduler retries delivery up to 185 times in 24 hours; then Lambda's asynchronous retries apply",
     .fields = fields,
     .members = "",
     .shape = "",

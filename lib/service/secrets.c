@@ -74,17 +74,18 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
     li_status status;
 
     if (step.type != LII_JSON_NONE && (n > sizeof text || lii_word_place(steps, ' ', lii_slice(text, n)) < 0))
-        return lii_occurrence_wrong("step", err, "createSecret, setSecret, testSecret or finishSecret; none: all of them in order");
+        return lii_occurrence_wrong("step", err,
+                                    "it must be createSecret, setSecret, testSecret or finishSecret (default: all of them in order)");
     n = lii_json_text(token, text, sizeof text);
     if (n < TOKEN_MIN || n > TOKEN_MAX)
-        return lii_occurrence_wrong("token", err, "a ClientRequestToken has %d to %d characters", (int)TOKEN_MIN, (int)TOKEN_MAX);
+        return lii_occurrence_wrong("token", err, "a ClientRequestToken must have %d to %d characters", (int)TOKEN_MIN, (int)TOKEN_MAX);
     if (step.type != LII_JSON_NONE) {
         status = lii_occasion_new(engine, &lii_secrets_kind, object.ptr, object.len, &o, err);
         return status == LI_OK ? lii_occasion_run(o, done, user, n_matched, err) : status;
     }
     r = lii_calloc(lii_engine_allocator(engine), 1, sizeof *r);
     if (!r)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a rotation");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a rotation");
     r->engine = engine;
     r->done = done;
     r->user = user;
@@ -97,7 +98,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
         lii_buf_fini(&r->text);
         lii_free(lii_engine_allocator(engine), r);
     }
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for a rotation") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a rotation") : status;
 }
 
 /* ---- by the clock */
@@ -138,13 +139,15 @@ li_status lii_rotation_check(li_slice expression, li_error *err)
     if (expression.ptr[0] == 'r') {
         unit = next_word(&rest);
         if (begins_with(unit, "minute") || (begins_with(unit, "hour") && count.len == 1 && count.ptr[0] < '0' + HOURS_MIN))
-            return lii_option_wrong("schedule", err, "a rotation comes every %d hours at most: rate(4 hours), rate(10 days)", (int)HOURS_MIN);
+            return lii_option_wrong("schedule", err, "rotations must be at least %d hours apart, as in rate(4 hours) or rate(10 days)",
+                                    (int)HOURS_MIN);
         return LI_OK;
     }
     for (i = 0; i < 5; i++)
         word = next_word(&rest);
     if (!lii_slice_is(count, "0") || (word.len > 0 && !lii_slice_is(word, "*")))
-        return lii_option_wrong("schedule", err, "a rotation's cron has minutes 0 and year *: cron(0 8 1 * ? *), in UTC");
+        return lii_option_wrong("schedule", err,
+                                "a rotation's cron expression must have 0 for minutes and * for year, as in cron(0 8 1 * ? *)");
     return LI_OK;
 }
 
@@ -158,7 +161,7 @@ static li_status prepare(li_trigger *t, li_error *err)
     if (!f)
         return LI_E_NOMEM;
     if (days > 0 && expression.len > 0)
-        return lii_option_wrong("schedule", err, "a rotation has either every, in days, or a schedule");
+        return lii_option_wrong("schedule", err, "a rotation must have either every (in days) or schedule");
     f->starts_now = lii_option_number(t, "rotateNow") != 0;
     f->period_ms = days * DAY_MS;
     status = expression.len > 0 ? lii_rotation_check(expression, err) : LI_OK;
@@ -202,11 +205,12 @@ static const lii_field fields[] = {
     { .name = "secret", .label = "Secret", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED, .max = 2048,
       .pattern = LII_ARN("secretsmanager", "secret:.+") },
     { .name = "every", .label = "Rotate every (days)", .type = LII_FIELD_INTEGER, .min = 1, .max = 1000 },
-    { .name = "schedule", .label = "or by schedule", .type = LII_FIELD_EXPRESSION, .max = 256,
+    { .name = "schedule", .label = "Rotation schedule", .type = LII_FIELD_EXPRESSION, .max = 256,
       .pattern = "[0-9A-Za-z()#?*\\-/, ]+" },
-    { .name = "duration", .label = "Window", .max = 3, .pattern = "[0-9]+h", .help = "a rotation begins with its window" },
-    { .name = "rotateNow", .label = "Rotate at once", .type = LII_FIELD_BOOL, .standard = "true",
-      .help = "when it is added, enabled, or its schedule changes" },
+    { .name = "duration", .label = "Window", .max = 3, .pattern = "[0-9]+h", .help =
+      "alternative to a number of days; a rotation starts at the beginning of its window" },
+    { .name = "rotateNow", .label = "Rotate immediately", .type = LII_FIELD_BOOL, .standard = "true",
+      .help = "rotate when the trigger is added or enabled, or its schedule changes" },
     { .name = NULL }
 };
 const lii_trigger_kind lii_secrets_kind = {
@@ -216,7 +220,7 @@ const lii_trigger_kind lii_secrets_kind = {
     .source_arn = "${$secret}",
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ONE,
-    .retries = "the service tries the rotation again later",
+    .retries = "Secrets Manager retries the rotation later",
     .fields = fields,
     .members = "secret:s! step:s token:s! rotationToken:s",
     .match = "secret=secret",

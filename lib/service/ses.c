@@ -79,10 +79,10 @@ static const lii_field fields[] = {
     { .name = "ruleSet", .label = "Rule set", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 64, .pattern = LII_NAME },
     { .name = "ruleName", .label = "Rule name", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 64, .pattern = LII_NAME },
     { .name = "recipients", .label = "Recipients", .type = LII_FIELD_LIST, .max = 100, .pattern = "[^ ]+",
-      .help = "addresses, domains, or .domain for subdomains; none: all" },
+      .help = "addresses, domains, or .domain for subdomains (default: all recipients)" },
     { .name = "invocationType", .label = "Invocation type", .type = LII_FIELD_ENUM, .standard = "\"Event\"",
       .choices = "Event|RequestResponse" },
-    { .name = "topicArn", .label = "Topic that hears of it", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_TOPIC },
+    { .name = "topicArn", .label = "SNS topic to notify", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_TOPIC },
     { .name = NULL }
 };
 
@@ -94,7 +94,7 @@ const lii_trigger_kind lii_ses_kind = {
     .type = LI_EVENT,
     .flags = LII_KIND_TYPED,
     .answer_ms = 30000,
-    .retries = "the function's queue; when the answer is waited for, none",
+    .retries = "Lambda's asynchronous retries for Event; none for RequestResponse",
     .fields = fields,
     .members = "source:s! destination:a! messageId:s subject:s headers:a commonHeaders:o spamVerdict:s virusVerdict:s "
                "spfVerdict:s dkimVerdict:s dmarcVerdict:s processingTimeMillis:n",

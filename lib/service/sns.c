@@ -29,7 +29,7 @@ static li_status prepare(li_trigger *t, li_error *err)
     li_status status;
 
     if (topic.len > 5 && memcmp(topic.ptr + topic.len - 5, ".fifo", 5) == 0)
-        return lii_option_wrong("topic", err, "a FIFO topic has no subscriptions of functions: go through a FIFO queue");
+        return lii_option_wrong("topic", err, "a function cannot subscribe to a FIFO topic; use a FIFO queue between them");
     if (policy.len == 0)
         return LI_OK;
     if (lii_triggers_restore(lii_triggers_get(t->engine)))
@@ -37,10 +37,10 @@ static li_status prepare(li_trigger *t, li_error *err)
     options.dialect = is_body ? LI_DIALECT_SNS_BODY : LI_DIALECT_SNS_ATTRIBUTES;
     status = li_pattern_new(lii_engine_allocator(t->engine), policy.ptr, policy.len, &options, &pattern, &error);
     if (status == LI_E_NOMEM)
-        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for a filter policy");
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a filter policy");
     if (status != LI_OK)
         return lii_option_wrong("filterPolicy", err, "%.190s%s", error.text,
-                                error.kind == LI_PATTERN_NESTED ? " (filterScope MessageBody has nested ones)" : "");
+                                error.kind == LI_PATTERN_NESTED ? " (nested keys require filterScope MessageBody)" : "");
     t->state = pattern;
     return LI_OK;
 }
@@ -63,7 +63,7 @@ static li_status read_attribute(message *m, lii_arena *arena, lii_json_value key
     size_t i;
 
     if (m->n_attributes == ATTRIBUTES_MAX)
-        return lii_occurrence_wrong("messageAttributes", err, "at most %d", (int)ATTRIBUTES_MAX);
+        return lii_occurrence_wrong("messageAttributes", err, "it can have at most %d entries", (int)ATTRIBUTES_MAX);
     memset(&type, 0, sizeof type);
     memset(&text, 0, sizeof text);
     for (i = 0; i < 2 && type.type == LII_JSON_NONE; i++)
@@ -71,7 +71,7 @@ static li_status read_attribute(message *m, lii_arena *arena, lii_json_value key
     for (i = 0; i < 3 && text.type == LII_JSON_NONE; i++)
         text = lii_json_get(value, values[i], LI_Z);
     if (type.type != LII_JSON_STRING || text.type != LII_JSON_STRING)
-        return lii_occurrence_wrong("messageAttributes", err, "each has a Type and a Value, both texts");
+        return lii_occurrence_wrong("messageAttributes", err, "each attribute must have a Type and a Value, both strings");
     a->name = lii_arena_text(arena, key);
     a->type = lii_arena_text(arena, type);
     a->value = lii_arena_text(arena, text);
@@ -85,12 +85,12 @@ static li_status choose(message *m, lii_arena *arena, li_error *err)
     lii_json_value document, standard, mine;
 
     if (lii_json_check(m->whole.ptr, m->whole.len, 128, NULL) != 0)
-        return lii_occurrence_wrong("message", err, "with messageStructure json it is a JSON object");
+        return lii_occurrence_wrong("message", err, "it must be a JSON object when messageStructure is json");
     document = lii_json_root(m->whole.ptr, m->whole.len);
     standard = lii_json_get(document, "default", LI_Z);
     mine = lii_json_get(document, "lambda", LI_Z);
     if (standard.type != LII_JSON_STRING)
-        return lii_occurrence_wrong("message", err, "with messageStructure json it needs a text \"default\"");
+        return lii_occurrence_wrong("message", err, "it must have a string \"default\" when messageStructure is json");
     m->text = lii_arena_text(arena, mine.type == LII_JSON_STRING ? mine : standard);
     return LI_OK;
 }
@@ -132,7 +132,7 @@ static li_status read(lii_occurrence *o, li_error *err)
     size_t at = 0;
 
     if (!m)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for the message");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for the message");
     o->state = m;
     arena.at = m->texts;
     m->topic = lii_arena_text(&arena, get(o, "topic", "TopicArn"));
@@ -144,7 +144,7 @@ static li_status read(lii_occurrence *o, li_error *err)
     if (status == LI_OK && lii_json_text_is(structure, "json", LI_Z))
         status = choose(m, &arena, err);
     else if (status == LI_OK && structure.type != LII_JSON_NONE)
-        status = lii_occurrence_wrong("messageStructure", err, "json, or nothing");
+        status = lii_occurrence_wrong("messageStructure", err, "it must be json or be omitted");
     return status;
 }
 
@@ -274,7 +274,8 @@ const lii_trigger_kind lii_sns_kind = {
     .principal = "sns.amazonaws.com",
     .source_arn = "${$topic}",
     .type = LI_EVENT,
-    .retries = "SNS: 100,015 times over 23 days, not when denied or missing; then the function's queue",
+    .retries = "SNS retries delivery 100,015 times over 23 days, unless access is denied or the function is missing; then Lambda's "
+        "asynchronous retries apply",
     .fields = fields,
     .members = "topic:s! message:s! subject:s messageStructure:s messageId:s messageAttributes:o",
     .shape = "Records:a! Records.0.EventSource:s! Records.0.EventVersion:s! Records.0.EventSubscriptionArn:s! "

@@ -122,12 +122,12 @@ static const lii_kind_code code = { .build = build, .answer = answer };
 
 static const lii_field fields[] = {
     { .name = "stateMachine", .label = "State machine", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 80, .pattern = LII_NAME },
-    { .name = "state", .label = "State", .max = 80, .help = "none: every Lambda state", .pattern = ".+" },
+    { .name = "state", .label = "State", .max = 80, .help = "default: every Lambda state", .pattern = ".+" },
     { .name = "integration", .label = "Integration", .type = LII_FIELD_ENUM, .standard = "\"direct\"",
       .choices = "direct|invoke|waitForTaskToken" },
     { .name = "invocationType", .label = "Invocation type", .type = LII_FIELD_ENUM, .standard = "\"RequestResponse\"",
-      .choices = "Event|RequestResponse", .help = "Event with lambda:invoke only" },
-    { .name = "timeout", .label = "TimeoutSeconds, in ms", .type = LII_FIELD_INTEGER, .min = 1000, .max = 99999999 },
+      .choices = "Event|RequestResponse", .help = "Event is only supported with the lambda:invoke integration" },
+    { .name = "timeout", .label = "the state's TimeoutSeconds, in milliseconds", .type = LII_FIELD_INTEGER, .min = 1000, .max = 99999999 },
     { .name = "roleArn", .label = "Role of the state machine", .type = LII_FIELD_ARN, .max = 1024, .pattern = LII_ARN_ROLE },
     { .name = NULL }
 };
@@ -139,7 +139,7 @@ const lii_trigger_kind lii_sfn_kind = {
     .source_arn = "arn:${@partition}:states:${@region}:${@account}:stateMachine:${$stateMachine}",
     .type = LI_REQUEST_RESPONSE,
     .flags = LII_KIND_ROLE | LII_KIND_TYPED | LII_KIND_ONE,
-    .retries = "the Retry of the state",
+    .retries = "as configured in the state's Retry field",
     .fields = fields,
     .members = "stateMachine:s! state:s input:*!",
     .match = "stateMachine=stateMachine state=state",

@@ -35,7 +35,7 @@ li_status lii_service_target_prepare(const li_trigger *t, lii_service_target *ta
     target->phase.last_ms = LAST_MS;
     target->max_age_ms = (uint64_t)lii_option_number(t, "maxAge") * 1000;
     if (arn.len > 0 && (!is_of_service(arn, "sqs") || ends_with(arn, ".fifo")))
-        return lii_option_wrong("deadLetterArn", err, "it has to be a standard SQS queue");
+        return lii_option_wrong("deadLetterArn", err, "it must be a standard SQS queue");
     return LI_OK;
 }
 

@@ -17,7 +17,7 @@ typedef struct lii_service_target {
     { "maxAge", "Maximum event age", LII_FIELD_INTEGER, 0, "86400", 60, 86400, NULL, NULL, NULL, "seconds", NULL },   \
     { "maxAttempts", "Retry attempts", LII_FIELD_INTEGER, 0, "185", 0, 185, NULL, NULL, NULL, NULL, NULL },           \
     { "deadLetterArn", "Dead-letter queue", LII_FIELD_ARN, 0, NULL, 1, 1600, LII_ARN_QUEUE, NULL, NULL,               \
-      "a standard queue; gets what could not be delivered", NULL }
+      "a standard SQS queue that receives the events that could not be delivered", NULL }
 
 /* After the form was read: the limits, and whether the dead-letter queue can be one. */
 li_status lii_service_target_prepare(const li_trigger *t, lii_service_target *target, li_error *err);

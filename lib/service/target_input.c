@@ -52,14 +52,14 @@ const char *lii_event_path_wrong(li_slice path)
     step s;
 
     if (path.len == 0 || path.ptr[0] != '$')
-        return "a path begins with $";
+        return "a path must begin with $";
     do {
         s = next_step(path, &at);
         n_all += s.kind == STEP_ALL;
     } while (s.kind != STEP_END && s.kind != STEP_WRONG);
     if (s.kind == STEP_WRONG)
-        return "a path has only .name, [n] and [*] behind its $";
-    return n_all > 1 ? "a path has [*] at most once" : NULL;
+        return "a path can contain only .name, [n] and [*] after the $";
+    return n_all > 1 ? "a path can contain [*] at most once" : NULL;
 }
 
 static lii_json_value element(lii_json_value array, size_t place)
@@ -345,16 +345,16 @@ static li_status check_map(lii_json_value map, li_error *err)
         for (i = 0; i < len && len <= NAME_MAX_LEN && is_name_byte(name[i]) && name[i] != '.'; i++)
             continue;
         if (len == 0 || len > NAME_MAX_LEN || i < len)
-            return lii_option_wrong("inputPathsMap", err, "a name is 1 to %d letters, digits, - and _", NAME_MAX_LEN);
+            return lii_option_wrong("inputPathsMap", err, "a name must have 1 to %d letters, digits, - or _", NAME_MAX_LEN);
         if (value.type != LII_JSON_STRING)
-            return lii_option_wrong("inputPathsMap", err, "%.*s: a path is a text", (int)len, name);
+            return lii_option_wrong("inputPathsMap", err, "%.*s: a path must be a string", (int)len, name);
         len = lii_json_text(value, path, sizeof path);
-        wrong = len > NAME_MAX_LEN ? "a path has at most 256 characters" : lii_event_path_wrong(lii_slice(path, len));
+        wrong = len > NAME_MAX_LEN ? "a path must have at most 256 characters" : lii_event_path_wrong(lii_slice(path, len));
         if (wrong)
             return lii_option_wrong("inputPathsMap", err, "%s", wrong);
         n++;
     }
-    return n > MAP_MAX ? lii_option_wrong("inputPathsMap", err, "it has at most %d names", MAP_MAX) : LI_OK;
+    return n > MAP_MAX ? lii_option_wrong("inputPathsMap", err, "it can have at most %d names", MAP_MAX) : LI_OK;
 }
 
 /* One try, with every value a text or every value a number: what may be a member's name is refused by the second. */
@@ -373,9 +373,9 @@ static li_status try_template(lii_json_value map, li_slice template, int is_numb
     if (f.outside.ptr)
         return lii_option_wrong("inputTemplate", err, "<%.*s> stands outside quotes only", LII_TEXT(f.outside));
     if (out->status != LI_OK)
-        return lii_fail(err, out->status, LI_DETAIL_NONE, NULL, 0, "no memory for a trigger");
+        return lii_fail(err, out->status, LI_DETAIL_NONE, NULL, 0, "out of memory for a trigger");
     if (lii_json_check(out->data, out->len, DEPTH, &error) != 0)
-        return lii_option_wrong("inputTemplate", err, "what it makes is not JSON: %s", error.reason);
+        return lii_option_wrong("inputTemplate", err, "it does not produce valid JSON: %s", error.reason);
     return LI_OK;
 }
 

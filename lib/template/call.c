@@ -159,7 +159,7 @@ static void put_variables(li_template *t, lii_node *input, const lii_node *prope
         return;
     if (variables->kind != LII_MAP) {
         if (variables->kind != LII_NULL && !variables->is_unknown)
-            lii_wrong_at(t, variables, "Variables is a map of names and texts");
+            lii_wrong_at(t, variables, "Variables must be a map of names to strings");
         return;
     }
     to = lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, input, "Environment"), "Variables");
@@ -212,7 +212,8 @@ static void note_deployment(li_template *t, const lii_resource *r, const char *n
     if (lii_tree_is_map(preference) && preference->n > 0 && (!lii_tree_is_scalar(enabled) || strcasecmp(enabled->text, "false") != 0))
         policy = lii_tree_get(r->properties, "DeploymentPreference");    /* as it stands there, with its name */
     if (policy)
-        lii_warn_at(t, policy, "%s is not followed: the alias %.100s leads to each new version at once, and no hook is called", policy->key, name);
+        lii_warn_at(t, policy, "%s is not supported: the alias %.100s switches to each new version immediately, and no hook is called",
+                    policy->key, name);
 }
 
 void lii_alias(li_template *t, lii_resource *r, const lii_node *at, const char *function, const char *name, const char *version)
@@ -252,7 +253,8 @@ static void tell_of_registry(li_template *t, const lii_node *input)
     for (i = 0; i < sizeof configs / sizeof configs[0]; i++) {
         registry = lii_tree_get(lii_tree_get(input, configs[i]), "SchemaRegistryConfig");
         if (lii_tree_is_map(registry) && registry->n > 0)
-            lii_warn_at(t, registry, "records are not decoded by the schemas of a registry here: the mapping waits until a module does it");
+            lii_warn_at(t, registry,
+                        "schema registry decoding is not built in, so the mapping does not poll until a module provides a schema decoder");
     }
 }
 
@@ -283,7 +285,7 @@ static void check_first(li_template *t, const lii_node *at, const lii_node *inpu
             within = lii_tree_json(&t->tree, node);
     if (source && !lii_tree_get(input, "EventSourceArn")->is_unknown &&
         !lii_first(t, "mapping %s %s %s", lii_tree_text(input, "FunctionName"), source, within))
-        lii_wrong_at(t, at, "another event source mapping has this source and this function already");
+        lii_wrong_at(t, at, "another event source mapping already has the same event source and function");
 }
 
 void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target, const lii_node *properties)

@@ -82,9 +82,9 @@ static void say_circle(li_template *t, const lii_resource *last, const lii_resou
     t->where = first->id;
     t->is_quiet = 0;
     if (is_made)
-        lii_warn_at(t, first->at, "AWS cannot make this, since it waits for itself: %s → %.600s", first->id, path);
+        lii_warn_at(t, first->at, "CloudFormation would reject this circular dependency: %s → %.600s", first->id, path);
     else
-        lii_wrong_at(t, first->at, "it waits for itself: %s → %.600s", first->id, path);
+        lii_wrong_at(t, first->at, "circular dependency: %s → %.600s", first->id, path);
     t->is_quiet = is_quiet;
     t->where = NULL;
 }

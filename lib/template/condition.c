@@ -25,7 +25,7 @@ static int are_equal(li_template *t, const lii_node *a, const lii_node *b)
 static int equals(li_template *t, const lii_node *args, const lii_node *at)
 {
     if (!lii_tree_is_list(args) || args->n != 2) {
-        lii_wrong_at(t, at, "Fn::Equals takes a list of two values");
+        lii_wrong_at(t, at, "Fn::Equals requires a list of two values");
         return 0;
     }
     return are_equal(t, lii_value(t, args->first), lii_value(t, args->last));
@@ -38,7 +38,7 @@ static int all_or_any(li_template *t, const lii_node *args, const lii_node *at, 
     int n = 0;
 
     if (!lii_tree_is_list(args) || args->n < 2 || args->n > 10) {
-        lii_wrong_at(t, at, "Fn::%s takes a list of 2 to 10 conditions", is_all ? "And" : "Or");
+        lii_wrong_at(t, at, "Fn::%s requires a list of 2 to 10 conditions", is_all ? "And" : "Or");
         return 0;
     }
     for (each = args->first; each; each = each->next)
@@ -54,12 +54,12 @@ int lii_condition(li_template *t, const lii_node *node)
 
     if (node->kind != LII_MAP) {
         if (node->kind != LII_BOOL)
-            lii_wrong_at(t, node, "a condition is Fn::Equals, Fn::And, Fn::Or, Fn::Not, or the name of another as Condition: NAME");
+            lii_wrong_at(t, node, "a condition must be Fn::Equals, Fn::And, Fn::Or, Fn::Not or Condition: NAME");
         return lii_tree_is_true(node);
     }
     name = node->n == 1 ? args->key : "";
     if (t->depth > LII_TREE_DEPTH) {
-        lii_wrong_at(t, node, "conditions within conditions without an end");
+        lii_wrong_at(t, node, "conditions are nested too deeply");
         return 0;
     }
     t->depth++;
@@ -72,11 +72,12 @@ int lii_condition(li_template *t, const lii_node *node)
     else if (strcmp(name, "Fn::Not") == 0 && lii_tree_is_list(args) && args->n == 1)
         is_true = !lii_condition(t, args->first);
     else if (strcmp(name, "Fn::Not") == 0)
-        lii_wrong_at(t, node, "Fn::Not takes a list of one condition");
+        lii_wrong_at(t, node, "Fn::Not requires a list of one condition");
     else if (node->n == 1 && (strcmp(name, "Ref") == 0 || strncmp(name, "Fn::", 4) == 0))
         is_true = lii_tree_is_true(lii_value(t, node));
     else
-        lii_wrong_at(t, node, "no condition \"%.100s\"%s", name, lii_mean(t, name, "Fn::Equals Fn::And Fn::Or Fn::Not Condition", NULL));
+        lii_wrong_at(t, node, "the condition \"%.100s\" is not defined%s",
+                     name, lii_mean(t, name, "Fn::Equals Fn::And Fn::Or Fn::Not Condition", NULL));
     t->depth--;
     return is_true;
 }
@@ -87,7 +88,7 @@ int lii_condition_named(li_template *t, const char *name, const lii_node *at)
     const char *where = t->where;
 
     if (!condition) {
-        lii_wrong_at(t, at, "no condition \"%.100s\"%s", name, lii_mean(t, name, NULL, t->conditions));
+        lii_wrong_at(t, at, "the condition \"%.100s\" is not defined%s", name, lii_mean(t, name, NULL, t->conditions));
         return 0;
     }
     if (condition->state < 0) {

@@ -47,7 +47,7 @@ static int is_any(const lii_node *origins)
 static void check_credentials(li_template *t, const lii_node *at, const lii_node *credentials, const lii_node *origins)
 {
     if (lii_tree_is_true(credentials) && is_any(origins))
-        lii_wrong_at(t, at, "AllowCredentials needs origins by name, and not \"*\"");
+        lii_wrong_at(t, at, "AllowCredentials requires explicit origins, not \"*\"");
 }
 
 static void read_http(li_template *t, lii_node *cors, const lii_node *p)
@@ -65,7 +65,7 @@ static void read_http(li_template *t, lii_node *cors, const lii_node *p)
         read_members(t, cors, value, 0);
         check_credentials(t, raw, lii_tree_get(cors, "AllowCredentials"), lii_tree_get(cors, "AllowOrigins"));
     } else if (value && !value->is_unknown && value->kind != LII_NULL && !lii_tree_is(value, "false"))
-        lii_wrong_at(t, raw, "CorsConfiguration is true, or a map of %s", names);
+        lii_wrong_at(t, raw, "CorsConfiguration must be true or a map of %s", names);
 }
 
 /* ---- REST APIs */
@@ -79,7 +79,7 @@ static void put_header(li_template *t, lii_node *headers, const char *name, cons
     if (len > 1 && text[0] == '\'' && text[len - 1] == '\'')
         text = lii_tree_copy(&t->tree, text + 1, len - 2);
     else if (len > 0 && value->kind == LII_TEXT && !value->is_unknown)
-        lii_warn_at(t, value, "AWS wants quotes within this text: \"'%.100s'\"", text);
+        lii_warn_at(t, value, "AWS requires single quotes inside this string: \"'%.100s'\"", text);
     if (text[0])
         lii_tree_put_text(&t->tree, headers, name, text);
 }
@@ -92,7 +92,7 @@ static void read_rest(li_template *t, lii_node *headers, const lii_node *p)
     if (!cors || cors->kind == LII_NULL)
         return;
     if (lii_tree_is_list(cors))
-        lii_wrong_at(t, raw, "Cors is an origin, \"'*'\", or a map of AllowOrigin and others");
+        lii_wrong_at(t, raw, "Cors must be an origin such as \"'*'\", or a map with AllowOrigin");
     lii_only(t, lii_tree_is_map(cors) ? raw : NULL, "Cors", "AllowMethods AllowHeaders AllowOrigin MaxAge AllowCredentials", "");
     if (lii_tree_is_map(cors))
         check_credentials(t, raw, lii_tree_get(cors, "AllowCredentials"), origin);

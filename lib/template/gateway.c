@@ -95,7 +95,7 @@ void lii_apis_make(li_template *t)
     }
     for (r = t->resources; r; r = r->next)
         if (lii_is_api(r->type) && r->n_calls == 0)
-            lii_skip(t, r, "none of its routes leads to a function of this template");
+            lii_skip(t, r, "none of its routes invokes a function in this template");
 }
 
 lii_node *lii_call_route(li_template *t, lii_resource *r, const lii_node *at, const char *kind, const char *api, const char *method, const char *path,
@@ -207,7 +207,7 @@ static void method_of_rest(li_template *t, lii_resource *r)
 
     method = method ? method : "ANY";
     if (lii_cors_mock(t, api, path, method, lii_tree_get(p, "Integration")))
-        lii_skip(t, r, "functions at its path say what it answers to a preflight");
+        lii_skip(t, r, "the preflight response is configured with the functions at its path");
     else
         lii_call_route(t, r, r->at, "apigw-rest", api, method, path, &target);
 }

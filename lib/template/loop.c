@@ -51,12 +51,12 @@ static void write_out(li_template *t, lii_node *to, const lii_node *loop, const 
     bound b = { NULL, NULL, outer };
 
     if (!body || !lii_tree_is_scalar(name) || !lii_tree_is_map(body) || body->next) {
-        lii_wrong_at(t, loop, "Fn::ForEach takes a name, a list of values, and a map: [NAME, [VALUE], {KEY: …}]");
+        lii_wrong_at(t, loop, "Fn::ForEach requires a name, a list of values, and a map: [NAME, [VALUE], {KEY: …}]");
         return;
     }
     values = lii_value(t, unroll(t, values, outer));
     if (!lii_tree_is_list(values)) {
-        lii_wrong_at(t, loop, "the values of Fn::ForEach are a list");
+        lii_wrong_at(t, loop, "the values of Fn::ForEach must be a list");
         return;
     }
     b.name = name->text;

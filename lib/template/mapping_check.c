@@ -34,7 +34,7 @@ static void take_message(void *user, const li_api_response *response)
     cJSON *body = cJSON_ParseWithLength(response->body.ptr, response->body.len);
     const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(body, "message")), *mark = text ? strstr(text, "detected: ") : NULL;
 
-    snprintf(user, MESSAGE, "%s", mark ? mark + 10 : text ? text : "it is no mapping");
+    snprintf(user, MESSAGE, "%s", mark ? mark + 10 : text ? text : "it is not a valid event source mapping");
     cJSON_Delete(body);
 }
 
@@ -82,7 +82,8 @@ static void look_at_members(li_template *t, const lii_node *pattern, const char 
 
     cJSON_ArrayForEach(each, json)
         if (each->string && each->string[0] != '$' && !strstr(members, lii_tree_format(&t->tree, " %s ", each->string)))
-            lii_warn_at(t, pattern, "no record of this source has \"%.100s\" for filters; its data is \"%.*s\"", each->string,
+            lii_warn_at(t, pattern, "records of this event source have no field \"%.100s\" to filter on; their payload is in \"%.*s\"",
+                        each->string,
                         (int)strcspn(members + 1, " "), members + 1);
     cJSON_Delete(json);
 }
@@ -104,14 +105,14 @@ static int look_at_patterns(li_template *t, const lii_node *input)
         if (!pattern || has_unknown(pattern))
             continue;
         if (!lii_tree_is_scalar(pattern)) {
-            lii_wrong_at(t, pattern, "Pattern is a text that holds JSON: '%.300s'", lii_tree_json(&t->tree, pattern));
+            lii_wrong_at(t, pattern, "Pattern must be a string that contains JSON: '%.300s'", lii_tree_json(&t->tree, pattern));
             n_wrong++;
             continue;
         }
         list = lii_tree_format(&t->tree, "[%s]", lii_tree_json(&t->tree, pattern));
         filter = NULL;
         if (ops->compile(&lii_malloc_allocator, &any, list, strlen(list), 1, &filter, &err) == LI_E_INVALID)
-            lii_warn_at(t, pattern, "this filter will be refused: %s", err.text);
+            lii_warn_at(t, pattern, "this filter is invalid: %s", err.text);
         else
             look_at_members(t, pattern, members_of(lii_tree_text(input, "EventSourceArn")));
         if (filter)
@@ -136,17 +137,19 @@ static void look_at_source(li_template *t, const lii_node *at, const lii_node *i
     const char *arn = lii_tree_is_scalar(source) && !source->is_unknown ? source->text : NULL;
 
     if (!source && !lii_tree_get(input, "SelfManagedEventSource"))
-        lii_wrong_at(t, at, "it needs EventSourceArn, or SelfManagedEventSource");
+        lii_wrong_at(t, at, "EventSourceArn or SelfManagedEventSource is required");
     else if (arn && !lii_looks_like_arn(arn, LI_Z))
-        lii_say(t, !source->is_given, source, "\"%.200s\" is not the ARN of a source: !GetAtt NAME.Arn is, and !Ref is the URL of a queue or the name of a stream",
+        lii_say(t, !source->is_given, source,
+                "\"%.200s\" is not an event source ARN; use !GetAtt NAME.Arn, because !Ref returns a queue's URL or a stream's name",
                 arn);
     else if (lii_arn_is_of(arn, LI_Z, "dynamodb") && !strstr(arn, "/stream/"))
-        lii_say(t, !source->is_given, source, "this is the ARN of a table: that of its stream is !GetAtt NAME.StreamArn");
+        lii_say(t, !source->is_given, source, "this is the ARN of a table; use !GetAtt NAME.StreamArn for its stream");
     else if (lii_arn_is_of(arn, LI_Z, "sqs") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 && !has_unknown(input) &&
              number_at(input, "MaximumBatchingWindowInSeconds") == 0)
-        lii_say(t, !size->is_given, size, "a BatchSize over 10 needs MaximumBatchingWindowInSeconds: 1, or more");
+        lii_say(t, !size->is_given, size, "a BatchSize over 10 requires a MaximumBatchingWindowInSeconds of at least 1");
     if (lii_tree_is_scalar(time) && time->kind == LII_NUMBER && number_at(input, "StartingPositionTimestamp") > MOST_SECONDS)
-        lii_say(t, !time->is_given, time, "StartingPositionTimestamp counts seconds since 1970, and %.40s would be milliseconds", time->text);
+        lii_say(t, !time->is_given, time, "StartingPositionTimestamp must be in seconds since 1970, but %.40s looks like milliseconds",
+                time->text);
 }
 
 /* What CreateEventSourceMapping would say; "": nothing, or something that is needed may be in what only AWS knows. */

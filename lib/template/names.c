@@ -237,7 +237,7 @@ static lii_resource *find_any(li_template *t, const char *id, const lii_node *at
     }
     if (made_by_sam(t, id, made))
         return made;
-    lii_wrong_at(t, at, "no parameter or resource \"%.100s\"%s", id, lii_mean(t, id, NULL, t->ids));
+    lii_wrong_at(t, at, "the parameter or resource \"%.100s\" is not defined%s", id, lii_mean(t, id, NULL, t->ids));
     return NULL;
 }
 
@@ -275,7 +275,7 @@ lii_node *lii_ref(li_template *t, const char *id, const lii_node *at)
         return out;
     if (parameter) {
         if (parameter->is_unknown && lii_first(t, "parameter %s", id))
-            lii_warn_at(t, at, "parameter %.100s is known to AWS only: give --parameter %.100s=VALUE", id, id);
+            lii_warn_at(t, at, "the value of parameter %.100s is only available in AWS; pass --parameter %.100s=VALUE", id, id);
         return (lii_node *)(size_t)parameter;
     }
     r = find_any(t, id, at, &made);
@@ -338,6 +338,6 @@ lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, c
     if (is_closed(r->type) && strncmp(attribute, "SnapStart", 9) != 0 && strcmp(attribute, "RoleId") != 0)
         lii_wrong_at(t, at, "%s is an %s, and has no attribute \"%.100s\"", id, r->type, attribute);
     else if (lii_first(t, "attribute %s.%s", id, attribute))
-        lii_warn_at(t, at, "%s.%.100s is known to AWS only: its name stands for it", id, attribute);
+        lii_warn_at(t, at, "the value of %s.%.100s is only available in AWS; its name is used as a placeholder", id, attribute);
     return lii_unknown(t, at, lii_tree_format(&t->tree, "%s.%s", id, attribute));
 }

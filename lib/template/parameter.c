@@ -14,7 +14,7 @@ static void read_given(li_template *t)
         text = t->options.parameters[i];
         mark = strchr(text, '=');
         if (!mark || mark == text)
-            lii_wrong_at(t, NULL, "a parameter is NAME=VALUE, not \"%.100s\"", text);
+            lii_wrong_at(t, NULL, "a parameter must be given as NAME=VALUE, but is \"%.100s\"", text);
         else
             lii_tree_put_text(&t->tree, t->given, lii_tree_copy(&t->tree, text, (size_t)(mark - text)),
                               lii_tree_copy(&t->tree, mark + 1, strlen(mark + 1)));
@@ -31,9 +31,11 @@ static void check_length(li_template *t, const lii_node *rules, const lii_node *
     for (c = value->text; *c; c++)
         len += ((unsigned char)*c & 0xc0) != 0x80;
     if ((least && len < strtoul(least, NULL, 10)) || (most && len > strtoul(most, NULL, 10)))
-        lii_wrong_at(t, value, "\"%.100s\" has %zu characters, and not %s to %s", value->text, len, least ? least : "0", most ? most : "any number");
+        lii_wrong_at(t, value, "\"%.100s\" has %zu characters, which is outside the allowed range (MinLength: %s, MaxLength: %s)",
+                     value->text, len, least ? least : "0", most ? most : "none");
     if ((lowest && strtod(value->text, NULL) < strtod(lowest, NULL)) || (highest && strtod(value->text, NULL) > strtod(highest, NULL)))
-        lii_wrong_at(t, value, "%.100s is not within %s to %s", value->text, lowest ? lowest : "any number", highest ? highest : "any number");
+        lii_wrong_at(t, value, "%.100s is outside the allowed range (MinValue: %s, MaxValue: %s)",
+                     value->text, lowest ? lowest : "none", highest ? highest : "none");
 }
 
 static void check_pattern(li_template *t, const lii_node *rules, const lii_node *value)
@@ -44,7 +46,8 @@ static void check_pattern(li_template *t, const lii_node *rules, const lii_node 
     if (fits < 0)
         lii_warn_at(t, lii_tree_get(rules, "AllowedPattern"), "the AllowedPattern %.200s is not checked here", pattern);
     if (fits == 0)
-        lii_wrong_at(t, value, "\"%.100s\" is not as the AllowedPattern %.200s has it%s%.200s", value->text, pattern, more ? ": " : "", more ? more : "");
+        lii_wrong_at(t, value, "\"%.100s\" does not match the AllowedPattern %.200s%s%.200s",
+                     value->text, pattern, more ? ": " : "", more ? more : "");
 }
 
 static void check(li_template *t, const lii_node *rules, const lii_node *value)
@@ -53,14 +56,14 @@ static void check(li_template *t, const lii_node *rules, const lii_node *value)
     char *end;
 
     if ((lii_tree_is(type, "Number") || lii_tree_is(type, "List<Number>")) && (strtod(value->text, &end), end == value->text || *end != '\0'))
-        lii_wrong_at(t, value, "\"%.100s\" is no number", value->text);
+        lii_wrong_at(t, value, "\"%.100s\" is not a number", value->text);
     check_length(t, rules, value);
     if (!lii_tree_is_list(allowed))
         return;
     for (each = allowed->first; each; each = each->next)
         if (lii_tree_is(each, value->text))
             return;
-    lii_wrong_at(t, value, "\"%.100s\" is none of the AllowedValues %.300s", value->text, lii_tree_json(&t->tree, allowed));
+    lii_wrong_at(t, value, "\"%.100s\" is not one of the AllowedValues %.300s", value->text, lii_tree_json(&t->tree, allowed));
 }
 
 /* Values with commas between them, and white space that does not count. */
@@ -96,9 +99,9 @@ static lii_node *text_of(li_template *t, const lii_node *rules, const char *type
         return value;
     }
     if (value)
-        lii_wrong_at(t, value, "a Default is a text or a number");
+        lii_wrong_at(t, value, "Default must be a string or a number");
     else
-        lii_wrong_at(t, rules, "it has no Default and no value: give --parameter %.100s=VALUE", rules->key);
+        lii_wrong_at(t, rules, "it has no Default and no value; pass --parameter %.100s=VALUE", rules->key);
     lii_first(t, "parameter %s", rules->key);
     return lii_unknown(t, rules, "");
 }
@@ -111,7 +114,7 @@ static void read_one(li_template *t, const lii_node *rules)
     lii_node *value;
 
     if (rules->kind != LII_MAP) {
-        lii_wrong_at(t, rules, "a parameter is a map with its Type");
+        lii_wrong_at(t, rules, "a parameter must be a map with a Type");
         return;
     }
     value = text_of(t, rules, type ? type : "");

@@ -63,7 +63,7 @@ static lii_node *read(lii_tree *tree, place *p, lii_json_value value, lii_wrong 
 
         here = go_to(p, key.ptr);
         if (lii_tree_get(node, name))
-            wrong->warn(wrong->user, &here, lii_tree_format(tree, "\"%.100s\" stands here again: the last one counts", name));
+            wrong->warn(wrong->user, &here, lii_tree_format(tree, "duplicate key \"%.100s\": the last value is used", name));
         put = lii_tree_put(tree, node, name, read(tree, p, child, wrong));
         put->key_line = here.line;
         put->key_column = here.column;
@@ -79,7 +79,7 @@ lii_node *lii_tree_read_json(lii_tree *tree, const char *text, size_t len, lii_w
     if (lii_json_check(text, len, LII_TREE_DEPTH, &error) != 0) {
         wrong->line = error.line;
         wrong->column = error.column;
-        wrong->why = lii_tree_format(tree, "not JSON: %s", error.reason);
+        wrong->why = lii_tree_format(tree, "invalid JSON: %s", error.reason);
         return NULL;
     }
     return read(tree, &p, lii_json_root(text, len), wrong);

@@ -76,7 +76,7 @@ static const lii_node *apply_tag(reader *r, const char *tag, const lii_node *val
         return value;
     name = long_form(tag);
     if (!name) {
-        fail(r, value->line, value->column, lii_tree_format(r->tree, "no function %.100s in CloudFormation", tag));
+        fail(r, value->line, value->column, lii_tree_format(r->tree, "%.100s is not a CloudFormation intrinsic function", tag));
         return NULL;
     }
     map = lii_tree_new(r->tree, LII_MAP, NULL, value);
@@ -88,7 +88,7 @@ static const lii_node *apply_tag(reader *r, const char *tag, const lii_node *val
 
 /* ---- what nobody sees in an editor */
 
-static const char no_break[] = "\xc2\xa0", no_break_why[] = "a no-break space (U+00A0): type a space";
+static const char no_break[] = "\xc2\xa0", no_break_why[] = "found a no-break space (U+00A0); replace it with a normal space";
 
 /* Where text stands in a line that begins there, or behind one of these characters; NULL: nowhere. */
 static const char *find(const char *line, size_t len, const char *text, const char *behind)
@@ -112,12 +112,12 @@ static const char *look_at_line(const char *line, size_t len, int is_before, con
         ;
     *at = line + i;
     if (i < len && line[i] == '\t')
-        return "a tab indents this line: YAML takes spaces only";
+        return "this line is indented with a tab, but YAML allows only spaces";
     for (i = 0; i < sizeof quotes / sizeof quotes[0]; i++)
         if ((*at = find(line, len, quotes[i], " \t[{,")) != NULL)
-            return "a typographic quote: type \' or \"";
+            return "found a typographic quote; replace it with ' or \"";
     if ((*at = find(line, len, "```", "")) != NULL)
-        return "``` is Markdown, and no part of a template";
+        return "found a Markdown code fence (```); remove it from the template";
     return NULL;
 }
 
@@ -148,14 +148,15 @@ static int fail_to_parse(reader *r, const yaml_parser_t *parser)
         line = line_of(r, parser->context_mark.line, &len);
         at = memchr(line, ':', len);
         if (at)
-            return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)(at - line) + 1, "a space is missing behind this \":\"");
+            return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)(at - line) + 1, "a space is missing after this \":\"");
     }
     if (strstr(context, "quoted scalar"))
-        return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)parser->context_mark.column + 1, "the text that begins with this quote has no end");
+        return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)parser->context_mark.column + 1,
+                    "the string that begins here has no closing quote");
     return fail(r, (unsigned)number + 1, (unsigned)column + 1,
-                lii_tree_format(r->tree, "not YAML: %s%s%s%s", context, context[0] ? ", " : "", problem,
+                lii_tree_format(r->tree, "invalid YAML: %s%s%s%s", context, context[0] ? ", " : "", problem,
                                 strstr(problem, "mapping values are not allowed")
-                                    ? "; a text with \": \" in it needs quotes, and a key stands right below its neighbours" : ""));
+                                    ? "; check the indentation, and quote strings that contain \": \"" : ""));
 }
 
 /* ---- nodes */
@@ -163,7 +164,7 @@ static int fail_to_parse(reader *r, const yaml_parser_t *parser)
 static int take_key(reader *r, level *in, const lii_node *key, int is_plain)
 {
     if (!lii_tree_is_scalar(key))
-        return fail(r, key->line, key->column, "a key is a text, not a list or a map");
+        return fail(r, key->line, key->column, "a key must be a string, not a list or a map");
     if (is_plain && strncmp(key->text, no_break, sizeof no_break - 1) == 0)
         return fail(r, key->line, key->column, no_break_why);
     in->key = key->text;
@@ -205,7 +206,7 @@ static int place(reader *r, const lii_node *value, const char *anchor, int is_pl
     if (in->node->n == n) {
         lii_node at = { .line = in->key_line, .column = in->key_column };
 
-        r->wrong->warn(r->wrong->user, &at, lii_tree_format(r->tree, "\"%.100s\" stands here again: the last one counts", in->key));
+        r->wrong->warn(r->wrong->user, &at, lii_tree_format(r->tree, "duplicate key \"%.100s\": the last value is used", in->key));
     }
     put->key_line = in->key_line;
     put->key_column = in->key_column;
@@ -219,7 +220,7 @@ static int merge(reader *r, lii_node *map, const lii_node *from)
     const lii_node *child;
 
     if (from->kind != LII_MAP && from->kind != LII_LIST)
-        return fail(r, from->line, from->column, "<< takes a map, or a list of maps");
+        return fail(r, from->line, from->column, "<< requires a map or a list of maps");
     for (child = from->first; child; child = child->next) {
         if (from->kind == LII_LIST ? merge(r, map, child) != 0 : 0)
             return -1;
@@ -234,7 +235,8 @@ static int open_level(reader *r, lii_kind kind, const lii_node *at, const yaml_c
     level *in;
 
     if (r->depth == LII_TREE_DEPTH)
-        return fail(r, at->line, at->column, lii_tree_format(r->tree, "more than %d levels of lists and maps", LII_TREE_DEPTH));
+        return fail(r, at->line, at->column, lii_tree_format(r->tree, "lists and maps are nested more than %d levels deep",
+            LII_TREE_DEPTH));
     in = &r->levels[r->depth++];
     memset(in, 0, sizeof *in);
     in->node = lii_tree_new(r->tree, kind, NULL, at);
@@ -298,7 +300,7 @@ static int take_scalar(reader *r, const yaml_event_t *event, lii_node *at)
     lii_node node;
 
     if (strlen(text) != event->data.scalar.length)
-        return fail(r, at->line, at->column, "a character with the number 0");
+        return fail(r, at->line, at->column, "a template must not contain a NUL character");
     node = lii_tree_node(is_key ? LII_TEXT : kind,
                          kind == LII_BOOL && !is_key ? strcasecmp(text, "true") == 0 ? "true" : "false"
                                                      : lii_tree_copy(r->tree, text, kind == LII_NULL && !is_key ? 0 : strlen(text)), at);
@@ -317,8 +319,8 @@ static int take_alias(reader *r, const char *name, const lii_node *at)
         return place(r, value, NULL, 0);
     for (i = 0; i < r->depth; i++)
         if (r->levels[i].anchor && strcmp(r->levels[i].anchor, name) == 0)
-            return fail(r, at->line, at->column, lii_tree_format(r->tree, "*%.100s stands within its own anchor", name));
-    return fail(r, at->line, at->column, lii_tree_format(r->tree, "no anchor &%.100s stands before this", name));
+            return fail(r, at->line, at->column, lii_tree_format(r->tree, "the alias *%.100s is used inside its own anchor", name));
+    return fail(r, at->line, at->column, lii_tree_format(r->tree, "the anchor &%.100s is not defined before this alias", name));
 }
 
 static int take(reader *r, const yaml_event_t *event)
@@ -327,7 +329,7 @@ static int take(reader *r, const yaml_event_t *event)
 
     switch (event->type) {
     case YAML_DOCUMENT_START_EVENT:
-        return r->root ? fail(r, at.line, at.column, "a second document: a template is one") : 0;
+        return r->root ? fail(r, at.line, at.column, "found a second YAML document, but a template must have only one") : 0;
     case YAML_SCALAR_EVENT:
         return take_scalar(r, event, &at);
     case YAML_ALIAS_EVENT:
@@ -393,7 +395,7 @@ lii_node *lii_tree_read_yaml(lii_tree *tree, const char *text, size_t len, lii_w
 {
     (void)tree, (void)text, (void)len;
     wrong->line = wrong->column = 1;
-    wrong->why = "this library was built without libyaml: it reads templates of JSON only";
+    wrong->why = "this library was built without libyaml, so it can only read JSON templates";
     return NULL;
 }
 #endif

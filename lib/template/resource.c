@@ -289,7 +289,7 @@ static void make_stack(li_template *t, lii_resource *r)
     const lii_node *file = lii_value_get(t, r->properties, strcmp(r->type, "AWS::Serverless::Application") == 0 ? "Location" : "TemplateURL");
 
     if (lii_tree_is_scalar(file) && !file->is_unknown && !strstr(file->text, "://"))
-        lii_warn_at(t, r->at, "a stack within a stack is not read: start what is in it by itself, with --template %.200s", file->text);
+        lii_warn_at(t, r->at, "nested stacks are not supported; run this one separately with --template %.200s", file->text);
 }
 
 static const struct maker {
@@ -302,11 +302,11 @@ static const struct maker {
     { "AWS::Lambda::Url", make_url, NULL },
     { "AWS::Lambda::EventSourceMapping", make_mapping, NULL },
     { "AWS::Lambda::EventInvokeConfig", make_event_config, "its function is not in this template" },
-    { "AWS::Lambda::Permission", make_permission, "triggers here need no permission" },
+    { "AWS::Lambda::Permission", make_permission, "permissions are not required for local triggers" },
     { "AWS::Events::Rule", make_rule, "none of its targets is a function, a queue or a topic" },
-    { "AWS::Scheduler::Schedule", make_schedule, "its target is no function of this template" },
-    { "AWS::S3::Bucket", make_bucket, "it tells nothing to a function by itself" },
-    { "Custom::S3BucketNotifications", make_cdk_bucket, "it tells nothing to a function of this template" },
+    { "AWS::Scheduler::Schedule", make_schedule, "its target is not a function in this template" },
+    { "AWS::S3::Bucket", make_bucket, "it does not invoke a function by itself" },
+    { "Custom::S3BucketNotifications", make_cdk_bucket, "it does not notify a function in this template" },
     { "AWS::SQS::Queue", make_queue, NULL },
     { "AWS::Kinesis::Stream", make_stream, NULL },
     { "AWS::DynamoDB::Table", make_table, NULL },
@@ -314,15 +314,15 @@ static const struct maker {
     { "AWS::Serverless::SimpleTable", make_table, NULL },
     { "AWS::Lambda::LayerVersion", make_layer, NULL },
     { "AWS::Serverless::LayerVersion", make_layer, NULL },
-    { "AWS::SNS::Subscription", make_subscription, "its endpoint is no function of this template" },
-    { "AWS::SNS::Topic", make_topic, "it is known by its name" },
-    { "AWS::Logs::SubscriptionFilter", make_log_filter, "its destination is no function of this template" },
-    { "AWS::IoT::TopicRule", make_topic_rule, "none of its actions is a function of this template" },
-    { "AWS::Cognito::UserPool", make_user_pool, "it calls no function by itself" },
+    { "AWS::SNS::Subscription", make_subscription, "its endpoint is not a function in this template" },
+    { "AWS::SNS::Topic", make_topic, "only its name is used" },
+    { "AWS::Logs::SubscriptionFilter", make_log_filter, "its destination is not a function in this template" },
+    { "AWS::IoT::TopicRule", make_topic_rule, "none of its actions invokes a function in this template" },
+    { "AWS::Cognito::UserPool", make_user_pool, "it does not call a function by itself" },
     { "AWS::ElasticLoadBalancingV2::TargetGroup", make_target_group, "none of its targets is a function of this template" },
-    { "AWS::ApiGateway::Method", lii_gateway_calls, "it calls no function of this template" },
+    { "AWS::ApiGateway::Method", lii_gateway_calls, "it does not call a function in this template" },
     { "AWS::ApiGateway::RestApi", lii_gateway_calls, NULL },
-    { "AWS::ApiGatewayV2::Route", lii_gateway_calls, "it calls no function of this template" },
+    { "AWS::ApiGatewayV2::Route", lii_gateway_calls, "it does not call a function in this template" },
     { "AWS::ApiGatewayV2::Api", lii_gateway_calls, NULL },
     { "AWS::Serverless::Api", lii_sam_api, NULL },
     { "AWS::Serverless::HttpApi", lii_sam_api, NULL },
@@ -330,16 +330,16 @@ static const struct maker {
     { "AWS::StepFunctions::StateMachine", NULL, "state machines are not run" },
     { "AWS::Serverless::StateMachine", NULL, "state machines are not run" },
     { "AWS::Pipes::Pipe", NULL, "pipes are not run" },
-    { "AWS::CloudFormation::Stack", make_stack, "a stack within a stack is not read" },
-    { "AWS::Serverless::Application", make_stack, "an application of the repository, or a stack within a stack, is not read" },
-    { "AWS::CloudFormation::CustomResource", NULL, "custom resources are not made, and their functions not called" },
+    { "AWS::CloudFormation::Stack", make_stack, "nested stacks are not supported" },
+    { "AWS::Serverless::Application", make_stack, "Serverless Application Repository applications and nested stacks are not supported" },
+    { "AWS::CloudFormation::CustomResource", NULL, "custom resources are not created, and their functions are not invoked" },
 };
 
 static const char *reason_for(const lii_resource *r)
 {
     if (strncmp(r->type, "Custom::", 8) == 0)
-        return "custom resources are not made, and their functions not called";
-    return r->of ? "it is known by its name" : "takes no part in invoking";
+        return "custom resources are not created, and their functions are not invoked";
+    return r->of ? "only its name is used" : "it does not affect function invocations";
 }
 
 void lii_resource_calls(li_template *t, lii_resource *r)

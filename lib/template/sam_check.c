@@ -13,10 +13,10 @@ static void check_url(li_template *t, const lii_node *url)
     if (!cors || lii_is_intrinsic(cors))
         return;
     if (cors->kind != LII_MAP)
-        lii_wrong_at(t, cors, "Cors is a map");
+        lii_wrong_at(t, cors, "Cors must be a map");
     lii_only(t, cors, "Cors", "AllowOrigins AllowMethods AllowHeaders ExposeHeaders AllowCredentials MaxAge", "");
     if (age && age->kind != LII_NUMBER && !lii_is_intrinsic(age))
-        lii_wrong_at(t, age, "MaxAge is a number");
+        lii_wrong_at(t, age, "MaxAge must be a number");
 }
 
 static void check_id(li_template *t, const lii_resource *r)
@@ -26,7 +26,7 @@ static void check_id(li_template *t, const lii_resource *r)
     for (c = r->id; isalnum((unsigned char)*c); c++)
         ;
     if (*c != '\0')
-        lii_wrong_at(t, r->at, "the id of a resource has letters and digits only");
+        lii_wrong_at(t, r->at, "the logical ID of a resource must contain only letters and digits");
 }
 
 static void check_code(li_template *t, const lii_resource *r, const lii_node *p)
@@ -35,13 +35,13 @@ static void check_code(li_template *t, const lii_resource *r, const lii_node *p)
 
     if (lii_tree_is(lii_tree_get(p, "PackageType"), "Image")) {
         if (!lii_tree_get(p, "ImageUri") && !lii_tree_get(lii_tree_get(r->at, "Metadata"), "Dockerfile"))
-            lii_wrong_at(t, r->at, "it needs ImageUri");
+            lii_wrong_at(t, r->at, "ImageUri is required");
         return;
     }
     if (code && code->kind == LII_LIST)
-        lii_wrong_at(t, code, "CodeUri is a text, or a map of Bucket and Key");
+        lii_wrong_at(t, code, "CodeUri must be a string, or a map of Bucket and Key");
     if (lii_tree_is_scalar(code) && (strncmp(code->text, "http://", 7) == 0 || strncmp(code->text, "https://", 8) == 0))
-        lii_wrong_at(t, code, "CodeUri is a folder or a zip, here or as s3://BUCKET/KEY");
+        lii_wrong_at(t, code, "CodeUri must be a local folder, a local zip file or s3://BUCKET/KEY");
 }
 
 static int is_off(const lii_node *enabled)
@@ -63,15 +63,15 @@ static void check_alias(li_template *t, const lii_resource *r, const lii_node *p
     }
     node = lii_tree_get(p, "VersionDeletionPolicy");
     if (node && !node->is_unknown && !lii_tree_is(node, "Delete") && !lii_tree_is(node, "Retain"))
-        lii_wrong_at(t, node, "VersionDeletionPolicy is Delete or Retain");
+        lii_wrong_at(t, node, "VersionDeletionPolicy must be Delete or Retain");
     node = lii_tree_get(lii_tree_get(r->properties, "DeploymentPreference"), "PassthroughCondition");
     if (node && !lii_tree_is_scalar(node) && !lii_tree_get(node, "Ref") && !lii_tree_get(node, "Fn::FindInMap"))
-        lii_wrong_at(t, node, "PassthroughCondition is true or false, or a Ref or Fn::FindInMap of them");
+        lii_wrong_at(t, node, "PassthroughCondition must be true or false, or a Ref or Fn::FindInMap of them");
     node = lii_tree_get(p, "DeploymentPreference");
     if (lii_tree_get(node, "Alarms") && lii_tree_get(node, "Alarms")->kind != LII_LIST && lii_tree_get(node, "Alarms")->kind != LII_NULL)
-        lii_wrong_at(t, lii_tree_get(node, "Alarms"), "Alarms is a list");
+        lii_wrong_at(t, lii_tree_get(node, "Alarms"), "Alarms must be a list");
     if (lii_tree_get(node, "Hooks") && lii_tree_get(node, "Hooks")->kind != LII_MAP && lii_tree_get(node, "Hooks")->kind != LII_NULL)
-        lii_wrong_at(t, lii_tree_get(node, "Hooks"), "Hooks is a map");
+        lii_wrong_at(t, lii_tree_get(node, "Hooks"), "Hooks must be a map");
 }
 
 static void check_destinations(li_template *t, const lii_node *config)
@@ -80,14 +80,14 @@ static void check_destinations(li_template *t, const lii_node *config)
     const char *type;
 
     if (all && all->kind != LII_MAP && all->kind != LII_NULL)
-        lii_wrong_at(t, all, "DestinationConfig is a map of OnSuccess and OnFailure");
+        lii_wrong_at(t, all, "DestinationConfig must be a map of OnSuccess and OnFailure");
     for (each = lii_tree_is_map(all) ? all->first : NULL; each; each = each->next) {
         type = lii_tree_text(each, "Type");
         if (each->kind != LII_MAP) {
             if (each->kind != LII_NULL)
-                lii_wrong_at(t, each, "%.100s is a map of Type and Destination", each->key);
+                lii_wrong_at(t, each, "%.100s must be a map of Type and Destination", each->key);
         } else if (!type || !strstr(" SQS SNS EventBridge Lambda S3Bucket ", lii_tree_format(&t->tree, " %s ", type)))
-            lii_wrong_at(t, each, "the Type of %.100s is SQS, SNS, EventBridge, Lambda or S3Bucket", each->key);
+            lii_wrong_at(t, each, "the Type of %.100s must be SQS, SNS, EventBridge, Lambda or S3Bucket", each->key);
         else if (type[0] != 'S' || type[1] == '3') {
             if (!lii_tree_get(each, "Destination"))
                 lii_wrong_at(t, each, "%.100s needs a Destination", each->key);
@@ -105,10 +105,10 @@ static void check_tenancy(li_template *t, const lii_node *p)
         return;
     for (i = 0; i < sizeof without / sizeof without[0]; i++)
         if (lii_tree_get(p, without[i]))
-            lii_wrong_at(t, lii_tree_get(p, without[i]), "a function with TenancyConfig has no %s", without[i]);
+            lii_wrong_at(t, lii_tree_get(p, without[i]), "a function with TenancyConfig cannot have %s", without[i]);
     for (each = lii_tree_is_map(events) ? events->first : NULL; each; each = each->next)
         if (lii_tree_text(each, "Type") && !lii_tree_is(lii_tree_get(each, "Type"), "Api") && !lii_tree_is(lii_tree_get(each, "Type"), "HttpApi"))
-            lii_wrong_at(t, each, "a function with TenancyConfig is called by events of type Api and HttpApi only");
+            lii_wrong_at(t, each, "a function with TenancyConfig supports only Api and HttpApi events");
 }
 
 void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_node *p)
@@ -118,7 +118,9 @@ void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_nod
     const lii_resource *role = lii_tree_get(p, "Role") ? NULL : lii_resource_find(t, lii_tree_format(&t->tree, "%sRole", r->id));
 
     if (role && !role->is_left_out)
-        lii_wrong_at(t, r->at, "AWS makes a role %sRole for it, and there is such a resource: say Role: !GetAtt %sRole.Arn", r->id, r->id);
+        lii_wrong_at(t, r->at,
+                     "SAM generates a role %sRole for this function, but a resource with that ID exists; set Role: !GetAtt %sRole.Arn",
+                     r->id, r->id);
     lii_only(t, r->properties, "a function", lii_sam_function_properties, "");
     check_id(t, r);
     check_code(t, r, p);
@@ -129,8 +131,9 @@ void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_nod
     if (lii_tree_is_map(lii_tree_get(r->properties, "FunctionUrlConfig")))
         check_url(t, lii_tree_get(r->properties, "FunctionUrlConfig"));
     if (package && strcmp(package, "Image") == 0)
-        lii_warn_at(t, r->at, "images are not run: it waits for a runtime of yours, as --attach has it");
+        lii_warn_at(t, r->at, "container images are not run; start the runtime yourself and connect it with --attach");
     else if (!lii_tree_get(p, "Handler") || !lii_tree_get(p, "Runtime"))
-        lii_wrong_at(t, r->at, "it needs %s", lii_tree_get(p, "Handler") ? "Runtime" : lii_tree_get(p, "Runtime") ? "Handler" : "Handler and Runtime");
+        lii_wrong_at(t, r->at, "it requires %s",
+                     lii_tree_get(p, "Handler") ? "Runtime" : lii_tree_get(p, "Runtime") ? "Handler" : "Handler and Runtime");
 }
 

@@ -28,15 +28,15 @@ static void check_rule(li_template *t, const lii_sam_event *e)
     const lii_node *dead = lii_tree_get(e->p, "DeadLetterConfig");
 
     if (lii_tree_get(e->p, "State") && lii_tree_get(e->p, "Enabled"))
-        lii_wrong_at(t, lii_tree_get(e->p, "State"), "State and Enabled say the same: give one of them");
+        lii_wrong_at(t, lii_tree_get(e->p, "State"), "State and Enabled cannot both be set");
     if (!lii_tree_is_map(dead))
         return;
     if (!lii_tree_get(dead, "Arn") == !lii_tree_get(dead, "Type"))
-        lii_wrong_at(t, dead, "DeadLetterConfig has either Arn or Type");
+        lii_wrong_at(t, dead, "DeadLetterConfig must have either Arn or Type");
     else if (lii_tree_get(dead, "Type") && !lii_tree_is(lii_tree_get(dead, "Type"), "SQS"))
-        lii_wrong_at(t, lii_tree_get(dead, "Type"), "the Type of DeadLetterConfig is SQS");
+        lii_wrong_at(t, lii_tree_get(dead, "Type"), "the Type of DeadLetterConfig must be SQS");
     else if (lii_tree_is_map(lii_tree_get(lii_tree_get(e->raw, "DeadLetterConfig"), "QueueLogicalId")))
-        lii_wrong_at(t, lii_tree_get(dead, "QueueLogicalId"), "QueueLogicalId is a text, and no function");
+        lii_wrong_at(t, lii_tree_get(dead, "QueueLogicalId"), "QueueLogicalId must be a string, not an intrinsic function");
 }
 
 static void make_rule(li_template *t, const lii_sam_event *e)
@@ -57,7 +57,7 @@ static void make_schedule(li_template *t, const lii_sam_event *e)
 
     check_rule(t, e);
     if (name && lii_tree_is_true(lii_tree_get(e->p, "OmitName")))
-        lii_wrong_at(t, lii_tree_get(e->p, "Name"), "it has a Name, and OmitName says that it has none");
+        lii_wrong_at(t, lii_tree_get(e->p, "Name"), "Name cannot be set together with OmitName");
     lii_schedule(t, e->function, e->at, name ? name : e->name, e->p, &e->target, e->p);
 }
 
@@ -69,7 +69,7 @@ static lii_resource *referred(li_template *t, const lii_sam_event *e, const char
 
     if (r && strcmp(r->type, type) == 0)
         return r;
-    lii_wrong_at(t, raw, "%s is !Ref to an %s of this template", key, type);
+    lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template", key, type);
     return NULL;
 }
 
@@ -91,7 +91,7 @@ static void make_user_pool(li_template *t, const lii_sam_event *e)
         if (!lii_tree_is_scalar(each))
             continue;
         if (!lii_first(t, "trigger %s of %s", each->text, pool->id))
-            lii_wrong_at(t, each, "%s has another %.100s already", pool->id, each->text);
+            lii_wrong_at(t, each, "%s already has a %.100s trigger", pool->id, each->text);
         lii_user_pool(t, e->function, e->at, lii_resource_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", pool->id), each->text,
                       lii_value_get(t, pool->properties, "LambdaConfig"), &e->target);
     }
@@ -111,7 +111,7 @@ static void make_topic(li_template *t, const lii_sam_event *e)
         return;
     }
     if (lii_is_intrinsic(lii_tree_get(e->raw, "SqsSubscription")) || (!lii_tree_is_true(by) && (!queue || !lii_tree_get(by, "QueueUrl")))) {
-        lii_wrong_at(t, by, "SqsSubscription has QueueArn and QueueUrl, or is true");
+        lii_wrong_at(t, by, "SqsSubscription must be true, or have QueueArn and QueueUrl");
         return;
     }
     mapping = lii_tree_new(&t->tree, LII_MAP, NULL, e->at);
@@ -122,7 +122,7 @@ static void make_topic(li_template *t, const lii_sam_event *e)
                       queue ? queue : lii_resource_arn(t, "arn:aws:sqs:%r:%a:%n", lii_tree_format(&t->tree, "%sQueue%s", e->name, is_fifo ? ".fifo" : "")));
     lii_tree_put(&t->tree, mapping, "BatchSize", lii_tree_new(&t->tree, LII_NUMBER, lii_tree_text(by, "BatchSize") ? lii_tree_text(by, "BatchSize") : "10", by));
     if (lii_tree_is(lii_tree_get(by, "Enabled"), "false"))
-        lii_warn_at(t, lii_tree_get(by, "Enabled"), "AWS enables it all the same");
+        lii_warn_at(t, lii_tree_get(by, "Enabled"), "AWS ignores Enabled here, so the event source is enabled");
     lii_tree_put(&t->tree, mapping, "Enabled", lii_tree_new(&t->tree, LII_BOOL, "true", by));
     feed.place = lii_tree_text(mapping, "EventSourceArn");
     lii_subscription(t, e->function, e->at, renamed(t, e, "TopicArn=Topic FilterPolicy FilterPolicyScope"), &feed);
@@ -198,18 +198,18 @@ static void make_event(li_template *t, lii_resource *r, const lii_node *at)
     size_t i;
 
     if (!type) {
-        lii_wrong_at(t, at, at->kind == LII_MAP ? "it has no Type" : "an event is a map with its Type and Properties");
+        lii_wrong_at(t, at, at->kind == LII_MAP ? "Type is required" : "an event must be a map with Type and Properties");
         return;
     }
     for (i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(type, kinds[i].type) == 0)
             kind = &kinds[i];
     if (!kind) {
-        lii_wrong_at(t, lii_tree_get(at, "Type"), "no event type \"%.100s\"%s", type, lii_mean(t, type, KINDS, NULL));
+        lii_wrong_at(t, lii_tree_get(at, "Type"), "unknown event type \"%.100s\"%s", type, lii_mean(t, type, KINDS, NULL));
         return;
     }
     if (e.raw && e.raw->kind != LII_MAP) {
-        lii_wrong_at(t, e.raw, "Properties is a map");
+        lii_wrong_at(t, e.raw, "Properties must be a map");
         return;
     }
     if (!e.raw)
@@ -227,7 +227,7 @@ void lii_sam_events(li_template *t, lii_resource *r)
     if (lii_tree_is_map(config))
         lii_sam_event_config(t, r, config);
     if (events && events->kind != LII_MAP && events->kind != LII_NULL)
-        lii_wrong_at(t, events, "Events is a map of names");
+        lii_wrong_at(t, events, "Events must be a map of names");
     for (each = lii_tree_is_map(events) ? events->first : NULL; each; each = each->next) {
         t->where = lii_tree_format(&t->tree, "%s: event %s", r->id, each->key);
         make_event(t, r, each);

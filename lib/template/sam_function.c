@@ -41,12 +41,12 @@ static int are_texts(const lii_node *node)
 
 static void check_kind(li_template *t, const lii_node *node, char kind)
 {
-    static const char form[] = "%.100s is %s";
+    static const char form[] = "%.100s must be %s";
 
     if (node->kind == LII_NULL || (lii_is_intrinsic(node) && kind != 't'))
         return;
     if (kind == 's' && node->kind != LII_TEXT && node->kind != LII_BOOL)
-        lii_wrong_at(t, node, form, node->key, "a text");
+        lii_wrong_at(t, node, form, node->key, "a string");
     else if (kind == 'm' && node->kind != LII_MAP)
         lii_wrong_at(t, node, form, node->key, "a map");
     else if (kind == 'l' && node->kind != LII_LIST)
@@ -54,7 +54,7 @@ static void check_kind(li_template *t, const lii_node *node, char kind)
     else if (kind == 'b' && !lii_tree_is_true(node) && !(lii_tree_is_scalar(node) && strcasecmp(node->text, "false") == 0))
         lii_wrong_at(t, node, form, node->key, "true or false");
     else if (kind == 't' && !are_texts(node))
-        lii_wrong_at(t, node, form, node->key, "a text, or a list of them");
+        lii_wrong_at(t, node, form, node->key, "a string or a list of strings");
 }
 
 int lii_only(li_template *t, const lii_node *map, const char *what, const char *words, const char *more)
@@ -91,7 +91,7 @@ int lii_needs(li_template *t, const lii_node *map, const lii_node *at, const cha
         const lii_node *found = lii_tree_get(map, lii_tree_copy(&t->tree, word, len));
 
         if (!found || found->kind == LII_NULL) {
-            lii_wrong_at(t, at, "it needs %.*s", (int)len, word);
+            lii_wrong_at(t, at, "%.*s is required", (int)len, word);
             is_right = 0;
         }
     }
@@ -147,7 +147,7 @@ static void check_ignored(li_template *t, const lii_node *ignored, const lii_nod
 
     for (each = lii_tree_is_list(ignored) ? ignored->first : NULL; each; each = each->next)
         if (!lii_tree_is_scalar(each) || !lii_tree_get(global, each->text))
-            lii_wrong_at(t, each, "IgnoreGlobals names what Globals does not have");
+            lii_wrong_at(t, each, "IgnoreGlobals names a property that is not in Globals");
 }
 
 static void check_globals(li_template *t)
@@ -158,7 +158,7 @@ static void check_globals(li_template *t)
     lii_only(t, t->globals, "Globals", "Function Api HttpApi WebSocketApi SimpleTable StateMachine LayerVersion CapacityProvider", "");
     for (each = t->globals->first; each; each = each->next)
         if (each->kind != LII_MAP && each->kind != LII_NULL)
-            lii_wrong_at(t, each, "%.100s is a map of properties", each->key);
+            lii_wrong_at(t, each, "%.100s must be a map of properties", each->key);
     t->where = "Globals: Function";
     each = lii_tree_get(t->globals, "Function");
     lii_only(t, each, "Function", lii_sam_function_properties, "");
@@ -173,14 +173,15 @@ static void read_alias(li_template *t, lii_resource *r)
     if (!lii_tree_is_scalar(alias) || alias->kind == LII_NULL)
         return;
     if (!alias->text[0] && lii_is_intrinsic(lii_tree_get(r->properties, "AutoPublishAlias")))
-        lii_wrong_at(t, lii_tree_get(r->properties, "AutoPublishAlias"), "AutoPublishAlias is empty");
+        lii_wrong_at(t, lii_tree_get(r->properties, "AutoPublishAlias"), "AutoPublishAlias must not be empty");
     if (!alias->text[0])
         return;
     r->alias = alias->text;
     for (c = alias->text; isalnum((unsigned char)*c) || *c == '-' || *c == '_'; c++)
         ;
     if (!alias->is_unknown && (*c != '\0' || strspn(alias->text, "0123456789") == strlen(alias->text)))
-        lii_wrong_at(t, alias, "AutoPublishAlias has letters, digits, \"-\" and \"_\", and not digits only: not \"%.100s\"", alias->text);
+        lii_wrong_at(t, alias, "AutoPublishAlias must consist of letters, digits, \"-\" and \"_\", and not only digits, but is \"%.100s\"",
+                     alias->text);
 }
 
 void lii_sam_globals(li_template *t)

@@ -45,7 +45,7 @@ static void check(li_template *t, const lii_node *policy)
     const char *c = find(policy->key), *end;
 
     if (!c) {
-        lii_wrong_at(t, policy, "no policy template \"%.100s\"%s", policy->key, lii_mean(t, policy->key, policies, NULL));
+        lii_wrong_at(t, policy, "unknown policy template \"%.100s\"%s", policy->key, lii_mean(t, policy->key, policies, NULL));
         return;
     }
     for (; *c == '/'; c = end) {
@@ -65,6 +65,6 @@ void lii_sam_check_policies(li_template *t, const lii_node *list)
         if (each->n == 1)
             check(t, each->first);
         else
-            lii_wrong_at(t, each, "a policy is a name, a policy template, or a document with its Statement");
+            lii_wrong_at(t, each, "a policy must be a name, a policy template or a document with a Statement");
     }
 }

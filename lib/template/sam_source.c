@@ -43,7 +43,7 @@ static void check_auth(li_template *t, const lii_sam_event *e, const lii_resourc
     if (!name || lii_is_intrinsic(of_api) || (api && lii_tree_get(api->properties, "DefinitionBody")))
         return;
     if (strcmp(name, "NONE") == 0 && !lii_tree_get(of_api, "DefaultAuthorizer"))
-        lii_wrong_at(t, lii_tree_get(auth, "Authorizer"), "NONE is for an API with a DefaultAuthorizer, and this has none");
+        lii_wrong_at(t, lii_tree_get(auth, "Authorizer"), "the authorizer NONE requires an API with a DefaultAuthorizer");
     else if (strcmp(name, "NONE") != 0 && strcmp(name, "AWS_IAM") != 0 && !lii_tree_get(lii_tree_get(of_api, "Authorizers"), name))
         lii_wrong_at(t, lii_tree_get(auth, "Authorizer"), "the API has no authorizer \"%.100s\"%s", name,
                      lii_mean(t, name, NULL, lii_tree_get(of_api, "Authorizers")));
@@ -62,7 +62,8 @@ static void check_parameters(li_template *t, const lii_node *list)
         for (i = 0; name && i < 3 && strncmp(name, places[i], strlen(places[i])) != 0; i++)
             ;
         if (!name || i == 3)
-            lii_wrong_at(t, each, "a parameter of a request is method.request.querystring.NAME, method.request.path.NAME or method.request.header.NAME");
+            lii_wrong_at(t, each, "a request parameter must be method.request.querystring.NAME, method.request.path.NAME or "
+                         "method.request.header.NAME");
     }
 }
 
@@ -75,7 +76,7 @@ static void check_model(li_template *t, const lii_node *model)
     for (i = 0; i < 2; i++) {
         flag = lii_tree_get(model, flags[i]);
         if (flag && flag->kind != LII_BOOL && flag->kind != LII_NULL)
-            lii_wrong_at(t, flag, "%s is true or false, and neither a text nor a function", flags[i]);
+            lii_wrong_at(t, flag, "%s must be true or false, not a string or an intrinsic function", flags[i]);
     }
 }
 
@@ -92,9 +93,9 @@ static int find_api(li_template *t, const lii_sam_event *e, const char *key, con
         (name && (strcmp(name, "ServerlessRestApi") == 0 || strcmp(name, "ServerlessHttpApi") == 0)))
         return 1;
     if (*api && strcmp((*api)->type, "AWS::Serverless::HttpApi") == 0)
-        lii_wrong_at(t, raw, "%s is !Ref to an %s of this template, and %s is an %s", key, type, name, (*api)->type);
+        lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template, but %s is an %s", key, type, name, (*api)->type);
     else if (!*api)
-        lii_wrong_at(t, raw, "%s is !Ref to an %s of this template%s", key, type, name ? lii_mean(t, name, NULL, t->ids) : "");
+        lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template%s", key, type, name ? lii_mean(t, name, NULL, t->ids) : "");
     return 0;
 }
 
@@ -102,7 +103,7 @@ static void make_route(li_template *t, const lii_sam_event *e, const char *kind,
 {
     method = method ? lii_upper(t, method) : NULL;
     if (!lii_first(t, "route %s %s %s", api, method ? method : "", path))
-        lii_wrong_at(t, e->at, "another event has %s%s%s already", method ? method : "", method ? " " : "", path);
+        lii_wrong_at(t, e->at, "another event already uses the route %s%s%s", method ? method : "", method ? " " : "", path);
     lii_call_route(t, e->function, e->at, kind, api, method, path, &e->target);
 }
 
@@ -127,7 +128,7 @@ void lii_sam_http_event(li_template *t, const lii_sam_event *e)
     lii_resource *api;
 
     if (settings && settings->kind == LII_NULL)
-        lii_wrong_at(t, settings, "RouteSettings is a map");
+        lii_wrong_at(t, settings, "RouteSettings must be a map");
     if (!method != !path) {
         lii_wrong_at(t, e->at, "it has a %s and needs a %s, too", path ? "Path" : "Method", path ? "Method" : "Path");
         return;
@@ -164,16 +165,16 @@ static void check_accesses(li_template *t, const lii_sam_event *e, const char *t
     int n = count(t, accesses, " BASIC_AUTH ");
 
     if (!lii_tree_is_list(accesses) || accesses->n == 0) {
-        lii_wrong_at(t, accesses ? accesses : e->at, "it needs SourceAccessConfigurations, a list");
+        lii_wrong_at(t, accesses ? accesses : e->at, "SourceAccessConfigurations is required and must be a list");
         return;
     }
     for (each = accesses->first; each; each = each->next)
         if (!lii_tree_text(each, "Type") || !strstr(types, lii_tree_format(&t->tree, " %s ", lii_tree_text(each, "Type"))))
-            lii_wrong_at(t, each, "the Type of an access is one of%s", types);
+            lii_wrong_at(t, each, "the Type in SourceAccessConfigurations must be one of%s", types);
         else if (!lii_tree_get(each, "URI"))
-            lii_wrong_at(t, each, "this access needs a URI");
+            lii_wrong_at(t, each, "this entry of SourceAccessConfigurations needs a URI");
     if (n != 1)
-        lii_wrong_at(t, accesses, "it needs one access of Type BASIC_AUTH, and has %d", n);
+        lii_wrong_at(t, accesses, "SourceAccessConfigurations must have exactly one BASIC_AUTH entry, but has %d", n);
 }
 
 static void check_kafka(li_template *t, const lii_sam_event *e)
@@ -182,11 +183,11 @@ static void check_kafka(li_template *t, const lii_sam_event *e)
 
     lii_needs(t, e->raw, e->at, "KafkaBootstrapServers Topics SourceAccessConfigurations");
     if (lii_tree_is_list(topics) && topics->n != 1)
-        lii_wrong_at(t, topics, "it has one topic, and not %u", topics->n);
+        lii_wrong_at(t, topics, "Topics must have exactly one topic, but has %u", topics->n);
     if (!count(t, accesses, " VPC_SUBNET ") != !count(t, accesses, " VPC_SECURITY_GROUP "))
-        lii_wrong_at(t, accesses, "VPC_SUBNET and VPC_SECURITY_GROUP belong together");
+        lii_wrong_at(t, accesses, "VPC_SUBNET and VPC_SECURITY_GROUP must be set together");
     if (count(t, accesses, " BASIC_AUTH SASL_SCRAM_256_AUTH SASL_SCRAM_512_AUTH ") > 1)
-        lii_wrong_at(t, accesses, "it has one way to authenticate, and not %d",
+        lii_wrong_at(t, accesses, "SourceAccessConfigurations must have one authentication method, but has %d",
                      count(t, accesses, " BASIC_AUTH SASL_SCRAM_256_AUTH SASL_SCRAM_512_AUTH "));
 }
 
@@ -198,7 +199,7 @@ static void check_schemas(li_template *t, const lii_node *registry)
         return;
     lii_needs(t, registry, registry, "SchemaRegistryURI EventRecordFormat SchemaValidationConfigs");
     if (format && !format->is_unknown && !lii_tree_is(format, "JSON") && !lii_tree_is(format, "SOURCE"))
-        lii_wrong_at(t, format, "EventRecordFormat is JSON or SOURCE");
+        lii_wrong_at(t, format, "EventRecordFormat must be JSON or SOURCE");
 }
 
 static void check_destination(li_template *t, const lii_sam_event *e)
@@ -209,11 +210,11 @@ static void check_destination(li_template *t, const lii_sam_event *e)
     if (!lii_tree_is_map(config))
         return;
     if (!lii_tree_is_map(failure))
-        lii_wrong_at(t, failure ? failure : config, "DestinationConfig has OnFailure, a map with a Destination");
+        lii_wrong_at(t, failure ? failure : config, "DestinationConfig must have OnFailure, a map with a Destination");
     else if (!lii_tree_get(failure, "Destination"))
         lii_wrong_at(t, failure, "OnFailure needs a Destination");
     else if (type && !strstr(" SQS SNS S3 Kafka ", lii_tree_format(&t->tree, " %s ", type)))
-        lii_wrong_at(t, failure, "the Type of OnFailure is SQS, SNS, S3 or Kafka");
+        lii_wrong_at(t, failure, "the Type of OnFailure must be SQS, SNS, S3 or Kafka");
 }
 
 static void check(li_template *t, const lii_sam_event *e, const char *type)
@@ -223,7 +224,7 @@ static void check(li_template *t, const lii_sam_event *e, const char *type)
     if (filters && filters->kind != LII_NULL && !filters->is_unknown)
         lii_only(t, filters, "FilterCriteria", "Filters", "");
     if (group && strcmp(type, "MSK") != 0 && strcmp(type, "SelfManagedKafka") != 0)
-        lii_wrong_at(t, group, "ConsumerGroupId is for MSK and SelfManagedKafka");
+        lii_wrong_at(t, group, "ConsumerGroupId is only supported for MSK and SelfManagedKafka");
     check_schemas(t, lii_tree_get(e->p, "SchemaRegistryConfig"));
     check_destination(t, e);
     if (strcmp(type, "MQ") == 0)

@@ -24,19 +24,38 @@ static void warn(void *user, const lii_node *at, const char *text)
 
 /* ---- what is read */
 
+/* Returns the first character at or after *at that is not white space, and moves *at past it. Returns 0 at the end. */
+static char next_visible(const char *text, size_t len, size_t *at)
+{
+    while (*at < len && text[*at] && strchr(" \t\r\n", text[*at]))
+        ++*at;
+    return *at < len ? text[(*at)++] : '\0';
+}
+
+/* Text that begins like JSON is read as JSON, so that its mistakes, such as comments, are reported in JSON's terms. */
 lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_wrong *wrong)
 {
-    size_t i = 0, next;
+    size_t mark = len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, at = mark;
+    char first = next_visible(text, len, &at), second = first == '{' ? next_visible(text, len, &at) : first;
+    int is_comment = second == '/' && at < len && (text[at] == '/' || text[at] == '*');
+    int is_json = is_comment || (first == '{' && (second == '"' || second == '}' || second == '\0'));
+    lii_node *root;
 
     wrong->warn = warn;
     wrong->user = t;
-    while (i < len && strchr(" \t\r\n", text[i]) && text[i])
-        i++;
-    for (next = i + 1; next < len && strchr(" \t\r\n", text[next]) && text[next]; next++)
-        ;
-    if (i < len && text[i] == '{' && next < len && (text[next] == '"' || text[next] == '}'))
+    if (is_json && !mark)
         return lii_tree_read_json(&t->tree, text, len, wrong);
-    return lii_tree_read_yaml(&t->tree, text, len, wrong);
+    root = lii_tree_read_yaml(&t->tree, text, len, wrong);
+    if (!root && is_json)       /* YAML accepts a byte-order mark, and JSON does not. */
+        return lii_tree_read_json(&t->tree, text + mark, len - mark, wrong);
+    while (len > 0 && (unsigned char)text[len - 1] <= ' ')
+        len--;
+    /* A YAML template may begin with a quoted key, too, but it hardly ever ends with a brace in the first column. */
+    if (!root && first == '"' && len > 2 && memcmp(text + len - 2, "\n}", 2) == 0) {
+        wrong->line = wrong->column = 1;
+        wrong->why = "invalid JSON: the opening brace is missing";
+    }
+    return root;
 }
 
 lii_resource *lii_resource_find(const li_template *t, const char *id)
@@ -53,7 +72,7 @@ static lii_node *section(li_template *t, const char *name)
 
     if (!node || node->kind == LII_NULL || lii_tree_is_map(node))
         return lii_tree_is_map(node) ? node : NULL;
-    lii_wrong_at(t, node, "%s is a map of names", name);
+    lii_wrong_at(t, node, "%s must be a map of names", name);
     return NULL;
 }
 
@@ -70,7 +89,7 @@ static void check_sections(li_template *t)
         found = strstr(known, each->key);
         if (strncmp(each->key, "x-", 2) != 0 && strncmp(each->key, "Fn::", 4) != 0 &&
             (!found || len == 0 || (found != known && found[-1] != ' ') || (found[len] != ' ' && found[len] != '\0')))
-            lii_warn_at(t, each, "a template has no section \"%.100s\"%s", each->key, lii_mean(t, each->key, known, NULL));
+            lii_warn_at(t, each, "unknown template section \"%.100s\"%s", each->key, lii_mean(t, each->key, known, NULL));
     }
 }
 
@@ -84,7 +103,7 @@ static void read_transform(li_template *t)
         else if (lii_tree_is(each, "AWS::LanguageExtensions"))
             t->has_loops = 1;
         else if (lii_tree_is_scalar(each) && !lii_tree_is(each, "AWS::Include"))
-            lii_warn_at(t, each, "the macro %.100s is not run", each->text);
+            lii_warn_at(t, each, "macros are not supported, so %.100s is not run", each->text);
 }
 
 /* Of other services there are too many to know: a resource of theirs takes no part, whatever its type is. */
@@ -94,7 +113,7 @@ static void check_sam_type(li_template *t, const lii_node *at, const char *type)
     const char *name = type + strlen("AWS::Serverless::");
 
     if (!strstr(types, lii_tree_format(&t->tree, " %s ", name)))
-        lii_warn_at(t, at, "no resource type \"%.100s\" is known here%s", type, lii_mean(t, name, types + 1, NULL));
+        lii_warn_at(t, at, "unknown resource type \"%.100s\"%s", type, lii_mean(t, name, types + 1, NULL));
 }
 
 static void read_resource(li_template *t, lii_node *at)
@@ -106,16 +125,16 @@ static void read_resource(li_template *t, lii_node *at)
 
     t->where = at->key;
     if (at->kind != LII_MAP || !type || !type[0]) {
-        lii_wrong_at(t, at, at->kind == LII_MAP ? "it has no Type" : "a resource is a map with its Type and Properties");
+        lii_wrong_at(t, at, at->kind == LII_MAP ? "Type is required" : "a resource must be a map with Type and Properties");
         return;
     }
     if (!t->is_sam && strncmp(type, "AWS::Serverless::", 17) == 0 && lii_first(t, "no transform"))
-        lii_warn_at(t, at, "AWS takes %s only with \"Transform: AWS::Serverless-2016-10-31\"", type);
+        lii_warn_at(t, at, "AWS accepts %s only with \"Transform: AWS::Serverless-2016-10-31\"", type);
     if (strncmp(type, "AWS::Serverless::", 17) == 0)
         check_sam_type(t, lii_tree_get(at, "Type"), type);
     if (properties && properties->kind != LII_MAP) {
         if (properties->kind != LII_NULL)
-            lii_wrong_at(t, properties, "Properties is a map");
+            lii_wrong_at(t, properties, "Properties must be a map");
         properties = NULL;
     }
     r = lii_tree_alloc(&t->tree, sizeof *r);
@@ -139,7 +158,8 @@ static void check_function_name(li_template *t, lii_resource *r)
 
     if (len > 0 && !lii_looks_like_arn(given->text, LI_Z) && !strstr(given->text, "{{") &&
         (len > 64 || strspn(given->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len))
-        lii_wrong_at(t, lii_tree_get(r->properties, "FunctionName"), "a function's name has up to 64 letters, digits, \"-\" and \"_\": not \"%.100s\"", given->text);
+        lii_wrong_at(t, lii_tree_get(r->properties, "FunctionName"),
+                     "a function name must have 1 to 64 letters, digits, \"-\" or \"_\", but is \"%.100s\"", given->text);
 }
 
 static void read_resources(li_template *t)
@@ -149,7 +169,7 @@ static void read_resources(li_template *t)
     const lii_node *condition;
 
     if (!resources || resources->n == 0) {
-        lii_wrong_at(t, t->root, "there are no Resources");
+        lii_wrong_at(t, t->root, "the template has no Resources");
         return;
     }
     t->index = lii_tree_alloc(&t->tree, resources->n * sizeof(lii_resource *));
@@ -173,7 +193,8 @@ static void read_resources(li_template *t)
             name = lii_resource_name(t, r);
             check_function_name(t, r);
             if (lii_tree_get(t->functions, name))
-                lii_wrong_at(t, r->at, "%s is called \"%.100s\", too", t->index[lii_tree_get(t->functions, name)->line]->id, name);
+                lii_wrong_at(t, r->at, "%s already has the function name \"%.100s\"",
+                             t->index[lii_tree_get(t->functions, name)->line]->id, name);
             lii_tree_put(&t->tree, t->functions, name, lii_tree_get(t->ids, r->id));
         }
     t->where = NULL;
@@ -273,7 +294,8 @@ static void read_all(li_template *t, const char *text, size_t len)
     at.column = wrong.column ? wrong.column : 1;
     if (!t->root || t->root->kind != LII_MAP) {
         lii_wrong_at(t, &at, "%s", wrong.why ? wrong.why : !t->root || t->root->kind == LII_NULL ? "the template is empty"
-                                                                                                : "a template is a map with Resources in it");
+                                                                                                : "a template must be a map with a "
+                                                                                                    "Resources section");
         return;
     }
     check_sections(t);
@@ -349,7 +371,7 @@ li_status li_template_read(const char *text, size_t len, const li_template_optio
         return lii_is_null(err, "text or out");
     *out = NULL;
     if (len > TEXT_MAX)
-        return lii_fail(err, LI_E_TOO_LARGE, 0, NULL, 0, "the template has more than 16 MB");
+        return lii_fail(err, LI_E_TOO_LARGE, 0, NULL, 0, "the template is larger than the limit of 16 MB");
     t = lii_calloc(&lii_malloc_allocator, 1, sizeof *t);
     if (!t)
         return lii_no_memory(err, "a template");
@@ -370,7 +392,7 @@ li_status li_template_read(const char *text, size_t len, const li_template_optio
         status = t->tree.status;
         li_template_free(t);
         return status == LI_E_NOMEM ? lii_no_memory(err, "a template")
-                                    : lii_fail(err, status, 0, NULL, 0, "what the template stands for takes more than 256 MB");
+                                    : lii_fail(err, status, 0, NULL, 0, "the expanded template is larger than the limit of 256 MB");
     }
     lii_template_keep(t);
     *out = t;

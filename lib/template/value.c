@@ -44,7 +44,7 @@ static const lii_node *child(const lii_node *list, unsigned i)
 static lii_node *take_ref(li_template *t, const lii_node *args, const lii_node *at)
 {
     if (!lii_tree_is_scalar(args) || !args->text[0])
-        return REFUSE(t, at, "Ref takes the name of a parameter or resource");
+        return REFUSE(t, at, "Ref requires the name of a parameter or resource");
     return lii_ref(t, args->text, at);
 }
 
@@ -57,7 +57,7 @@ static lii_node *take_get_att(li_template *t, const lii_node *args, const lii_no
         return lii_attribute(t, lii_tree_copy(&t->tree, args->text, (size_t)(dot - args->text)), dot + 1, at);
     attribute = attribute ? lii_value(t, attribute) : NULL;
     if (!lii_tree_is_scalar(child(args, 0)) || !lii_tree_is_scalar(attribute) || args->n != 2)
-        return REFUSE(t, at, "Fn::GetAtt takes RESOURCE.ATTRIBUTE");
+        return REFUSE(t, at, "Fn::GetAtt requires RESOURCE.ATTRIBUTE");
     return lii_attribute(t, child(args, 0)->text, attribute->text, at);
 }
 
@@ -108,13 +108,13 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
     if (pattern && pattern->kind == LII_MAP)
         pattern = lii_value(t, pattern);
     if (!lii_tree_is_scalar(pattern) || (args->kind == LII_LIST && (args->n > 2 || (map && map->kind != LII_MAP))))
-        return REFUSE(t, at, "Fn::Sub takes a text, or a list of a text and a map of its variables");
+        return REFUSE(t, at, "Fn::Sub requires a string, or a list of a string and a map of variables");
     add(t, &out, "", 0);
     for (c = pattern->text; (begin = strstr(c, "${")) != NULL; c = end + 1) {
         add(t, &out, c, (size_t)(begin - c));
         end = strchr(begin, '}');
         if (!end)
-            return REFUSE(t, at, "\"${\" without its \"}\"");
+            return REFUSE(t, at, "\"${\" has no closing \"}\"");
         if (begin[2] == '!') {                           /* ${!X} is ${X} */
             add(t, &out, "${", 2);
             add(t, &out, begin + 3, (size_t)(end - begin - 2));
@@ -138,7 +138,7 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
 
 static lii_node *take_join(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 2, 2, "Fn::Join takes a separator and a list"), *item;
+    const lii_node *list = lii_arguments(t, args, at, 2, 2, "Fn::Join requires a delimiter and a list"), *item;
     const char *between;
     growing out = { NULL, 0, 0 };
     lii_node *result;
@@ -150,7 +150,7 @@ static lii_node *take_join(li_template *t, const lii_node *args, const lii_node 
     if (item->is_unknown && !lii_tree_is_list(item))
         return lii_unknown(t, at, item->text);
     if (!lii_tree_is_scalar(list->first) || !lii_tree_is_list(item))
-        return REFUSE(t, at, "Fn::Join takes a separator and a list");
+        return REFUSE(t, at, "Fn::Join requires a delimiter and a list");
     between = list->first->text;
     add(t, &out, "", 0);
     for (item = item->first; item; item = item->next) {
@@ -168,13 +168,13 @@ static lii_node *take_join(li_template *t, const lii_node *args, const lii_node 
 
 static lii_node *take_split(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 2, 2, "Fn::Split takes a separator and a text");
+    const lii_node *list = lii_arguments(t, args, at, 2, 2, "Fn::Split requires a delimiter and a string");
     const char *c, *end;
     lii_node *out = lii_tree_new(&t->tree, LII_LIST, NULL, at);
     size_t len;
 
     if (!list || !lii_tree_is_scalar(list->first) || !lii_tree_is_scalar(list->first->next) || !list->first->text[0])
-        return list ? REFUSE(t, at, "Fn::Split takes a separator and a text") : lii_unknown(t, at, "");
+        return list ? REFUSE(t, at, "Fn::Split requires a delimiter and a string") : lii_unknown(t, at, "");
     out->is_unknown = list->first->next->is_unknown;
     len = strlen(list->first->text);
     for (c = list->first->next->text; (end = strstr(c, list->first->text)) != NULL; c = end + len)
@@ -185,7 +185,7 @@ static lii_node *take_split(li_template *t, const lii_node *args, const lii_node
 
 static lii_node *take_select(li_template *t, const lii_node *args, const lii_node *at)
 {
-    static const char form[] = "Fn::Select takes a number from 0 and a list";
+    static const char form[] = "Fn::Select requires an index (0 or greater) and a list";
     const lii_node *list = lii_arguments(t, args, at, 2, 2, form), *from, *found;
     unsigned long i;
     char *end;
@@ -202,7 +202,7 @@ static lii_node *take_select(li_template *t, const lii_node *args, const lii_nod
     if (!found && from->is_unknown)                      /* of a text that only AWS knows */
         return lii_unknown(t, at, lii_tree_format(&t->tree, "%s-%lu", from->first ? as_text(t, from->first) : "unknown", i));
     if (!found)
-        return REFUSE(t, at, "Fn::Select: no place %s in a list of %u", list->first->text, from->n);
+        return REFUSE(t, at, "Fn::Select: index %s is out of range for a list of %u", list->first->text, from->n);
     lii_node *copy = lii_tree_new(&t->tree, found->kind, found->text, at);
 
     *copy = *found;
@@ -212,7 +212,7 @@ static lii_node *take_select(li_template *t, const lii_node *args, const lii_nod
 
 static lii_node *take_find_in_map(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 3, 4, "Fn::FindInMap takes a mapping and its two keys"), *map, *key[3], *standard;
+    const lii_node *list = lii_arguments(t, args, at, 3, 4, "Fn::FindInMap requires a mapping name and two keys"), *map, *key[3], *standard;
     int i;
 
     if (!list)
@@ -222,11 +222,11 @@ static lii_node *take_find_in_map(li_template *t, const lii_node *args, const li
     for (i = 0; i < 3; i++) {
         key[i] = child(list, (unsigned)i);
         if (!lii_tree_is_scalar(key[i]))
-            return REFUSE(t, at, "Fn::FindInMap takes a mapping and its two keys");
+            return REFUSE(t, at, "Fn::FindInMap requires a mapping name and two keys");
         if (!lii_tree_get(map, key[i]->text) && (standard || key[i]->is_unknown))
             return standard ? lii_value(t, standard) : lii_unknown(t, at, "");
         if (!lii_tree_get(map, key[i]->text))
-            return i == 0 ? REFUSE(t, at, "no mapping \"%.100s\"%s", key[0]->text, lii_mean(t, key[0]->text, NULL, map))
+            return i == 0 ? REFUSE(t, at, "the mapping \"%.100s\" is not defined%s", key[0]->text, lii_mean(t, key[0]->text, NULL, map))
                           : REFUSE(t, at, "mapping %.100s has no key \"%.100s\"%s%s%s", key[0]->text, key[i]->text, i == 2 ? " below " : "",
                                    i == 2 ? key[1]->text : "", lii_mean(t, key[i]->text, NULL, map));
         map = lii_tree_get(map, key[i]->text);
@@ -237,7 +237,7 @@ static lii_node *take_find_in_map(li_template *t, const lii_node *args, const li
 static lii_node *take_if(li_template *t, const lii_node *args, const lii_node *at)
 {
     if (!lii_tree_is_list(args) || args->n != 3 || !lii_tree_is_scalar(args->first) || args->first->kind == LII_BOOL)
-        return REFUSE(t, at, "Fn::If takes the name of a condition, and a value for true and for false");
+        return REFUSE(t, at, "Fn::If requires a condition name, a value if true and a value if false");
     return lii_value(t, child(args, lii_condition_named(t, args->first->text, args->first) ? 1 : 2));
 }
 
@@ -246,7 +246,7 @@ static lii_node *take_length(li_template *t, const lii_node *args, const lii_nod
     const lii_node *value = lii_value(t, args);
 
     if (!value || value->kind != LII_LIST)
-        return REFUSE(t, at, "Fn::Length takes a list");
+        return REFUSE(t, at, "Fn::Length requires a list");
     return lii_tree_new(&t->tree, LII_NUMBER, lii_tree_format(&t->tree, "%u", value->n), at);
 }
 
@@ -277,7 +277,7 @@ static lii_node *call_function(li_template *t, const lii_node *node)
             return functions[i].take(t, args, args);
     if (lii_is_condition(args->key))
         return lii_tree_new(&t->tree, LII_BOOL, lii_condition(t, node) ? "true" : "false", node);
-    return REFUSE(t, args, "no function %.100s%s", args->key,
+    return REFUSE(t, args, "unknown intrinsic function %.100s%s", args->key,
                   lii_mean(t, args->key, "Ref Fn::GetAtt Fn::Sub Fn::Join Fn::If Fn::Select Fn::Split Fn::FindInMap Fn::Base64 Fn::GetAZs "
                            "Fn::ImportValue Fn::Cidr Fn::Length Fn::ToJsonString Fn::Transform Fn::Equals Fn::And Fn::Or Fn::Not", NULL));
 }
@@ -293,7 +293,7 @@ static lii_node *take_scalar(li_template *t, const lii_node *node)
 {
     if (!node->is_unknown) {
         if (lii_first(t, "resolve %s", node->text))
-            lii_warn_at(t, node, "%.200s is known to AWS only: it stays as it is", node->text);
+            lii_warn_at(t, node, "the dynamic reference %.200s can only be resolved in AWS, and is left unchanged", node->text);
         return lii_unknown(t, node, node->text);
     }
     return (lii_node *)(size_t)node;
@@ -309,7 +309,7 @@ lii_node *lii_value(li_template *t, const lii_node *node)
     if (lii_tree_is_scalar(node))
         return take_scalar(t, node);
     if (t->depth > 2 * LII_TREE_DEPTH)
-        return REFUSE(t, node, "values that stand for one another without an end");
+        return REFUSE(t, node, "values refer to each other in a cycle, or are nested too deeply");
     t->depth++;
     if (node->kind == LII_MAP && is_function(node)) {
         value = call_function(t, node);

@@ -14,7 +14,7 @@ lii_node *lii_take_base64(li_template *t, const lii_node *args, const lii_node *
     const char *copy;
 
     if (!lii_tree_is_scalar(value))
-        return REFUSE(t, at, "Fn::Base64 takes a text");
+        return REFUSE(t, at, "Fn::Base64 requires a string");
     lii_buf_init(&out, &lii_malloc_allocator);
     lii_base64(&out, value->text, strlen(value->text));
     if (out.status != LI_OK || t->tree.total + out.len > t->tree.most) {
@@ -47,14 +47,15 @@ lii_node *lii_take_import(li_template *t, const lii_node *args, const lii_node *
     if (given)
         return given;
     if (lii_first(t, "import %s", text))
-        lii_warn_at(t, at, "the import \"%.200s\" is known to AWS only: its name stands for it, or --parameter Fn::ImportValue:%.200s=VALUE", text, text);
+        lii_warn_at(t, at, "the import \"%.200s\" is only available in AWS, so its name is used as a placeholder; pass --parameter "
+                    "Fn::ImportValue:%.200s=VALUE", text, text);
     return lii_unknown(t, at, text);
 }
 
 /* Networks of equal size within one, as 10.0.0.0/16, 6, 8. */
 lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 2, 3, "Fn::Cidr takes a network, how many are wanted, and their bits");
+    const lii_node *list = lii_arguments(t, args, at, 2, 3, "Fn::Cidr requires an address block, a count and the number of subnet bits");
     unsigned a, b, c, d, n = 0, bits = 8, i;
     lii_node *out = lii_tree_new(&t->tree, LII_LIST, NULL, at);
 
@@ -65,7 +66,7 @@ lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at
     if (list->n == 3 && lii_tree_is_scalar(list->last))
         bits = (unsigned)strtoul(list->last->text, NULL, 10);
     if (n < 1 || n > 256 || bits < 1 || bits > 32)
-        return REFUSE(t, at, "Fn::Cidr gives 1 to 256 networks of 1 to 32 bits");
+        return REFUSE(t, at, "Fn::Cidr requires a count of 1 to 256 and 1 to 32 subnet bits");
     out->is_unknown = !lii_tree_is_scalar(list->first) || sscanf(list->first->text, "%3u.%3u.%3u.%3u", &a, &b, &c, &d) != 4;
     for (i = 0; i < n && !out->is_unknown; i++) {
         unsigned net = ((a << 24) | (b << 16) | (c << 8) | d) + (bits == 32 ? 0 : i << bits);
@@ -89,13 +90,13 @@ lii_node *lii_take_transform(li_template *t, const lii_node *args, const lii_nod
     lii_node *tree;
 
     if (!lii_tree_is(name, "AWS::Include") || !lii_tree_is_scalar(place)) {
-        lii_warn_at(t, at, "the macro %.100s is AWS's or yours and not run: nothing stands in its place",
+        lii_warn_at(t, at, "macros are not supported, so the macro %.100s is not run and produces no value",
                     lii_tree_is_scalar(name) ? name->text : "without a name");
         return lii_unknown(t, at, "");
     }
     if (strncmp(place->text, "s3://", 5) == 0 || !t->options.include) {
         if (lii_first(t, "include %s", place->text))
-            lii_warn_at(t, at, "%.200s is not included: only files of the project are", place->text);
+            lii_warn_at(t, at, "%.200s is not included: only local project files are supported", place->text);
         return lii_unknown(t, at, "");
     }
     self.place = path = place->text;

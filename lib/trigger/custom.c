@@ -15,7 +15,7 @@ static const lii_kind_code code = { .build = build };
 
 static const lii_field fields[] = {
     { "source", "Source", LII_FIELD_TEXT, LII_FIELD_REQUIRED, NULL, 1, SOURCE_MAX, ".+", NULL, NULL,
-      "a name of yours; occurrences of it invoke the function", NULL },
+      "any name; events that you send with this source name invoke the function", NULL },
     { "invocationType", "Invocation type", LII_FIELD_ENUM, 0, "\"Event\"", 0, 0, NULL, "Event|RequestResponse", NULL, NULL,
       NULL },
     LII_FIELDS_END
@@ -23,12 +23,12 @@ static const lii_field fields[] = {
 
 const lii_trigger_kind lii_custom_kind = {
     .name = "custom",
-    .label = "A source of your own",
+    .label = "Custom event source",
     .principal = "",
     .source_arn = "${$source}",
     .type = LI_EVENT,
     .flags = LII_KIND_TYPED,
-    .retries = "the function's queue; none when the answer is waited for",
+    .retries = "Lambda's asynchronous retries for Event; none for RequestResponse",
     .fields = fields,
     .members = "source:s! detail:*!",
     .match = "source=source",

@@ -10,7 +10,7 @@ li_status lii_occasion_new(li_engine *engine, const lii_trigger_kind *kind, cons
     lii_occasion *o = lii_zalloc(allocator, sizeof *o + len + 1);
 
     if (!o)
-        return lii_no_memory(err, "the occurrence");
+        return lii_no_memory(err, "the source event");
     atomic_init(&o->refs, 1);
     atomic_init(&o->open, 1);
     o->engine = engine;
@@ -330,7 +330,7 @@ static void tell_bus(lii_occasion *o)
 
 static li_status no_memory(li_error *err)
 {
-    return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "no memory to deliver; nothing was delivered");
+    return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "out of memory; the event was not delivered");
 }
 
 /* Find the triggers that get the occurrence, and give it its number. */

@@ -18,7 +18,7 @@ static li_status read_date(const li_trigger *t, const char *name, int64_t *at_s,
 
     if (text.len == 0 || lii_instant_read(text, at_s) == 0)
         return LI_OK;
-    return lii_option_wrong(name, err, "it has to be a time as 2026-01-01T00:00:00Z");
+    return lii_option_wrong(name, err, "it must be a timestamp such as 2026-01-01T00:00:00Z");
 }
 
 li_status lii_firing_prepare(const li_trigger *t, const char *name, int32_t kind, lii_firing *f, li_error *err)
@@ -38,7 +38,7 @@ li_status lii_firing_prepare(const li_trigger *t, const char *name, int32_t kind
     if (status == LI_OK)
         status = read_date(t, "end", &options.end_s, err);
     if (status == LI_OK && options.end_s < options.start_s)
-        status = lii_option_wrong("end", err, "it lies before the start");
+        status = lii_option_wrong("end", err, "it must not be before the start");
     if (status == LI_OK)
         status = li_schedule_new(lii_engine_allocator(t->engine), expression.ptr, expression.len, &options, &f->schedule, err);
     f->has_start = options.start_s != INT64_MIN;

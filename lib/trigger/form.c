@@ -61,7 +61,7 @@ li_status lii_object_read(const char *text, size_t len, const char *what, int32_
     lii_json_error error;
 
     if (lii_json_check(text, len, DEPTH, &error) != 0) {
-        lii_error(err, LI_E_INVALID, detail, what, "the %s is not JSON at byte %zu: %s", what, error.offset,
+        lii_error(err, LI_E_INVALID, detail, what, "the %s is not valid JSON at byte %zu: %s", what, error.offset,
                   error.reason);
         lii_fail_at(err, error.offset, error.line, error.column);
         return LI_E_INVALID;
@@ -90,7 +90,7 @@ static size_t characters(li_slice text)
 
 static li_status out_of_range(const lii_field *f, const char *of, li_error *err)
 {
-    return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: %s %lld to %lld", f->name, of,
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: %s between %lld and %lld", f->name, of,
                      (long long)f->min, (long long)f->max);
 }
 
@@ -99,12 +99,12 @@ static li_status check_text(const lii_field *f, li_slice text, li_error *err)
     int64_t n = (int64_t)characters(text), most = f->max ? f->max : TEXT_MAX;
 
     if (n < f->min || n > most || (n == 0 && (f->flags & LII_FIELD_REQUIRED)))
-        return f->max ? out_of_range(f, "its characters are", err) : wrong(f, err, "it is empty or too long");
+        return f->max ? out_of_range(f, "its length must be", err) : wrong(f, err, "it is empty or too long");
     if (f->choices && lii_word_place(f->choices, '|', text) < 0)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: \"%.*s\" is none of %.150s",
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: \"%.*s\" is not one of %.150s",
                          f->name, (int)(text.len < 40 ? text.len : 40), text.ptr, f->choices);
     if (f->type == LII_FIELD_ARN && n > 0 && (n < 8 || !lii_looks_like_arn(text.ptr, text.len)))
-        return wrong(f, err, "it has to be an ARN");
+        return wrong(f, err, "it must be an ARN");
     return LI_OK;
 }
 
@@ -115,19 +115,19 @@ static li_status read_integer(const lii_field *f, lii_value *v, li_error *err)
     if (inner.type == LII_JSON_STRING && lii_json_check(inner.ptr + 1, inner.len - 2, 1, NULL) == 0) /* "5", as forms send it */
         inner = lii_json_root(inner.ptr + 1, inner.len - 2);
     if (lii_json_i64(inner, &v->number) != 0)
-        return wrong(f, err, "it has to be an integer");
+        return wrong(f, err, "it must be an integer");
     if ((f->min || f->max) && (v->number < f->min || v->number > f->max))
-        return out_of_range(f, "it is", err);
+        return out_of_range(f, "it must be", err);
     return LI_OK;
 }
 
 static li_status read_bool(const lii_field *f, lii_value *v, li_error *err)
 {
     if (v->json.type != LII_JSON_TRUE && v->json.type != LII_JSON_FALSE)
-        return wrong(f, err, "it has to be true or false");
+        return wrong(f, err, "it must be true or false");
     v->number = v->json.type == LII_JSON_TRUE;
     if ((f->flags & LII_FIELD_MUST_BE_TRUE) && !v->number)
-        return wrong(f, err, "it has to be acknowledged by true");
+        return wrong(f, err, "it must be set to true to acknowledge the warning");
     return LI_OK;
 }
 
@@ -141,7 +141,7 @@ static li_status check_entry(const lii_field *f, lii_json_value entry, lii_arena
     if (f->flags & LII_FIELD_JSON_LIST)
         return LI_OK;
     if (entry.type != LII_JSON_STRING)
-        return wrong(f, err, "its entries are texts");
+        return wrong(f, err, "its entries must be strings");
     text = lii_arena_text(arena, entry);
     of.min = 1;
     of.max = 0;
@@ -161,7 +161,7 @@ static li_status read_list(const lii_field *f, lii_value *v, lii_arena *arena, l
     if (v->json.type == LII_JSON_STRING)     /* one entry may stand for a list of one */
         return check_entry(f, v->json, arena, err);
     if (v->json.type != LII_JSON_ARRAY)
-        return wrong(f, err, "it has to be a list");
+        return wrong(f, err, "it must be a list");
     while (lii_json_next(v->json, &at, NULL, &entry)) {
         status = check_entry(f, entry, arena, err);
         if (status != LI_OK)
@@ -169,9 +169,9 @@ static li_status read_list(const lii_field *f, lii_value *v, lii_arena *arena, l
         n++;
     }
     if (n < f->min || (f->max && n > f->max))
-        return f->max ? out_of_range(f, "its entries are", err) : wrong(f, err, "at least one entry is needed");
+        return f->max ? out_of_range(f, "the number of entries must be", err) : wrong(f, err, "at least one entry is required");
     if (n == 0 && (f->flags & LII_FIELD_REQUIRED))
-        return wrong(f, err, "at least one entry is needed");
+        return wrong(f, err, "at least one entry is required");
     return LI_OK;
 }
 
@@ -185,7 +185,7 @@ static li_status read_json(const lii_field *f, lii_value *v, lii_arena *arena, l
     else
         v->text = lii_piece(v->json.ptr, v->json.len);
     if (f->max && (int64_t)characters(v->text) > f->max)
-        return out_of_range(f, "its characters are", err);
+        return out_of_range(f, "its length must be", err);
     if (lii_json_check(v->text.ptr, v->text.len, DEPTH, &error) != 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: not JSON at byte %zu: %s",
                          f->name, error.offset, error.reason);
@@ -200,10 +200,10 @@ static li_status read_map(const lii_field *f, lii_value *v, li_error *err)
     int64_t n = 0;
 
     if (v->json.type != LII_JSON_OBJECT)
-        return wrong(f, err, "it has to be an object");
+        return wrong(f, err, "it must be an object");
     while (lii_json_next(v->json, &at, &key, &value))
         n++;
-    return f->max && n > f->max ? out_of_range(f, "its members are", err) : LI_OK;
+    return f->max && n > f->max ? out_of_range(f, "the number of fields must be", err) : LI_OK;
 }
 
 static li_status read_value(const lii_field *f, lii_value *v, lii_arena *arena, li_error *err)
@@ -212,7 +212,7 @@ static li_status read_value(const lii_field *f, lii_value *v, lii_arena *arena, 
     case LII_FIELD_INTEGER:
         return read_integer(f, v, err);
     case LII_FIELD_NUMBER:
-        return v->json.type == LII_JSON_NUMBER ? LI_OK : wrong(f, err, "it has to be a number");
+        return v->json.type == LII_JSON_NUMBER ? LI_OK : wrong(f, err, "it must be a number");
     case LII_FIELD_BOOL:
         return read_bool(f, v, err);
     case LII_FIELD_LIST:
@@ -223,7 +223,7 @@ static li_status read_value(const lii_field *f, lii_value *v, lii_arena *arena, 
         return read_map(f, v, err);
     default:
         if (v->json.type != LII_JSON_STRING)
-            return wrong(f, err, "it has to be a text");
+            return wrong(f, err, "it must be a string");
         v->text = lii_arena_text(arena, v->json);
         return check_text(f, v->text, err);
     }
@@ -281,7 +281,8 @@ static li_status no_member(const lii_field *fields, lii_json_value key, li_error
     len = len < sizeof name ? len : sizeof name;
     for (i = 0; fields[i].name && n < sizeof names; i++)
         n += (size_t)snprintf(names + n, sizeof names - n, "%s%s", i ? ", " : "", fields[i].name);
-    return lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, name, len, "the options have no member \"%.*s\"; there are %s", (int)len, name, names);
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, name, len, "unknown option \"%.*s\"; the valid options are %s",
+                    (int)len, name, names);
 }
 
 static li_status take_members(const lii_field *fields, lii_json_value object, lii_value *values, li_error *err)
@@ -308,13 +309,13 @@ static li_status read_field(const lii_field *fields, size_t i, int is_given, lii
     int is_shown_here = is_shown(fields, values, f->show_if);
 
     if (!is_shown_here && is_given)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: only with %s", f->name, f->show_if);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: it can only be set with %s", f->name, f->show_if);
     if (!is_shown_here)
         memset(v, 0, sizeof *v);
     if (v->json.type != LII_JSON_NONE)
         return read_value(f, v, arena, err);
     if (is_shown_here && (f->flags & LII_FIELD_REQUIRED))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "the options need the member %s", f->name);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "the option %s is required", f->name);
     return LI_OK;
 }
 

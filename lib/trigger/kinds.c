@@ -114,7 +114,7 @@ li_status lii_kind_known(li_engine *engine, li_slice name, const lii_trigger_kin
         return lii_blame(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, name,
                          "triggers of kind %.*s are not enabled: call li_services_add(engine, err) first");
     return lii_blame(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, name,
-                     "no kind of trigger is called \"%.*s\"; lambdainvoke-triggers(7) has them");
+                     "unknown trigger kind \"%.*s\"; see lambdainvoke-triggers(7)");
 }
 
 li_status lii_kind_find(li_engine *engine, li_slice name, const lii_trigger_kind **kind, li_error *err)
@@ -124,7 +124,8 @@ li_status lii_kind_find(li_engine *engine, li_slice name, const lii_trigger_kind
     for (i = 0; i < sizeof polled / sizeof *polled; i++)
         if (lii_slice_is(name, polled[i]))
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, name.ptr, name.len,
-                            "%s is polled and no trigger: use event source mappings (li_mapping_create)", polled[i]);
+                            "%s is a polled event source, not a trigger; create an event source mapping instead (li_mapping_create)",
+                            polled[i]);
     return lii_kind_known(engine, name, kind, err);
 }
 

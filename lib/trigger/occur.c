@@ -20,7 +20,7 @@ static li_status begin(li_engine *engine, const char *kind, size_t kind_len, con
         return status;
     if (k->flags & LII_KIND_SCHEDULED)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, k->name,
-                         "triggers of kind %s fire by the clock, not by occurrences", k->name);
+                         "triggers of kind %s run on a schedule and do not accept source events", k->name);
     status = lii_object_read(text, lii_len(text, text_len), "occurrence", LI_DETAIL_OCCURRENCE, &object, err);
     if (status == LI_OK && !(k->code && k->code->is_event && k->code->is_event(object)))
         status = lii_shape_check(object, k->members, !(k->flags & LII_KIND_OPEN), "occurrence", LI_DETAIL_OCCURRENCE, err);
@@ -55,7 +55,7 @@ li_status li_trigger_publish(li_engine *engine, const char *kind, size_t kind_le
         return status;
     p = lii_alloc(lii_engine_allocator(engine), sizeof *p);
     if (!p)
-        return lii_no_memory(err, "the occurrence");
+        return lii_no_memory(err, "the source event");
     *p = (lii_publisher){ lii_engine_allocator(engine), done, user };
     status = begin(engine, kind, kind_len, occurrence, occurrence_len, lii_published, p, NULL, err);
     if (status != LI_OK)
@@ -69,7 +69,7 @@ static li_status write_member(lii_json_writer *w, const li_member *m, li_error *
 
     if (!m->name || m->type < LI_MEMBER_TEXT || m->type > LI_MEMBER_BOOL ||
         (m->type == LI_MEMBER_JSON && value.ptr && lii_json_check(value.ptr, value.len, 128, NULL) != 0))
-        return lii_occurrence_wrong(m->name ? m->name : "", err, "a member has a name, a type, and a value of that type");
+        return lii_occurrence_wrong(m->name ? m->name : "", err, "each member must have a name, a type and a value of that type");
     if (m->type < LI_MEMBER_INTEGER && !value.ptr)
         return LI_OK;
     lii_json_key_text(w, m->name, strlen(m->name));
@@ -109,7 +109,7 @@ li_status li_trigger_occur_with(li_engine *engine, const char *kind, size_t kind
         status = write_member(&w, &members[i], err);
     lii_json_close(&w, '}');
     if (status == LI_OK && text.status != LI_OK)
-        status = lii_no_memory(err, "the occurrence");
+        status = lii_no_memory(err, "the source event");
     if (status == LI_OK)
         status = begin(engine, kind, kind_len, text.data, text.len, done, user, n_matched, err);
     lii_buf_fini(&text);
@@ -129,7 +129,7 @@ li_status li_trigger_respond(li_engine *engine, const char *kind, size_t kind_le
         return status;
     if (!k->code || !k->code->respond)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, k->name,
-                         "functions of kind %s answer by what they return", k->name);
+                         "functions invoked by triggers of kind %s respond only with their return value", k->name);
     return k->code->respond(engine, lii_slice(token, token_len), lii_slice(answer, answer_len), err);
 }
 

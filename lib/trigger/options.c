@@ -271,7 +271,7 @@ li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_s
         set_source(t, &text);
     if (text.status != LI_OK)
         status = lii_error(err, text.status == LI_E_NOMEM ? LI_E_NOMEM : LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, NULL,
-                           "the source's ARN has at most %d bytes", ARN_MAX);
+                           "the source's ARN must have at most %d bytes", ARN_MAX);
     lii_buf_fini(&text);
     if (status != LI_OK)
         lii_trigger_release(t);

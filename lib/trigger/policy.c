@@ -253,7 +253,7 @@ static li_status check_revision(const policy *one, li_slice revision, li_error *
     if (one->first && lii_slice_is(revision, text))
         return LI_OK;
     return lii_fail(err, LI_E_PRECONDITION, LI_DETAIL_REVISION, revision.ptr, revision.len,
-                    "the revision id is not the policy's newest; get the policy and try again");
+                    "the revision ID does not match the policy's latest revision; get the policy and try again");
 }
 
 /* May the statement be added? It goes, with LI_OK, when it is there again. */

@@ -90,12 +90,12 @@ li_status lii_statement_check(li_permission *p, li_error *err)
             continue;
         if (text->len > rules[i].max || text->len == 0 || !lii_pattern_is(rules[i].pattern, *text))
             return lii_error(err, LI_E_VALIDATION, LI_DETAIL_STATEMENT, rules[i].name,
-                             "%s: up to %zu characters that satisfy %s", rules[i].name, (size_t)rules[i].max, rules[i].pattern);
+                             "%s must have at most %zu characters and match %s", rules[i].name, (size_t)rules[i].max, rules[i].pattern);
     }
     p->revision_id = lii_measured(p->revision_id);
     if (p->via_function_url < -1 || p->via_function_url > 1)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_STATEMENT, "invokedViaFunctionUrl",
-                         "invokedViaFunctionUrl is 1, 0 or -1");
+                         "invokedViaFunctionUrl must be 1, 0 or -1");
     return LI_OK;
 }
 

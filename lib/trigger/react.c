@@ -60,7 +60,7 @@ void lii_trigger_warn(li_trigger *t, const char *warning)
 void lii_trigger_watch(li_trigger *t)
 {
     if (lii_inside_function(t->engine, t->journal_name, strcspn(t->journal_name, ":")))
-        lii_trigger_warn(t, "the function invokes itself: what it does makes this trigger fire");
+        lii_trigger_warn(t, "recursive loop: the function's own actions fire this trigger, which invokes it again");
 }
 
 /* ---- dead letters */

@@ -314,7 +314,7 @@ li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err)
 
 li_status lii_trigger_missing(const char *id, size_t len, li_error *err)
 {
-    return lii_blame(err, LI_E_NOT_FOUND, LI_DETAIL_TRIGGER_NOT_FOUND, lii_slice(id, len), "no trigger has the id \"%.*s\"");
+    return lii_blame(err, LI_E_NOT_FOUND, LI_DETAIL_TRIGGER_NOT_FOUND, lii_slice(id, len), "no trigger has the ID \"%.*s\"");
 }
 
 li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id)

@@ -49,7 +49,8 @@ static li_status link_all(lii_triggers *r, const swap *x, li_error *err)
     li_config_get(r->engine, "limits.triggers", &limit);
     pthread_mutex_lock(&r->locked.lock);
     if (r->locked.count - x->n_old + x->n > (uint64_t)limit)
-        status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.triggers", "limits.triggers is %lld and reached", (long long)limit);
+        status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.triggers", "too many triggers: limits.triggers is %lld",
+                           (long long)limit);
     for (i = 0; status == LI_OK && i < x->n; i++)
         status = lii_trigger_link_locked(r, x->fresh[i], err);
     pthread_mutex_unlock(&r->locked.lock);

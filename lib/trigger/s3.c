@@ -82,7 +82,7 @@ static li_status read_filter(li_slice given, const char *member, char *room, li_
     size_t n = lii_percent_decode_in(given, LII_PERCENT_PLUS | LII_PERCENT_STRICT, room);
 
     if (n == SIZE_MAX)
-        return lii_option_wrong(member, err, "URL-encoded as keys are: %% is followed by two hexadecimal digits");
+        return lii_option_wrong(member, err, "it must be URL-encoded: %% must be followed by two hexadecimal digits");
     *out = lii_piece(room, n);
     return LI_OK;
 }
@@ -180,14 +180,14 @@ static li_status keep(lii_occurrence *o, const li_s3_occurrence *given, li_error
 
     measure(&s3);
     if (s3.bucket.len < 1 || s3.bucket.len > BUCKET_MAX)
-        return lii_occurrence_wrong("bucket", err, "a bucket's name has 1 to %d bytes", BUCKET_MAX);
+        return lii_occurrence_wrong("bucket", err, "a bucket's name must have 1 to %d bytes", BUCKET_MAX);
     if (s3.key.len < 1 || s3.key.len > KEY_MAX)
-        return lii_occurrence_wrong("key", err, "a key has 1 to %d bytes", KEY_MAX);
+        return lii_occurrence_wrong("key", err, "a key must have 1 to %d bytes", KEY_MAX);
     for (i = 0; i < N_TEXTS; i++)
         total += text_of(&s3, i)->len;
     object = lii_zalloc(lii_engine_allocator(o->engine), sizeof *object + total + 1);
     if (!object)
-        return lii_no_memory(err, "the occurrence");
+        return lii_no_memory(err, "the source event");
     for (i = 0, to = object->texts; i < N_TEXTS; i++) {
         li_slice *text = text_of(&s3, i);
 
@@ -201,7 +201,7 @@ static li_status keep(lii_occurrence *o, const li_s3_occurrence *given, li_error
     object->is = s3;
     o->state = object;
     if (lii_s3_event_named(s3.event_name, &object->mask) == -2)
-        return lii_occurrence_wrong("eventName", err, "\"%.*s\" is not an event's name such as ObjectCreated:Put",
+        return lii_occurrence_wrong("eventName", err, "\"%.*s\" is not an event name such as ObjectCreated:Put",
                                     LII_TEXT(s3.event_name));
     return LI_OK;
 }
@@ -222,7 +222,7 @@ static li_status check_extras(const lii_occurrence *o, li_error *err)
 
     for (i = 0; i < sizeof extras / sizeof *extras; i++)
         if (lii_occurrence_get(o, extras[i].member).type != LII_JSON_NONE && !is_of_family(o, &extras[i]))
-            return lii_occurrence_wrong(extras[i].member, err, "it comes with events of %s only", extras[i].family);
+            return lii_occurrence_wrong(extras[i].member, err, "it is only allowed for %s events", extras[i].family);
     return LI_OK;
 }
 
@@ -262,10 +262,10 @@ static li_status read_occurrence(lii_occurrence *o, li_error *err)
         return LI_OK;
     size = lii_occurrence_get(o, is_record ? "s3.object.size" : "size");
     if (size.type != LII_JSON_NONE && (lii_json_i64(size, &bytes) != 0 || bytes < 0))
-        return lii_occurrence_wrong("size", err, "a size is an integer of 0 and more");
+        return lii_occurrence_wrong("size", err, "the size must be an integer of at least 0");
     room = lii_alloc(lii_engine_allocator(o->engine), o->json.len + 1);
     if (!room)
-        return lii_no_memory(err, "the occurrence");
+        return lii_no_memory(err, "the source event");
     arena.at = room;
     for (i = 0; i < N_TEXTS; i++)
         *text_of(&s3, i) = lii_arena_text(&arena, lii_occurrence_get(o, is_record ? texts[i].in_record : texts[i].member));
@@ -474,17 +474,17 @@ static const lii_field fields[] = {
     { "bucket", "Bucket", LII_FIELD_TEXT, LII_FIELD_REQUIRED, NULL, 1, BUCKET_MAX, "[a-zA-Z0-9_.\\-]+", NULL, NULL,
       "the bucket that sends the notifications", NULL },
     { "events", "Event types", LII_FIELD_LIST, LII_FIELD_REQUIRED, NULL, 1, 35, NULL, lii_s3_choices, NULL,
-      "a family with * stands for all of its types", "eventTypes" },
-    { "prefix", "Prefix", LII_FIELD_TEXT, 0, NULL, 0, FILTER_MAX, NULL, NULL, NULL, "start of the keys, URL-encoded as keys are",
+      "a name that ends in * matches all event types of that group", "eventTypes" },
+    { "prefix", "Prefix", LII_FIELD_TEXT, 0, NULL, 0, FILTER_MAX, NULL, NULL, NULL, "URL-encoded prefix of the object keys",
       NULL },
-    { "suffix", "Suffix", LII_FIELD_TEXT, 0, NULL, 0, FILTER_MAX, NULL, NULL, NULL, "end of the keys, URL-encoded as keys are",
+    { "suffix", "Suffix", LII_FIELD_TEXT, 0, NULL, 0, FILTER_MAX, NULL, NULL, NULL, "URL-encoded suffix of the object keys",
       NULL },
     { "configurationId", "Configuration id", LII_FIELD_TEXT, 0, NULL, 0, CONFIGURATION_ID_MAX, NULL, NULL, NULL,
-      "shows in each event; made when it is not given", "id" },
-    { "skipDestinationValidation", "Skip the check of the permission", LII_FIELD_BOOL, 0, "false", 0, 0, NULL, NULL, NULL,
+      "appears in each event (default: a generated ID)", "id" },
+    { "skipDestinationValidation", "Skip the permission check", LII_FIELD_BOOL, 0, "false", 0, 0, NULL, NULL, NULL,
       NULL, NULL },
     { "recursiveAck", "I know that a function that writes into this bucket may invoke itself", LII_FIELD_BOOL,
-      LII_FIELD_MUST_BE_TRUE, NULL, 0, 0, NULL, NULL, NULL, "forms cannot be submitted without it", NULL },
+      LII_FIELD_MUST_BE_TRUE, NULL, 0, 0, NULL, NULL, NULL, "you must confirm this to submit the form", NULL },
     LII_FIELDS_END
 };
 
@@ -495,7 +495,7 @@ const lii_trigger_kind lii_s3_kind = {
     .source_arn = "arn:${@partition}:s3:::${$bucket}",
     .type = LI_EVENT,
     .flags = LII_KIND_ASKS,
-    .retries = "the function's queue",
+    .retries = "Lambda's asynchronous retries",
     .fields = fields,
     .members = "bucket:s! key:s! size:n eTag:s versionId:s eventName:s principalId:s sourceIPAddress:s glacierEventData:o "
                "replicationEventData:o intelligentTieringEventData:o lifecycleEventData:o "

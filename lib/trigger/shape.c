@@ -143,11 +143,11 @@ static li_status fits(const lii_field *f, lii_json_value given, li_slice text, c
         return LI_OK;
     given.len = given.len < 80 ? given.len : 80;
     if ((unsigned char)text.ptr[0] <= ' ' || (unsigned char)text.ptr[text.len - 1] <= ' ')
-        return lii_option_wrong(f->name, err, "%.*s has white space around it", (int)given.len, given.ptr);
+        return lii_option_wrong(f->name, err, "%.*s has leading or trailing white space", (int)given.len, given.ptr);
     if (lii_pattern_is(f->pattern, text))
         return LI_OK;
     right = lii_json_get(lii_json_root(example, LI_Z), f->name, LI_Z);
-    return lii_option_wrong(f->name, err, "%.*s has another form than %.*s%s%s", (int)given.len, given.ptr, (int)right.len,
+    return lii_option_wrong(f->name, err, "%.*s does not have the same format as %.*s%s%s", (int)given.len, given.ptr, (int)right.len,
                             right.len ? right.ptr : "", right.len ? ", " : "", f->pattern);
 }
 
@@ -224,7 +224,7 @@ static int is_type(int32_t type, const char *letters, size_t n)
 
 static const char *type_word(char letter)
 {
-    return letter == 's'   ? "a text"
+    return letter == 's'   ? "a string"
            : letter == 'n' ? "a number"
            : letter == 'o' ? "an object"
            : letter == 'a' ? "an array"
@@ -256,7 +256,8 @@ static li_status no_member(lii_json_value key, const char *shape, const char *wh
     len = len < sizeof name ? len : sizeof name;
     for (; *shape && n < sizeof names; shape += strcspn(shape, " "), shape += *shape == ' ')
         n += (size_t)snprintf(names + n, sizeof names - n, "%s%.*s", n ? ", " : "", (int)strcspn(shape, ":"), shape);
-    return lii_fail(err, LI_E_INVALID, detail, name, len, "the %s has no member \"%.*s\"; there are %s", what, (int)len, name, names);
+    return lii_fail(err, LI_E_INVALID, detail, name, len, "the %s has no field \"%.*s\"; the valid fields are %s",
+                    what, (int)len, name, names);
 }
 
 static li_status check_closed(lii_json_value value, const char *shape, const char *what, int32_t detail, li_error *err)
@@ -282,7 +283,7 @@ li_status lii_shape_check(lii_json_value value, const char *shape, int is_closed
 
         types -= (size_t)is_required;
         if (found.type == LII_JSON_NONE && is_required)
-            return lii_fail(err, LI_E_INVALID, detail, p, path, "the %s needs the member %.*s", what, (int)path, p);
+            return lii_fail(err, LI_E_INVALID, detail, p, path, "the %s requires the field %.*s", what, (int)path, p);
         if (found.type != LII_JSON_NONE && !is_type(found.type, p + path + 1, types))
             return lii_fail(err, LI_E_INVALID, detail, p, path, "%.*s of the %s must be %s", (int)path, p, what,
                             type_word(p[path + 1]));

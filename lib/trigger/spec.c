@@ -14,7 +14,7 @@ li_status lii_trigger_check_function(li_engine *engine, li_slice function, li_er
     info.size = sizeof info;
     if (function.len == 0 || function.len > LII_FUNCTION_MAX)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NAME, function.ptr, function.len,
-                        "a trigger needs a function, of 1 to %d bytes", LII_FUNCTION_MAX);
+                        "a trigger requires a function name of 1 to %d bytes", LII_FUNCTION_MAX);
     return li_function_describe(engine, function.ptr, function.len, NULL, 0, &info, err);
 }
 
@@ -25,7 +25,7 @@ li_status lii_trigger_check_permission(const li_trigger *t, li_error *err)
     if (lii_trigger_allowed(t) == LI_OK)
         return LI_OK;
     return lii_fail(err, LI_E_DENIED, LI_DETAIL_TRIGGER_PERMISSION, t->function.ptr, t->function.len,
-                    "the policy of function %.*s does not let %s invoke it for %.80s", LII_TEXT(t->function),
+                    "the resource policy of function %.*s does not allow %s to invoke it for %.80s", LII_TEXT(t->function),
                     t->kind->principal, t->source_arn);
 }
 
@@ -52,10 +52,11 @@ li_status lii_trigger_spec_read(li_engine *engine, const li_trigger_spec *given,
     s->id = lii_measured(s->id);
     s->options = lii_measured(s->options);
     if (s->flags & ~flags)
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "flags", "LI_TRIGGER_BY_FORM is the only flag, of li_trigger_add");
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "flags",
+                         "the only valid flag is LI_TRIGGER_BY_FORM, and only for li_trigger_add");
     if (s->id.ptr && !lii_is_plain(s->id, ID_MAX))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, s->id.ptr, s->id.len,
-                        "a trigger's id is 1 to %d of a-z, A-Z, 0-9, - and _", ID_MAX);
+                        "a trigger ID must have 1 to %d characters of a-z, A-Z, 0-9, - and _", ID_MAX);
     return LI_OK;
 }
 

@@ -23,7 +23,7 @@ static li_status check_others_locked(lii_triggers *r, const li_trigger *t, const
     uint32_t rivals = 0;
 
     if (!old && lii_table_get(&r->locked.by_id, t->id, strlen(t->id)))
-        return lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, t->id, "a trigger has the id %s already", t->id);
+        return lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, t->id, "a trigger with the ID %s already exists", t->id);
     for (; other && (t->kind->same || (code && code->check)); other = other->same.next) {
         li_status status = LI_OK;
 
@@ -35,11 +35,12 @@ static li_status check_others_locked(lii_triggers *r, const li_trigger *t, const
             return status;
         if (t->kind->same && lii_are_rivals(t, other) && ++rivals == t->kind->same_max)
             return lii_error(err, t->kind->same_max == 1 ? LI_E_CONFLICT : LI_E_FULL, LI_DETAIL_TRIGGER_RIVALS, other->id,
-                             "%s: at most %u of one %s; trigger %s is there", t->kind->label, (unsigned)t->kind->same_max,
+                             "%s: at most %u are allowed per %s, and trigger %s already exists",
+                             t->kind->label, (unsigned)t->kind->same_max,
                              t->kind->same, other->id);
     }
     if (!old && r->locked.count >= (uint64_t)limit)
-        return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.triggers", "limits.triggers is %lld and reached",
+        return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.triggers", "too many triggers: limits.triggers is %lld",
                          (long long)limit);
     return LI_OK;
 }
@@ -93,7 +94,7 @@ static li_status admit(lii_triggers *r, li_trigger *t, const li_trigger_spec *s,
     lii_grant grant;
 
     if (unanswered)
-        return lii_option_wrong(unanswered->name, err, "it has to be acknowledged by true");
+        return lii_option_wrong(unanswered->name, err, "it must be set to true to acknowledge the warning");
     memset(&grant, 0, sizeof grant);
     grant.is_again = 1;
     has_grant = has_grant && lii_trigger_permission(t, &permission);
@@ -227,7 +228,8 @@ static li_status declare(li_engine *engine, const li_trigger_spec *spec, int is_
     declared = declared_of(kind, &s);
     r = lii_triggers_get(engine);
     if (is_put && !s.id.ptr) {
-        status = lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "id", "to be put, a trigger needs an id");
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "id",
+                           "a trigger must have an ID to be created or replaced with put");
     } else if (r) {
         pthread_mutex_lock(&r->changing);
         if (is_put)
@@ -285,7 +287,7 @@ li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_e
         status = lii_trigger_missing(s.id.ptr, s.id.len, err);
     else if (s.kind.ptr && !lii_slice_is(s.kind, old->kind->name))
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, s.kind.ptr, s.kind.len,
-                          "trigger %s is of kind %s, and that cannot change", old->id, old->kind->name);
+                          "trigger %s is of kind %s, and its kind cannot be changed", old->id, old->kind->name);
     if (status == LI_OK) {
         s.function = s.function.ptr ? s.function : old->function;
         s.options = s.options.ptr ? s.options : old->options;

@@ -91,13 +91,13 @@ def api(w):
 
     w.asks("no JSON", host.invoke("echo", "nope"), 400, broken.encode())
     w.asks("no UTF-8", host.invoke("echo", b'"\xff"'), 400, broken.encode())
-    w.asks("no JSON to the control plane", host.call("POST", FUNCTIONS, "nope"), 400, b"The body is no JSON")
-    w.asks("a list", host.call("POST", FUNCTIONS, "[]"), 400, b"The body is a JSON object")
+    w.asks("no JSON to the control plane", host.call("POST", FUNCTIONS, "nope"), 400, b"The request body is not valid JSON")
+    w.asks("a list", host.call("POST", FUNCTIONS, "[]"), 400, b"The request body must be a JSON object")
     for missing in "Handler", "Runtime":
         w.asks("no " + missing, create(make_zip(("a.py", "")), **{missing: None}), 400, b"Runtime and Handler are mandatory")
-    w.asks("wrong types", host.call("POST", FUNCTIONS, {**new, "Role": 7, "Code": []}), 400, b"Role is a text")
-    w.asks("half a surrogate", host.call("PUT", FUNCTIONS + "/echo/configuration", '{"Description":"\\ud800"}'), 400, b"surrogate pair")
-    w.asks("no base64", create("%%%"), 400, b"ZipFile is no base64")
+    w.asks("wrong types", host.call("POST", FUNCTIONS, {**new, "Role": 7, "Code": []}), 400, b"Role must be a string")
+    w.asks("half a surrogate", host.call("PUT", FUNCTIONS + "/echo/configuration", '{"Description":"\\ud800"}'), 400, b"an unpaired surrogate")
+    w.asks("no base64", create("%%%"), 400, b"ZipFile is not valid base64")
     w.asks("an old revision", host.call("PUT", FUNCTIONS + "/echo/configuration", {"Timeout": 5, "RevisionId": "x"}), 412, b"latest Revision Id")
     w.asks("a context that is none", host.invoke("echo", X_Amz_Client_Context="%%"), 400, b"Client context")
     for size, status in ((LIMIT, b"200 "), (LIMIT + 1, b"413 ")):
@@ -113,8 +113,8 @@ def api(w):
     w.asks("no code", host.call("POST", FUNCTIONS, {**new, "Code": {}}), 400, b"provide a source")
     for what, code, part in (("no zip", b"no zip", NO_ZIP), ("an empty one", b"", NO_ZIP), ("a zip cut short", good[:-10], NO_ZIP),
                              ("a wrong checksum", bytes(stored), b"a.py: damaged"), ("a name with ..", make_zip(("../x", "")), NO_ZIP),
-                             ("a name from the root", make_zip(("/x", "")), NO_ZIP), ("a link", make_zip((link, "/etc/passwd")), b"a link"),
-                             ("a name twice", make_zip(("a", "1"), ("a", "2")), b"twice"),
+                             ("a name from the root", make_zip(("/x", "")), NO_ZIP), ("a link", make_zip((link, "/etc/passwd")), b"symbolic link"),
+                             ("a name twice", make_zip(("a", "1"), ("a", "2")), b"duplicate"),
                              ("300 MB out of 300 KB", make_zip(("a", bytes(300 << 20))), b"Unzipped size must be smaller than 262144000 bytes"),
                              ("100,001 files", make_zip(*((str(i), "") for i in range(100001)), method=zipfile.ZIP_STORED), NO_ZIP)):
         w.asks(what, create(code), 400, part)
@@ -179,9 +179,9 @@ def http(w):
     for method, path, status in (("GET", "/nothing", 404), ("BREW", FUNCTIONS, 405), ("GET", FUNCTIONS + "/a%00b", 400),
                                  ("GET", FUNCTIONS + "/..%2fb", 400), ("GET", FUNCTIONS + "/%zz", 400), ("TRACE", "/", 404)):
         w.asks(f"{method} {path}", w.host.call(method, path), status, b"essage")
-    w.asks("another Host", w.host.invoke("echo", Host="evil.example"), 403, b"The Host header names neither")
-    w.asks("another Origin", w.host.invoke("echo", Origin="http://evil.example"), 403, b"web pages of another origin")
-    w.asks("a page without an origin", w.host.invoke("echo", Origin="null"), 403, b"web pages of another origin")
+    w.asks("another Host", w.host.invoke("echo", Host="evil.example"), 403, b"The Host header must be")
+    w.asks("another Origin", w.host.invoke("echo", Origin="http://evil.example"), 403, b"Cross-origin requests from web pages are not allowed.")
+    w.asks("a page without an origin", w.host.invoke("echo", Origin="null"), 403, b"Cross-origin requests from web pages are not allowed.")
 
 
 STREAMED = "?type=application/vnd.awslambda.http-integration-response"

@@ -35,7 +35,7 @@ printf 'true\ntrue\nerror event-json\nerror event-json\nerror line\nerror line\n
 "$cli" match "$tmp/lines" > "$tmp/got" 2> "$tmp/said"
 expect 'lines' 1 $? "$tmp/wanted" "$tmp/got"
 printf 'lambdainvoke match: line %s\n' '5 must be a JSON object with the members "pattern" and "event"' \
-    '6 is not JSON at byte 1: the words are true, false and null' '7 has incomplete JSON; put each object on a single line' > "$tmp/wanted"
+    '6 is not JSON at byte 1: expected true, false or null' '7 has incomplete JSON; put each object on a single line' > "$tmp/wanted"
 expect 'lines' 0 0 "$tmp/wanted" "$tmp/said"
 
 # as people save lines: a byte-order mark, CRLF, lines without anything, UTF-16 of either kind

@@ -65,15 +65,15 @@ is disable '' "$cli" trigger disable one
 is occur-disabled '{
   "Matched": 0
 }' "$cli" trigger occur custom '{"source":"s","detail":{}}'
-fails kind 1 '"nope"; lambdainvoke-triggers(7) has them' "$cli" trigger add nope echo
+fails kind 1 '"nope"; see lambdainvoke-triggers(7)' "$cli" trigger add nope echo
 fails options 2 'not JSON at byte 1 ' "$cli" trigger add custom echo --options '{'
-fails options-comma 2 'byte 14 (line 1, column 15): the comma before this is one too many' "$cli" trigger add custom echo --options '{"source":"s",}'
+fails options-comma 2 'byte 14 (line 1, column 15): JSON does not allow a trailing comma' "$cli" trigger add custom echo --options '{"source":"s",}'
 fails options-latin 2 'not UTF-8 at byte 14' "$cli" trigger add custom echo --options "$(printf '{"source":"caf\351"}')"
 fails options-list 2 'must be a JSON object' "$cli" trigger add custom echo --options '[]'
 # signs that URLs use are a part of what was typed
-fails remove-query 1 'no trigger has the id "one?x"' "$cli" trigger remove 'one?x'
-fails disable-part 1 'no trigger has the id "one#x"' "$cli" trigger disable 'one#x'
-fails kinds-query 1 'called "s3?x"' "$cli" trigger kinds 's3?x'
+fails remove-query 1 'no trigger has the ID "one?x"' "$cli" trigger remove 'one?x'
+fails disable-part 1 'no trigger has the ID "one#x"' "$cli" trigger disable 'one#x'
+fails kinds-query 1 'kind "s3?x"' "$cli" trigger kinds 's3?x'
 is list-other '' "$cli" trigger list --function 'echo&x=1'
 is remove '' "$cli" trigger remove one
 # TRG-1: putting one again is no conflict, and another rate counts

@@ -87,8 +87,8 @@ def wrong_starts(server):
             ("a server that only reads", f"postgresql://reader@{at}", "read-only"),
             ("too few connections", f"postgresql://few@{at}", "too many connections"),
             ("no right to make tables", f"postgresql://poor@{at}", "lambdainvoke queue schema"),
-            ("tables that are not ours", f"postgresql://test@{at}?schema=foreign_one", "not a queue's"),
-            ("tables of another program", f"postgresql://test@{at}?schema=taken", "not a queue's"),
+            ("tables that are not ours", f"postgresql://test@{at}?schema=foreign_one", "not belong to lambdainvoke"),
+            ("tables of another program", f"postgresql://test@{at}?schema=taken", "not belong to lambdainvoke"),
             ("tables without a column", f"postgresql://test@{at}?schema=cut", "failures"),
             ("tables of a newer version", f"postgresql://test@{at}?schema=newer", "99"),
             ("an unknown option", f"postgresql://test@{at}?shema=x", "shema"),
@@ -153,7 +153,7 @@ def one_name(server):
     with host(server, "&name=one") as first:
         done = subprocess.run([PROGRAM, "--listen", "127.0.0.1:0", "--queue", server.uri("?name=one&ttl=1000")], check=False, capture_output=True,
                               text=True, timeout=30)
-        check("the second of a name is refused", done.returncode == 1 and "living host has the name" in done.stderr, done.stderr)
+        check("the second of a name is refused", done.returncode == 1 and "running server already has the name" in done.stderr, done.stderr)
         check("the first goes on", accept(first)[0] == 202)
 
 
@@ -278,7 +278,7 @@ def mixed(server):
 
     def waits(one, known):
         server.ask("SELECT mixed.submit('sink', '{}')")
-        until("it is said", lambda: "sink: it has no handler here" in one.read_log())
+        until("it is said", lambda: "sink: this process has no handler for the function;" in one.read_log())
         check("it waits" + known, server.ask("SELECT count(*) FROM mixed.event") == "1")
 
     with host(server, "&schema=mixed") as one:

@@ -60,7 +60,7 @@ def reset():
         for more in (("--data", folder), ("--queue", "sqlite:" + os.path.join(folder, "q.db"))):
             with serve(*more) as host:
                 status, _, body = host.call("POST", "/_lambdainvoke/reset")
-                check("conflict", status == 409 and b"remove the file" in body, (status, body))
+                check("conflict", status == 409 and b"delete the file" in body, (status, body))
                 check("as before", host.invoke("echo")[0] == 200)
 
 

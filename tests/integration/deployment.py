@@ -235,11 +235,11 @@ def bad_zips(host):
     before = client.get_account_settings()["AccountUsage"]
     good = package(a="x" * 100, b="y")
     broken = good.replace(b"x" * 100, b"x" * 99 + b"z")
-    for data, part in ((b"no zip", "Could not unzip"), (good[:60], "Could not unzip"), (broken, "damaged"), (link(), "a link"),
-                       (package(**{"../x": "1"}), "no .."), (package(**{"/x": "1"}), "relative"), (package(), "Could not unzip"),
-                       (good.replace(b"b", b"a"), "twice"), (bomb(), "Unzipped size must be smaller than 262144000 bytes")):
+    for data, part in ((b"no zip", "Could not unzip"), (good[:60], "Could not unzip"), (broken, "damaged"), (link(), "symbolic link"),
+                       (package(**{"../x": "1"}), "contains .."), (package(**{"/x": "1"}), "absolute"), (package(), "Could not unzip"),
+                       (good.replace(b"b", b"a"), "duplicate"), (bomb(), "Unzipped size must be smaller than 262144000 bytes")):
         refused(client.create_function, "InvalidParameterValueException", part, FunctionName="bad", Role=ROLE, Code={"ZipFile": data})
-    refused(client.create_function, "InvalidParameterValueException", "no S3", FunctionName="bad", Role=ROLE,
+    refused(client.create_function, "InvalidParameterValueException", "from S3", FunctionName="bad", Role=ROLE,
             Code={"S3Bucket": "bucket", "S3Key": "key"})
     assert host.call("GET", "/2015-03-31/functions/bad")[0] == 404
     assert client.get_account_settings()["AccountUsage"] == before

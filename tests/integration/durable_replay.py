@@ -217,7 +217,7 @@ def test_a_history_without_its_data_says_so(host, client, folder):
     with open(path, "w", encoding="utf-8") as file:
         json.dump({"Events": history["Events"]}, file, default=str)
     answer = durable(host, "replay", path, "python3")
-    assert answer.returncode == 1 and "has no data: a history is replayed with all of it (--include-execution-data)" in answer.stderr, answer
+    assert answer.returncode == 1 and "has no data; export the history with --include-execution-data to replay it" in answer.stderr, answer
 
 
 def main():

@@ -288,7 +288,7 @@ def wrong_starts():
     check("the module is named", ended.returncode == 1 and module in ended.stderr and "function:echo" in ended.stderr, ended.stderr)
     with tempfile.TemporaryDirectory() as folder:
         ended = subprocess.run([program, "--listen", "127.0.0.1:0", "--clock", "virtual", "--data", folder + "/new "], capture_output=True, text=True, timeout=20)
-        check("a blank behind a new folder", ended.returncode == 1 and "blank behind it" in ended.stderr, ended.stderr)
+        check("a blank behind a new folder", ended.returncode == 1 and "must not end with a space" in ended.stderr, ended.stderr)
     with serve() as host:
         ended = subprocess.run([program, "--listen", f"127.0.0.1:{host.port}"], capture_output=True, text=True, timeout=20)
         check("a port in use", ended.returncode == 1 and "in use" in ended.stderr, ended.stderr)

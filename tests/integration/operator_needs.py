@@ -108,7 +108,7 @@ def service_manager():
 def wrong_options():
     with serve("--listen", "localhost:0") as host:
         check("localhost is loopback", host.invoke("echo")[0] == 200)
-    for arguments, told in ((["--region", "US-EAST-1"], "us-east-1"), (["--set", "limits.depth=0"], "limits.depth is 1 to 1000"),
+    for arguments, told in ((["--region", "US-EAST-1"], "us-east-1"), (["--set", "limits.depth=0"], "limits.depth must be between 1 and 1000"),
                             (["--set", "limits.depht=5"], "limits.depht"), (["--set", "limits.depth"], "NAME=VALUE"),
                             (["--log", "xml"], "text or json"), (["--log-level", "all"], "debug")):
         ended = subprocess.run([os.path.join(BUILD, "lambdainvoked"), "--listen", "localhost:0", *arguments], capture_output=True, text=True,

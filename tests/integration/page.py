@@ -35,7 +35,7 @@ def look_at_heads():
         assert host.call("POST", "/", "{}")[0] == 404
         signed = "AWS4-HMAC-SHA256 Credential=x/20260101/us-east-1/s3/aws4_request, SignedHeaders=host, Signature=0"
         status, _, buckets = host.call("GET", "/", headers={"Authorization": signed})
-        assert status == 501 and b"s3 is not served here" in buckets, buckets       # who lists buckets asks for / and wants no page
+        assert status == 501 and b"s3 is not implemented by this server" in buckets, buckets       # who lists buckets asks for / and wants no page
     with serve(admin=False) as host:
         status, _, page = host.call("GET", "/")
         assert status == 404 and b"--admin" in page, page

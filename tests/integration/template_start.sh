@@ -64,7 +64,7 @@ for part in '"path":"/hello"' '"FunctionName":"Hello:live"' '"State":"DISABLED"'
     grep -qF "$part" "$tmp/triggers" || fail "no $part among the triggers: $(cat "$tmp/triggers")"
 done
 grep -q '^Hello: python3.13 from hello/' "$tmp/out" || fail 'nobody is told of the function'
-grep -q '^.*template.yaml:18: warning: Hello: AddTrigger: sql: at byte 13 ' "$tmp/out" || fail 'nobody is told of what is left out'
+grep -q '^.*template.yaml:18: warning: Hello: AddTrigger: sql: syntax error at byte 13: ' "$tmp/out" || fail 'nobody is told of what is left out'
 [ -z "$VENV" ] || python3 -c '
 import boto3, sys
 try: boto3.client("dynamodb", endpoint_url=sys.argv[1], region_name="us-east-1", aws_access_key_id="x", aws_secret_access_key="y").list_tables()

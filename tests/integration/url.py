@@ -29,7 +29,7 @@ with serve(clock="real") as host:
     by_host = f"http://{name}.lambda-url.us-east-1.localhost:{host.port}/"
     assert curl("-4", *quick, by_host) == b"ab"
     assert curl("-H", "Origin: https://other.example", *quick, url) == b"ab"
-    assert json.loads(curl("-H", "Origin: https://other.example", f"{host.url}/2015-03-31/functions"))["Message"].startswith("Requests of web pages")
+    assert json.loads(curl("-H", "Origin: https://other.example", f"{host.url}/2015-03-31/functions"))["Message"].startswith("Cross-origin requests from web pages")
 
 # with --data one loop does everything: each of these would wait for its next look at the clock, a second away, if nobody woke it
 with tempfile.TemporaryDirectory() as folder, serve("--data", folder, clock="real") as host:

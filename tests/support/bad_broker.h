@@ -182,7 +182,7 @@ static inline void check_bad_broker(int i, li_source *(*make)(int port))
     ((lii_broker *)source->self)->connect_ms = 200;
     ck_assert_uint_eq(heard_fetch(&h, source, &fetch, items), 0);
     ck_assert_msg(h.status == LI_E_IO || h.status == LI_E_TIMEOUT, "%s: %s, %s", bad_brokers[i].what, li_status_name(h.status), h.text);
-    ck_assert_str_eq(h.reason, "the broker does not answer");
+    ck_assert_str_eq(h.reason, "the broker does not respond");
     ck_assert_msg(h.text[0] != '\0', "%s: nothing is said", bad_brokers[i].what);
     first_ms = source->ops->next_ready_ms(source->self, NULL) - h.now_ms;
     ck_assert_uint_gt(first_ms, 0);

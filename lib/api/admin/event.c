@@ -69,7 +69,7 @@ static int query_number(lii_request *request, const char *name, uint64_t highest
         if (*out <= highest)
             return 0;
     }
-    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s is a whole number up to %llu", name,
+    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s must be a whole number up to %llu", name,
                     (unsigned long long)highest);
     return -1;
 }

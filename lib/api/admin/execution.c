@@ -37,7 +37,7 @@ static void list_executions(lii_request *request)
     l.n = 0;
     l.version[0] = '\0';
     if (lii_request_query(request, "function", function, sizeof function) < 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "function is the name of a function");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The parameter function must be a function name");
         return;
     }
     if (function[0]) {

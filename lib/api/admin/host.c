@@ -34,8 +34,8 @@ static void told(void *user, li_status status)
         lii_reply(request, 200);
     } else if (status == LI_E_CONFLICT) {
         lii_reply_error(request, 409, "ResourceConflictException", "User",
-                        "What this host keeps is in a file, which a reset does not empty: stop it, remove the file with those "
-                        "beside it (-wal, -shm, -lock), and start it again.");
+                        "Reset cannot clear a database file. Stop the server, delete the file and its -wal, -shm and -lock files, and "
+                        "start the server again.");
     } else {
         lii_reply_status(request, status, NULL);
     }
@@ -44,7 +44,7 @@ static void told(void *user, li_status status)
 static void reset(lii_request *request)
 {
     if (!request->api->options.reset) {
-        lii_reply_error(request, 404, "UnknownOperationException", "User", "This host cannot reset.");
+        lii_reply_error(request, 404, "UnknownOperationException", "User", "This server does not support reset.");
         return;
     }
     request->api->options.reset(request->api->options.user, told, request);
@@ -62,7 +62,8 @@ static void get_cluster(lii_request *request)
     li_status status;
 
     if (!request->api->options.cluster) {
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "This host shares no database: --queue postgresql://… lets it.");
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "This server is not part of a cluster. Start it with --queue "
+                        "postgresql://… to share a database with other servers.");
         return;
     }
     status = request->api->options.cluster(request->api->options.user, add_text, &request->out, &err);
@@ -101,12 +102,12 @@ static void advance_clock(lii_request *request)
     cJSON_Delete(body);
     if (!(ms >= 0) || ms > 9e12 || ms != floor(ms)) {
         lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                        "advance_ms is a whole number from 0 to 9000000000000");
+                        "advance_ms must be a whole number from 0 to 9000000000000");
         return;
     }
     if (!li_clock_is_virtual(li_engine_get_clock(request->engine)) || !request->api->options.advance) {
         lii_reply_error(request, 409, "ResourceConflictException", "User",
-                        "The clock is real; start the host with --clock virtual to advance it.");
+                        "The real clock cannot be advanced. Start the server with --clock virtual.");
         return;
     }
     request->api->options.advance(request->api->options.user, (uint64_t)ms * LI_MS_NS, told, request);

@@ -18,7 +18,7 @@ static void get_journal(lii_request *request)
     char since[32] = "0";
 
     if (lii_request_query(request, "since", since, sizeof since) < 0 || strspn(since, "0123456789") != strlen(since)) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "since is the number of a line");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The parameter since must be a journal line number");
         return;
     }
     li_journal_each(request->engine, strtoull(since, NULL, 10), add_line, &request->out);

@@ -78,7 +78,7 @@ static void set_limits(lii_request *request)
         return;
     cJSON_ArrayForEach(item, body)
         if (!cJSON_IsNumber(item) || item->valuedouble != floor(item->valuedouble) || fabs(item->valuedouble) > 9e15) {
-            lii_reply_error(request, 400, "SerializationException", "User", "%.100s is a whole number", item->string);
+            lii_reply_error(request, 400, "SerializationException", "User", "%.100s must be a whole number", item->string);
             cJSON_Delete(body);
             return;
         }

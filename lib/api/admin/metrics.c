@@ -98,11 +98,11 @@ static void add_executions(lii_buf *out, li_engine *engine)
         EXECUTIONS("durable_executions_failed_total", "counter", "DurableExecutionFailed", failed),
         EXECUTIONS("durable_executions_timed_out_total", "counter", "DurableExecutionTimedOut", timed_out),
         EXECUTIONS("durable_executions_stopped_total", "counter", "DurableExecutionStopped", stopped),
-        EXECUTIONS("durable_execution_duration_milliseconds_total", "counter", "DurableExecutionDuration, summed", duration_ms),
+        EXECUTIONS("durable_execution_duration_milliseconds_total", "counter", "Sum of DurableExecutionDuration", duration_ms),
         EXECUTIONS("durable_execution_operations_total", "counter", "DurableExecutionOperations", operations),
         EXECUTIONS("durable_execution_written_bytes_total", "counter", "DurableExecutionStorageWrittenBytes", written_bytes),
         EXECUTIONS("durable_executions_running", "gauge", "ApproximateRunningDurableExecutions", running),
-        EXECUTIONS("durable_executions_paused", "gauge", "executions that are paused", paused)
+        EXECUTIONS("durable_executions_paused", "gauge", "Durable executions that are paused", paused)
     };
     size_t i;
 
@@ -140,11 +140,11 @@ static void add_mappings(lii_buf *out, li_engine *engine, int with_idle)
         size_t at;
     } rows[] = {
 #define MAPPINGS(name, type, help, field) { name, type, help, offsetof(li_mapping_info, field) }
-        MAPPINGS("mapping_polled_total", "counter", "records that event source mappings have read", polled),
-        MAPPINGS("mapping_filtered_total", "counter", "of them those that no filter let pass", filtered),
-        MAPPINGS("mapping_done_total", "counter", "of them those that are done with", deleted),
-        MAPPINGS("mapping_batches_total", "counter", "batches that functions were given", invoked),
-        MAPPINGS("mapping_failed_batches_total", "counter", "of them those that ended in an error", failed)
+        MAPPINGS("mapping_polled_total", "counter", "Records read by event source mappings", polled),
+        MAPPINGS("mapping_filtered_total", "counter", "Records dropped by filter criteria", filtered),
+        MAPPINGS("mapping_done_total", "counter", "Records that event source mappings have finished processing", deleted),
+        MAPPINGS("mapping_batches_total", "counter", "Batches sent to functions", invoked),
+        MAPPINGS("mapping_failed_batches_total", "counter", "Batches whose invocation failed", failed)
     };
     mapping_row row = { out, NULL, 0, with_idle };
     size_t i;

@@ -18,7 +18,8 @@ static void get_outcome(lii_request *request)
     if (lii_request_event_id(request, &id) != 0)
         return;
     if (li_event_outcome(request->engine, &id, &o) != LI_OK) {
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "No such event is remembered.");
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User",
+                        "Event not found. The ID is unknown, or its outcome is no longer stored.");
         return;
     }
     lii_json_begin(&w, &request->out);

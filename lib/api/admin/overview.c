@@ -36,7 +36,7 @@ static void list_functions(lii_request *request)
     char after[200] = "";
 
     if (lii_request_query(request, "after", after, sizeof after) < 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "after is the name of a function");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The parameter after must be a function name");
         return;
     }
     lii_reply_list(request, &o.w, "Functions");

@@ -67,10 +67,12 @@ static void put_queue(lii_request *request)
     if (status != LI_OK && status != LI_E_CONFLICT) {
         lii_reply_plain(request, status, &err);
     } else if (has_timeout && li_local_queue_get_visibility_timeout_ms(queue) != options.visibility_timeout_ms) {
-        lii_reply_error(request, 409, "ResourceConflictException", "User", "The queue %s exists, with a VisibilityTimeout of %llu", options.name.ptr,
+        lii_reply_error(request, 409, "ResourceConflictException", "User",
+                        "The queue %s already exists with a different VisibilityTimeout (%llu)", options.name.ptr,
                         (unsigned long long)li_local_queue_get_visibility_timeout_ms(queue) / 1000);
     } else if (has_content && (uint32_t)li_local_queue_is_content_based(queue) != options.is_content_based) {
-        lii_reply_error(request, 409, "ResourceConflictException", "User", "The queue %s exists, with ContentBasedDeduplication %s", options.name.ptr,
+        lii_reply_error(request, 409, "ResourceConflictException", "User", "The queue %s already exists with ContentBasedDeduplication %s",
+                        options.name.ptr,
                         options.is_content_based ? "false" : "true");
     } else {
         lii_json_begin(&w, &request->out);
@@ -186,7 +188,7 @@ static void send_text(lii_request *request, li_local_queue *queue, li_slice text
     li_id id;
 
     if (text.len == 0 || lii_utf8_end(text.ptr, text.len) < text.len) {
-        wrong(request, text.len > 0 ? "A message is text in UTF-8." : "A message has at least one byte.");
+        wrong(request, text.len > 0 ? "The message body must be valid UTF-8." : "The message body must not be empty.");
         return;
     }
     status = li_local_queue_send(queue, text.ptr, text.len, NULL, 0, &id);

@@ -89,7 +89,7 @@ static void make_sample(lii_request *request)
     if (n < 0) {
         lii_buf_fini(&texts);
         lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                        "The query has parameters as NAME=VALUE, at most %d", VALUES);
+                        "The query must have at most %d parameters, each as NAME=VALUE", VALUES);
         return;
     }
     status = li_event_sample(NULL, service.ptr, service.len, event.ptr, event.len, n ? values : NULL, (size_t)n, write_event, &request->out, &err);

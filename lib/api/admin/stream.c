@@ -79,7 +79,8 @@ static li_local_stream *make(lii_request *request, int is_log, uint32_t shards, 
     if (stream && is_log_of(stream) == is_log)
         return stream;
     if (stream)
-        lii_reply_error(request, 409, "ResourceConflictException", "User", "%s is a local %s", options.name.ptr, is_log ? "stream" : "log");
+        lii_reply_error(request, 409, "ResourceConflictException", "User", "%s already exists as a local %s",
+                        options.name.ptr, is_log ? "stream" : "log");
     else
         lii_reply_plain(request, status, &err);
     return NULL;
@@ -144,7 +145,7 @@ static int wrong(lii_request *request, const char *why)
     return -1;
 }
 
-static const char too_large[] = "A record has 10 MiB at most, with its key, and must fit into limits.local_stream_bytes.";
+static const char too_large[] = "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.";
 static const char full[] = "The stream or topic is full of unread records. Retry when its mappings have caught up, or raise limits.local_stream_bytes.";
 
 static int refuse_record(lii_request *request, li_status status)
@@ -165,10 +166,10 @@ static int decode(lii_request *request, const cJSON *text, li_slice *bytes)
     size_t len;
 
     if (!cJSON_IsString(text))
-        return wrong(request, "Data is a text, of base64.");
+        return wrong(request, "Data must be a base64-encoded string.");
     len = lii_base64_read(text->valuestring, strlen(text->valuestring), text->valuestring);
     if (len == SIZE_MAX)
-        return wrong(request, "Data is not base64.");
+        return wrong(request, "Data is not valid base64.");
     *bytes = lii_slice(text->valuestring, len);
     return 0;
 }
@@ -179,7 +180,7 @@ static int put_record(lii_request *request, li_local_stream *stream, lii_json_wr
     li_status status = li_local_stream_put(stream, key.ptr, key.len, data.ptr, data.len, sequence);
 
     if (status == LI_E_VALIDATION)
-        return wrong(request, "A PartitionKey has 1 to 256 characters.");
+        return wrong(request, "PartitionKey must have 1 to 256 characters.");
     if (status != LI_OK)
         return refuse_record(request, status);
     lii_json_open(w, '{');
@@ -207,7 +208,7 @@ static int check_all(lii_request *request, const cJSON *records)
         n = lii_measured(lii_body_text(record, "PartitionKey")).len;
         data = cJSON_GetObjectItemCaseSensitive(record, "Data");
         if (n < 1 || n > KEY_MOST)
-            return wrong(request, "A PartitionKey has 1 to 256 characters.");
+            return wrong(request, "PartitionKey must have 1 to 256 characters.");
         if (decode(request, data, &bytes) != 0)
             return -1;
         if (bytes.len > DATA_MOST)
@@ -299,7 +300,7 @@ static int is_log_record(lii_request *request, const cJSON *body)
 
     if ((!key || cJSON_IsNull(key) || cJSON_IsString(key)) && (cJSON_IsNull(value) || cJSON_IsString(value)) && (!partition || cJSON_IsNumber(partition)))
         return 1;
-    wrong(request, "A record has a Key and a Value, which are texts or null, and the number of a Partition.");
+    wrong(request, "The Key and Value of a record must be strings or null, and its Partition must be a number.");
     return 0;
 }
 
@@ -326,7 +327,7 @@ static void put_log_record(lii_request *request)
     status = li_local_log_put(log, (uint32_t)partition, key.ptr, key.len, value.ptr, value.len, &offset);
     cJSON_Delete(body);
     if (status == LI_E_NOT_FOUND)
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The log has no partition %d", (int)partition);
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The topic has no partition %d", (int)partition);
     else if (status != LI_OK)
         refuse_record(request, status);
     if (status != LI_OK)
@@ -357,7 +358,9 @@ static void reshard(lii_request *request, int is_merge)
     if (status == LI_OK)
         lii_reply_empty(request, 204);
     else if (status == LI_E_NOT_FOUND || status == LI_E_INVALID)
-        wrong(request, status == LI_E_INVALID ? "The shards are no neighbours, or one has no keys to share." : "There is no such open shard.");
+        wrong(request, status == LI_E_INVALID ?
+              "Only adjacent shards can be merged, and only a shard with more than one hash key can be split." :
+              "The shard does not exist or is closed.");
     else
         lii_reply_plain(request, status, NULL);
 }

@@ -112,7 +112,7 @@ static void list_triggers(lii_request *request)
     merge m = { .w = &w };
 
     if (lii_request_query(request, "FunctionName", function, sizeof function) < 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "FunctionName is the name of a function");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "FunctionName must be a function name");
         return;
     }
     m.function = lii_name_in(function);
@@ -203,11 +203,11 @@ static cJSON *read_trigger(lii_request *request, const char *members, int n_need
     fill_spec(request, body, spec);
     state = lii_body_text(body, "State");
     if (state.ptr && !lii_slice_is(state, "ENABLED") && !lii_slice_is(state, "DISABLED"))
-        wrong = "State is ENABLED or DISABLED";
+        wrong = "State must be ENABLED or DISABLED";
     else if (n_needed > 0 && !spec->kind.ptr)
-        wrong = "Kind is needed: GET /_lambdainvoke/trigger-kinds lists them";
+        wrong = "Kind is required; GET /_lambdainvoke/trigger-kinds lists the valid values";
     else if (n_needed > 1 && !spec->function.ptr)
-        wrong = "FunctionName is needed: the function that the trigger invokes";
+        wrong = "FunctionName is required: it names the function that the trigger invokes";
     if (!wrong)
         return body;
     cJSON_Delete(body);
@@ -312,7 +312,8 @@ static void put_notification(lii_request *request)
     li_status status;
 
     if (body.len == 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The body is empty; {} removes the bucket's triggers.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "The request body is empty. Send {} to remove the bucket's triggers.");
         return;
     }
     status = li_s3_notification_put(request->engine, bucket.ptr, bucket.len, body.ptr, body.len, &err);

@@ -67,10 +67,10 @@ static void answer(const lii_aws_call *call, int32_t what, const char *id)
     else if (status == LI_OK)
         lii_reply_raw(request, what == LI_API_CONNECTION_END ? 204 : 200, NULL, "", 0);
     else if (status == LI_E_NOT_FOUND)
-        lii_aws_refuse(call, 410, "GoneException", "No client is connected as %.100s", id);
+        lii_aws_refuse(call, 410, "GoneException", "No WebSocket client has the connection ID %.100s", id);
     else
         lii_aws_refuse(call, status == LI_E_FULL ? 429 : 500, status == LI_E_FULL ? "LimitExceededException" : "InternalServerError", "%s",
-                       status == LI_E_FULL ? "The client does not read what was sent to it" : li_strerror(status));
+                       status == LI_E_FULL ? "The WebSocket client is not reading its messages" : li_strerror(status));
 }
 
 static void run(lii_request *request)
@@ -89,11 +89,12 @@ static void run(lii_request *request)
     if (why)
         lii_aws_refuse(&call, 403, code, "%s", why);
     else if (what < 0)
-        lii_aws_refuse(&call, 405, "MethodNotAllowedException", "A connection takes POST, GET and DELETE");
+        lii_aws_refuse(&call, 405, "MethodNotAllowedException", "The method must be POST, GET or DELETE");
     else if (!read_id(request, id, sizeof id))
-        lii_aws_refuse(&call, 400, "BadRequestException", "The id of a connection stands behind /@connections/");
+        lii_aws_refuse(&call, 400, "BadRequestException", "The connection ID is missing after /@connections/");
     else if (what == LI_API_CONNECTION_SEND && request->given.body.len > MESSAGE_MAX)
-        lii_aws_refuse(&call, 413, "PayloadTooLargeException", "A message has up to %d bytes, and not %zu", MESSAGE_MAX, request->given.body.len);
+        lii_aws_refuse(&call, 413, "PayloadTooLargeException", "A message must be at most %d bytes, but has %zu",
+                       MESSAGE_MAX, request->given.body.len);
     else
         answer(&call, what, id);
 }

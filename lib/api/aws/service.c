@@ -102,7 +102,8 @@ static void run(lii_request *request)
         return;
     }
     lii_aws_refuse(&call, 501, "NotImplemented",
-                   "%s%s%s is not served here, and nothing was sent to AWS. Where a server of it runs: lambdainvoked --endpoint %s=URL", call.service,
+                   "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start lambdainvoked with "
+                   "--endpoint %s=URL", call.service,
                    call.operation[0] ? " " : "", call.operation, call.service);
 }
 

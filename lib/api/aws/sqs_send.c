@@ -144,7 +144,7 @@ li_status lii_aws_message_send(li_local_queue *queue, int is_content_based, cons
     send.n_attributes = read_attributes(message, attributes);
     *code = "com.amazon.coral.service#InvalidParameterValue";
     *why = cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(message, "MessageAttributes")) > ATTRIBUTES_MAX
-               ? "A message has 10 attributes at most."
+               ? "A message can have at most 10 attributes."
                : read_delay(queue, message, &send.delay_ms);
     if (!*why && (send.body.len == 0 || (send.group.len == 0 && li_local_queue_is_fifo(queue)))) {
         *code = "com.amazon.coral.service#MissingParameter";
@@ -154,7 +154,7 @@ li_status lii_aws_message_send(li_local_queue *queue, int is_content_based, cons
         return LI_E_VALIDATION;
     status = li_local_queue_send_message(queue, &send);
     if (status == LI_E_VALIDATION) {
-        *why = "MessageGroupId and MessageDeduplicationId have 128 characters at most.";
+        *why = "MessageGroupId and MessageDeduplicationId must have at most 128 characters.";
     } else if (status != LI_OK) {
         *code = status == LI_E_TOO_LARGE ? "com.amazonaws.sqs#InvalidMessageContents" : NULL;
         *why = lii_aws_unstored_text(status);

@@ -74,7 +74,7 @@ static int read_weights(lii_request *request, const cJSON *body, li_alias_spec *
     entry = cJSON_IsObject(weights) ? weights->child : NULL;
     if ((weights && !cJSON_IsObject(weights) && !cJSON_IsNull(weights)) || (entry && !cJSON_IsNumber(entry))) {
         lii_reply_error(request, 400, "SerializationException", "User",
-                        "AdditionalVersionWeights is an object of versions and numbers");
+                        "AdditionalVersionWeights must be an object that maps versions to numbers");
         return -1;
     }
     if (!entry) {
@@ -274,7 +274,7 @@ static void list_aliases(lii_request *request)
     memset(&l, 0, sizeof l);
     if (lii_request_query(request, "Marker", marker, sizeof marker) < 0 || (marker[0] && strncmp(marker, "aliases/", 8) != 0) ||
         lii_request_query(request, "FunctionVersion", l.version, sizeof l.version) < 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The marker is of another list.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The Marker is not valid for this list.");
         return;
     }
     if (l.version[0] && check_version(request, l.version) != 0)

@@ -29,7 +29,7 @@ static void get_code(lii_request *request)
     if (status == LI_OK)
         lii_reply_raw(request, 200, "application/zip", request->out.data, request->out.len);
     else if (status == LI_E_NOT_FOUND)
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "There is no code of this name.");
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The code package was not found.");
     else
         lii_reply_status(request, status, NULL);
 }
@@ -67,7 +67,7 @@ static li_status take_code(const lii_request *request, cJSON *code, cJSON *attri
     status = find_code(request, lii_body_text(code, "CodeSha256"), hash, &len);
     if (status != LI_OK && !cJSON_IsString(zip))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
-                        lii_body_text(code, "S3Bucket").ptr ? "There is no S3 here to fetch code from: give ZipFile"
+                        lii_body_text(code, "S3Bucket").ptr ? "This server cannot fetch code from S3. Upload it with ZipFile instead."
                                                             : "Please provide a source for function code.");
     if (status != LI_OK)
         status = lii_code_keep(request->api, zip->valuestring, is_dry, hash, &len, err);

@@ -110,7 +110,7 @@ li_status lii_code_keep(li_api *api, char *base64, int is_dry, char hash[48], si
 
     *len = lii_base64_read(base64, strlen(base64), base64);
     if (*len == SIZE_MAX)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "zipFile", LI_Z, "ZipFile is no base64");
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "zipFile", LI_Z, "ZipFile is not valid base64");
     lii_package_hash(base64, *len, hash);
     lii_code_name(hash, name);
     if (lii_shelf_has(&api->shelf, name, NULL))  /* it was checked when it came */

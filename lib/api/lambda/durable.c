@@ -48,7 +48,7 @@ long lii_durable_marker(lii_request *request)
 
     if (found == 0 || (found == 1 && strspn(text, "0123456789") == strlen(text) && strlen(text) < 10))
         return found ? strtol(text, NULL, 10) : 0;
-    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The marker is of another list.");
+    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The Marker is not valid for this list.");
     return -1;
 }
 
@@ -71,7 +71,7 @@ int lii_query_bool(lii_request *request, const char *name, int standard, int *va
     *value = found == 1 ? strcmp(text, "true") == 0 : standard;
     if (found == 0 || (found == 1 && (*value || strcmp(text, "false") == 0)))
         return 0;
-    lii_reply_error(request, 400, "ValidationException", NULL, "%s is true or false", name);
+    lii_reply_error(request, 400, "ValidationException", NULL, "%s must be true or false", name);
     return -1;
 }
 
@@ -109,7 +109,7 @@ static void checkpoint(lii_request *request)
     updates = lii_json_get(lii_json_root(request->given.body.ptr, request->given.body.len), "Updates", 7);
     if (updates.type != LII_JSON_ARRAY && updates.type != LII_JSON_NULL && updates.type != LII_JSON_NONE) {
         cJSON_Delete(body);
-        lii_reply_error(request, 400, "SerializationException", "User", "Updates is a list");
+        lii_reply_error(request, 400, "SerializationException", "User", "Updates must be a list");
         return;
     }
     status = li_durable_checkpoint(request->engine, arn.ptr, arn.len, lii_body_text(body, "CheckpointToken"), lii_body_text(body, "ClientToken"),
@@ -361,7 +361,7 @@ int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
         if (!wanted.ptr)
             return 0;
         lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                        "X-Amz-Durable-Execution-Name was given, and no function of the name %s is durable", info.name);
+                        "X-Amz-Durable-Execution-Name is set, but %s is not a durable function", info.name);
         return 1;
     }
     if (!lii_request_qualifier(request)[0]) {

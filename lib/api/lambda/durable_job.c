@@ -79,7 +79,8 @@ static int read_statuses(lii_request *request, const cJSON *body, uint32_t *flag
     }
     if (cJSON_IsArray(list) && *flags && !item)
         return 0;
-    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "ExecutionStatuses is a list of RUNNING, PAUSED, or both, each once");
+    lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                    "ExecutionStatuses must be a list of RUNNING, PAUSED or both, without duplicates");
     return -1;
 }
 

@@ -101,7 +101,8 @@ static int read_time(lii_request *request, const char *name, int64_t standard, i
         *blank = '+';                    /* as it stood there, when its client did not escape it */
     if (found == 1 && read_date(text, ms) == 0)
         return 0;
-    lii_reply_error(request, 400, "ValidationException", NULL, "%s is a time: seconds since 1970, or a date as 2026-12-24T12:00:00Z", name);
+    lii_reply_error(request, 400, "ValidationException", NULL,
+                    "%s must be seconds since 1970, or a timestamp such as 2026-12-24T12:00:00Z", name);
     return -1;
 }
 

@@ -72,7 +72,7 @@ static int read_destination(lii_request *request, const cJSON *body, const char 
     target = one ? cJSON_GetObjectItemCaseSensitive(one, "Destination") : NULL;
     if (!cJSON_IsObject(config) || (one && !cJSON_IsObject(one) && !cJSON_IsNull(one)) ||
         (target && !cJSON_IsString(target) && !cJSON_IsNull(target))) {
-        lii_reply_error(request, 400, "SerializationException", "User", "DestinationConfig.%s.Destination is a text", key);
+        lii_reply_error(request, 400, "SerializationException", "User", "DestinationConfig.%s.Destination must be a string", key);
         return -1;
     }
     if (cJSON_IsString(target))

@@ -74,7 +74,7 @@ static int read_marker(lii_request *request, listing *l)
     char marker[128] = "", *slash;
 
     if (lii_request_query(request, "Marker", marker, sizeof marker) < 0 || (marker[0] && strncmp(marker, "functions/", 10) != 0)) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The marker is of another list.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The Marker is not valid for this list.");
         return -1;
     }
     slash = marker[0] ? strchr(marker + 10, '/') : NULL;

@@ -88,13 +88,14 @@ static int read_context(lii_request *request, li_slice *context)
 /* Headers that promise what nothing here keeps: without an error a caller would rely on it. */
 static int check_promises(lii_request *request)
 {
-    static const char *const promises[][2] = { { "X-Amz-Tenant-Id", "isolates its environments by tenant" },
+    static const char *const promises[][2] = { { "X-Amz-Tenant-Id", "uses tenant isolation" },
                                                { "X-Amz-Durable-Execution-Name", "is durable" } };
     size_t i;
 
     for (i = 0; i < 2; i++)
         if (lii_request_header(request, promises[i][0]).ptr && !(i == 1 && strcmp(request->operation, "Invoke") == 0)) {
-            lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s was given, and no function here %s", promises[i][0],
+            lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s is set, but no function on this server %s",
+                            promises[i][0],
                             promises[i][1]);
             return -1;
         }

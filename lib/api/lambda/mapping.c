@@ -164,7 +164,8 @@ static int runs_too_long(lii_request *request, const li_mapping_spec *s)
     if (!kind || !strchr("AMS", kind) || li_function_describe(request->engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK ||
         info.timeout_ms <= TIMEOUT_MOST_MS)
         return 0;
-    lii_reply_invalid(request, "FUNCTION_CONFIG_NOT_VALID: a function that reads a broker or a Kafka cluster has a timeout of 840 seconds at most.");
+    lii_reply_invalid(request, "FUNCTION_CONFIG_NOT_VALID: the timeout of a function with an Amazon MQ or Kafka event source must be at "
+                      "most 840 seconds.");
     return 1;
 }
 
@@ -339,7 +340,7 @@ static void list_mappings(lii_request *request)
     }
     l.behind = strtoull(marker, &end, 10);
     if (*end) {
-        lii_reply_invalid(request, "Marker is the NextMarker of the page before.");
+        lii_reply_invalid(request, "Marker must be the NextMarker of the previous page.");
         return;
     }
     lii_reply_list(request, &l.w, "EventSourceMappings");

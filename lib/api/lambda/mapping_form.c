@@ -64,14 +64,14 @@ static int check(lii_request *request, const cJSON *body, const struct form *f)
     if (!value || cJSON_IsNull(value))
         return 0;
     if (!(f->most > 0 ? cJSON_IsArray(value) : f->most < 0 ? cJSON_IsObject(value) : cJSON_IsString(value))) {
-        snprintf(text, sizeof text, "%s is %s", f->name, f->most > 0 ? "a list" : f->most < 0 ? "an object" : "a text");
+        snprintf(text, sizeof text, "%s must be %s", f->name, f->most > 0 ? "a list" : f->most < 0 ? "an object" : "a string");
         return lii_reply_invalid(request, text);
     }
     if (f->names && (f->most > 0 ? lii_form_names(request, value, f->key, f->shown, f->names) : lii_form_name(request, value, f->shown, f->names)) != 0)
         return -1;
     if (f->most <= 0 || cJSON_GetArraySize(value) <= f->most)
         return 0;
-    snprintf(text, sizeof text, "%s has up to %d, not %d", f->name, f->most, cJSON_GetArraySize(value));
+    snprintf(text, sizeof text, "the length of %s must be at most %d, but is %d", f->name, f->most, cJSON_GetArraySize(value));
     return lii_reply_invalid(request, text);
 }
 
@@ -88,8 +88,10 @@ static int check_arns(lii_request *request, const cJSON *body)
     const char *key = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(body, "KMSKeyArn"));
 
     if (target && target[0] && !begins_with(target, "arn:") && !begins_with(target, "kafka://"))
-        return lii_reply_invalid(request, "The Destination of OnFailure is the ARN of a standard queue, a topic or a bucket, or kafka://TOPIC.");
-    return key && key[0] && !begins_with(key, "arn:") ? lii_reply_invalid(request, "KMSKeyArn is the ARN of a key.") : 0;
+        return lii_reply_invalid(request,
+                                 "The Destination of OnFailure must be the ARN of a standard queue, a topic or a bucket, or "
+                                 "kafka://TOPIC.");
+    return key && key[0] && !begins_with(key, "arn:") ? lii_reply_invalid(request, "KMSKeyArn must be the ARN of a KMS key.") : 0;
 }
 
 int lii_form_check(lii_request *request, const cJSON *body)
@@ -109,11 +111,13 @@ const char *lii_form_words(const li_error *err)
     static const struct {
         const char *member, *text;
     } rows[] = {
-        { "max_age_ms", "MaximumRecordAgeInSeconds is -1, or 60 to 604800." },
-        { "position_ms", "StartingPositionTimestamp is a time that has passed, with the StartingPosition AT_TIMESTAMP." },
-        { "batch_size", "A FIFO queue has a BatchSize of 1 to 10 and no MaximumBatchingWindowInSeconds, unless it has ProvisionedPollerConfig." },
-        { "tumbling_ms", "TumblingWindowInSeconds is for mappings without FilterCriteria whose ParallelizationFactor is 1." },
-        { "on_failure", "The Destination of OnFailure is a standard queue, a topic or a bucket: no FIFO queue, function or bus." },
+        { "max_age_ms", "MaximumRecordAgeInSeconds must be -1, or between 60 and 604800." },
+        { "position_ms", "StartingPositionTimestamp must be in the past, and requires StartingPosition AT_TIMESTAMP." },
+        { "batch_size", "For a FIFO queue without ProvisionedPollerConfig, BatchSize must be between 1 and 10 and "
+          "MaximumBatchingWindowInSeconds must not be set." },
+        { "tumbling_ms", "TumblingWindowInSeconds cannot be combined with FilterCriteria or with a ParallelizationFactor above 1." },
+        { "on_failure",
+          "The OnFailure Destination must be a standard queue, a topic or a bucket, not a FIFO queue, a function or an event bus." },
     };
     size_t i;
 

@@ -312,7 +312,7 @@ static int check_scaling(lii_request *request, const li_mapping_spec *s)
     if (s->max_concurrency == 0 || s->properties.len == 0 ||
         lii_json_get(lii_json_root(s->properties.ptr, s->properties.len), "ProvisionedPollerConfig", LI_Z).type != LII_JSON_OBJECT)
         return 0;
-    return lii_reply_invalid(request, "ScalingConfig and ProvisionedPollerConfig exclude each other.");
+    return lii_reply_invalid(request, "ScalingConfig and ProvisionedPollerConfig cannot both be set.");
 }
 
 /* 0, or -1: answered. */

@@ -40,7 +40,8 @@ int lii_schema_check(lii_request *request, const cJSON *kept, int is_enabled)
     if (!registry || !registry->child)
         return 0;
     if (!cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(registry, "SchemaRegistryURI")))
-        return lii_reply_invalid(request, "SchemaRegistryURI is the ARN of a Glue registry or the URL of a Confluent one.");
+        return lii_reply_invalid(request,
+                                 "SchemaRegistryURI must be the ARN of a Glue schema registry or the URL of a Confluent schema registry.");
     if (lii_form_name(request, cJSON_GetObjectItemCaseSensitive(registry, "EventRecordFormat"), "eventRecordFormat", formats) != 0 ||
         lii_form_names(request, cJSON_GetObjectItemCaseSensitive(registry, "SchemaValidationConfigs"), "Attribute", "attribute", attributes) != 0 ||
         lii_form_names(request, cJSON_GetObjectItemCaseSensitive(registry, "AccessConfigs"), "Type", "type", ways) != 0)
@@ -49,6 +50,6 @@ int lii_schema_check(lii_request *request, const cJSON *kept, int is_enabled)
         return lii_reply_invalid(request, "SchemaRegistryConfig needs ProvisionedPollerConfig.");
     if (!is_enabled || request->given.flags & LI_API_OF_HOST || li_schema_decoder_get(request->engine))
         return 0;                      /* one of a template waits until there is a decoder */
-    return lii_reply_invalid(request, "ESM_CONFIG_NOT_VALID: records are not decoded by the schemas of a registry here. "
-                                      "With Enabled false the mapping is kept.");
+    return lii_reply_invalid(request, "ESM_CONFIG_NOT_VALID: this server has no schema registry decoder. Set Enabled to false to store the "
+                             "mapping without polling.");
 }

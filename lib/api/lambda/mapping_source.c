@@ -127,13 +127,13 @@ static int add_servers(lii_request *request, const cJSON *body, lii_buf *name)
     const cJSON *servers = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(self, "Endpoints"), "KAFKA_BOOTSTRAP_SERVERS");
 
     if (cJSON_GetArraySize(servers) == 0)
-        return lii_reply_invalid(request, "SelfManagedEventSource has Endpoints with KAFKA_BOOTSTRAP_SERVERS, a list of HOST:PORT.");
+        return lii_reply_invalid(request, "SelfManagedEventSource must have Endpoints with KAFKA_BOOTSTRAP_SERVERS, a list of HOST:PORT.");
     if (check_access(request, body, 'S', 0) != 0)
         return -1;
     lii_buf_add_z(name, "kafka://");
     cJSON_ArrayForEach(server, servers) {
         if (!cJSON_IsString(server))
-            return lii_reply_invalid(request, "KAFKA_BOOTSTRAP_SERVERS is a list of HOST:PORT.");
+            return lii_reply_invalid(request, "KAFKA_BOOTSTRAP_SERVERS must be a list of HOST:PORT.");
         lii_buf_addf(name, "%s%s", server == servers->child ? "" : ",", server->valuestring);
     }
     return 0;
@@ -159,7 +159,8 @@ static int name_source(lii_request *request, const cJSON *body, lii_properties *
     else
         inside = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(database, "DatabaseName"));
     if (!inside && (kind == 'S' || !strstr(x->spec.source_arn.ptr, ":topic/")))
-        return lii_reply_invalid(request, kind == 'A' ? "Queues has exactly one queue." : kind != 'B' ? "Topics has exactly one topic."
+        return lii_reply_invalid(request, kind == 'A' ? "Queues must have exactly one queue." : kind != 'B' ?
+                                 "Topics must have exactly one topic."
                                           : database ? "Invalid parameters: databaseName" : "Invalid parameters: documentDBEventSourceConfig, databaseName");
     if (inside && lii_check_length(request, kind == 'A' ? "queues" : kind == 'B' ? "databaseName" : "topics", li_z(inside),
                                    kind == 'A' ? 255 : kind == 'B' ? 63 : 249) != 0)
@@ -183,11 +184,11 @@ static int check_pollers(lii_request *request, const cJSON *body, int is_queue)
     if (lii_check_length(request, "pollerGroupName", lii_body_text(config, "PollerGroupName"), 128) != 0)
         return -1;
     if (is_queue && cJSON_GetObjectItemCaseSensitive(config, "PollerGroupName"))
-        return lii_reply_invalid(request, "PollerGroupName is for clusters of Kafka.");
+        return lii_reply_invalid(request, "PollerGroupName is only supported for Kafka event sources.");
     if (lii_body_number(request, config, "MinimumPollers", fewest, 200, &least) < 0 ||
         lii_body_number(request, config, "MaximumPollers", fewest, is_queue ? 10000 : 2000, &most) < 0)
         return -1;
-    return least <= most ? 0 : lii_reply_invalid(request, "MinimumPollers is not above MaximumPollers.");
+    return least <= most ? 0 : lii_reply_invalid(request, "MinimumPollers must not be greater than MaximumPollers.");
 }
 
 /* Of a change stream an update changes FullDocument alone (ESM-41). */
@@ -216,8 +217,9 @@ static int check_metrics(lii_request *request, const cJSON *kept, char kind)
 
     cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig"), "Metrics"))
         if (cJSON_IsString(metric) && (strcmp(metric->valuestring, "EventCount") == 0 ? is_kafka && !has_pollers : !is_kafka))
-            return lii_reply_invalid(request, is_kafka ? "MetricsConfig has EventCount only with ProvisionedPollerConfig for this type of event source."
-                                                       : "MetricsConfig has EventCount alone for this type of event source.");
+            return lii_reply_invalid(request, is_kafka ?
+                                     "For this type of event source, the EventCount metric requires ProvisionedPollerConfig."
+                                                       : "For this type of event source, MetricsConfig supports only EventCount.");
     return 0;
 }
 
@@ -233,8 +235,8 @@ static int check_destination(lii_request *request, const li_mapping_spec *s, cha
     if (strncmp(target, "kafka://", 8) != 0)
         return 0;
     if (kind != 'M' && kind != 'S')
-        return lii_reply_invalid(request, "A topic of Kafka is a Destination for records of Kafka alone.");
-    return topic && strcmp(target + 8, topic + 1) == 0 ? lii_reply_invalid(request, "The Destination is another topic than the one that is read.") : 0;
+        return lii_reply_invalid(request, "A Kafka topic can only be the Destination of a Kafka event source.");
+    return topic && strcmp(target + 8, topic + 1) == 0 ? lii_reply_invalid(request, "The Destination must not be the source topic.") : 0;
 }
 
 /* An update names only what it changes of the access to a broker. */
@@ -305,7 +307,7 @@ int lii_source_read(lii_request *request, const cJSON *body, lii_properties *x)
         (kind && check_destination(request, &x->spec, kind) != 0))
         return -1;
     if (mode && strcmp(mode, "Stream") != 0)
-        return lii_reply_invalid(request, "ConsumptionMode Queue needs share groups, which no client here speaks.");
+        return lii_reply_invalid(request, "ConsumptionMode Queue is not supported, because it requires Kafka share groups.");
     if ((kind == 'A' || kind == 'B') && check_access(request, body, kind, is_update) != 0)
         return -1;
     if (!is_update && strchr("AMSB", kind))

@@ -87,15 +87,15 @@ static const char *read_name(const char *name, const unz_file_info64 *info, char
     size_t len = 0, n;
 
     if (info->size_filename >= NAME)
-        return "a name is too long";
+        return "the entry name is too long";
     if (strlen(name) != info->size_filename)
-        return "a name has a NUL";
+        return "the entry name contains a NUL character";
     if (name[0] == '/')
-        return "a name is relative";
+        return "the entry has an absolute path";
     for (; *name; name += n + (name[n] == '/')) {
         n = strcspn(name, "/");
         if (n == 2 && memcmp(name, "..", 2) == 0)
-            return "a name has no ..";
+            return "the entry's path contains ..";
         if (n == 0 || (n == 1 && name[0] == '.'))
             continue;
         if (len > 0)
@@ -115,10 +115,10 @@ static const char *list(listing *seen, const char *path, mode_t mode)
 
     for (slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/'))
         if (!lii_intern_text(&seen->folders, path, (size_t)(slash - path)))
-            return "there is no memory for its names";
+            return "out of memory for the entry names";
     if (!lii_intern_text(S_ISDIR(mode) ? &seen->folders : &seen->files, path, len))
-        return "there is no memory for its names";
-    return !S_ISDIR(mode) && seen->files.table.count == before ? "a name is there twice" : NULL;
+        return "out of memory for the entry names";
+    return !S_ISDIR(mode) && seen->files.table.count == before ? "duplicate entry" : NULL;
 }
 
 static const char *find_file_as_folder(const listing *seen)
@@ -163,7 +163,7 @@ static mode_t mode_of(const unz_file_info64 *info, const char *name)
 
 static const char *why_not(int failed)
 {
-    return failed == EEXIST || failed == ENOTDIR || failed == EISDIR ? "a file and a folder have one name" : strerror(failed);
+    return failed == EEXIST || failed == ENOTDIR || failed == EISDIR ? "a file and a folder have the same name" : strerror(failed);
 }
 
 /* Unpack a file. Its checksum is looked at when as many bytes have come as its head promises (size): whether they do is seen here. */
@@ -174,11 +174,11 @@ static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_
     int n = unzOpenCurrentFile(zip), failed = 0;
 
     if (n != UNZ_OK)
-        return "damaged, or packed in a way that is not known";
+        return "the entry is damaged or uses an unsupported compression method";
     while (!failed && (n = unzReadCurrentFile(zip, piece, sizeof piece - 1)) >= 0 && (n > 0 || at == 0) && *total <= UNZIPPED_MAX) {
         piece[n] = '\0';
         if (S_ISLNK(mode) && (at > 0 || n == 0 || n >= NAME || strlen(piece) != (size_t)n || leads_out(path, piece)))
-            return "a link that leads out";
+            return "the symbolic link points outside the archive";
         if (sink)
             failed = sink->put(sink->user, path, mode, piece, (size_t)n, at);
         at += (uint64_t)n;
@@ -205,7 +205,7 @@ static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *
         if (unzGetCurrentFileInfo64(zip, &info, name, sizeof name, NULL, 0, NULL, 0) != UNZ_OK)
             return bad(err, "", "damaged");
         mode = mode_of(&info, name);
-        why = ++n > FILES_MAX ? "there are more than 100000 files" : read_name(name, &info, path);
+        why = ++n > FILES_MAX ? "the archive has more than 100000 files" : read_name(name, &info, path);
         if (!why && path[0])
             why = list(seen, path, mode);
         if (!why && path[0])
@@ -217,7 +217,7 @@ static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *
     }
     why = find_file_as_folder(seen);
     if (why)
-        return bad(err, why, "a file and a folder have one name");
+        return bad(err, why, "a file and a folder have the same name");
     return n > 0 && got == UNZ_END_OF_LIST_OF_FILE ? LI_OK : bad(err, "", "damaged");
 }
 
@@ -233,7 +233,7 @@ li_status lii_package_read(const char *data, size_t len, const lii_package_sink 
         return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "zipFile", LI_Z, "Zipped size must be smaller than %d bytes", ZIPPED_MAX);
     zip = unzOpen2_64(NULL, &functions);
     if (!zip)
-        return bad(err, "", "it is no zip, or its end is missing");
+        return bad(err, "", "it is not a zip file, or is truncated");
     lii_intern_init(&seen.files, &lii_malloc_allocator);
     lii_intern_init(&seen.folders, &lii_malloc_allocator);
     status = read_files(zip, &seen, sink, err);
@@ -264,7 +264,7 @@ li_status lii_package_read(const char *zip, size_t len, const lii_package_sink *
 {
     (void)zip, (void)len, (void)sink;
     return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, "zipFile", LI_Z,
-                    "This host takes no code: liblambdainvoke-api was built without minizip or nettle");
+                    "This server does not accept code uploads: liblambdainvoke-api was built without minizip or nettle");
 }
 
 void lii_package_hash(const char *zip, size_t len, char out[LII_SHA256_TEXT])

@@ -16,7 +16,8 @@ static int read_resource(lii_request *request, li_function_info *info)
         return -1;
     }
     if (!strstr(arn.ptr, ":function:")) {
-        lii_reply_error(request, 501, "NotImplementedException", "Service", "Only functions and event source mappings have tags here, not %.*s", LII_TEXT_OF(arn));
+        lii_reply_error(request, 501, "NotImplementedException", "Service",
+                        "Only functions and event source mappings can be tagged, not %.*s", LII_TEXT_OF(arn));
         return -1;
     }
     if (lii_request_qualifier(request)[0]) {

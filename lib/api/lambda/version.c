@@ -96,7 +96,7 @@ static void list_versions(lii_request *request)
     if (max < 0)
         return;
     if (lii_request_query(request, "Marker", marker, sizeof marker) < 0 || (marker[0] && strncmp(marker, "versions/", 9) != 0)) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The marker is of another list.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The Marker is not valid for this list.");
         return;
     }
     memset(&l, 0, sizeof l);

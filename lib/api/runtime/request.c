@@ -124,7 +124,7 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
 
     request->what = read_path(lii_measured(head->target), &right, &id);
     if (header(head->headers, head->n_headers, "Origin").ptr || !is_for_us(host)) {
-        lii_ask_refuse(request, 403, "Forbidden", "This is for a runtime on this machine, and not for web pages.");
+        lii_ask_refuse(request, 403, "Forbidden", "The Runtime API only accepts requests from local runtimes, not from web pages.");
         return;
     }
     if (request->what == LII_ASKS_REFUSED || !lii_slice_is(method, right)) {
@@ -309,10 +309,10 @@ static void end_response(li_runtime_request *request, const li_api_header *trail
         li_invocation_fail(inv, "Runtime.InvalidResponseModeHeader", "Invalid function response mode");
         lii_ask_refuse(request, 400, "InvalidFunctionResponseMode", "Invalid function response mode");
     } else if (!is_whole) {
-        li_invocation_fail(inv, "Runtime.TruncatedResponse", "The answer of the runtime was cut off");
+        li_invocation_fail(inv, "Runtime.TruncatedResponse", "The runtime's response was truncated");
         refuse_cut(request);
     } else if (request->body.status != LI_OK) {
-        li_invocation_fail(inv, "Runtime.OutOfMemory", "There is no memory for the answer");
+        li_invocation_fail(inv, "Runtime.OutOfMemory", "Out of memory for the response");
     } else {
         if (!fails_behind(request, inv, trailers, n))
             succeed(request, inv);
@@ -373,7 +373,7 @@ static int end_next(li_runtime_request *request)
     } else if (!runtime->function && (runtime->state == LII_RUNTIME_INIT_ERROR || runtime->answer)) {
         refuse_state(request, "Ready");
     } else if (runtime->is_over) {
-        lii_ask_refuse(request, 500, "InternalServerError", "The environment has ended.");
+        lii_ask_refuse(request, 500, "InternalServerError", "The execution environment has been shut down.");
     } else {
         before = runtime->parked;
         runtime->parked = request;
@@ -385,7 +385,7 @@ static int end_next(li_runtime_request *request)
     }
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (before) {
-        lii_ask_refuse(before, 403, "InvalidStateTransition", "Another request for the next invocation has taken its place.");
+        lii_ask_refuse(before, 403, "InvalidStateTransition", "This request was replaced by a newer request for the next invocation.");
         lii_ask_answer(before);
     }
     return waits;

@@ -53,7 +53,7 @@ static li_runtime_request *match_locked(li_runtime *runtime)
         return NULL;
     if (o->is_there && !o->is_there(o->user, request->user)) {
         runtime->parked = NULL;
-        lii_ask_refuse(request, 500, "InternalServerError", "Its client has gone.");
+        lii_ask_refuse(request, 500, "InternalServerError", "The runtime has disconnected.");
         return request;
     }
     if (runtime->is_deferred && !li_invocation_resume(runtime->invocation, LI_DONE))
@@ -203,7 +203,7 @@ void lii_runtime_over(li_runtime *runtime, int32_t reason)
     runtime->parked = NULL;
     stop_unlock(runtime);
     if (parked) {
-        lii_ask_refuse(parked, 500, "InternalServerError", "The environment has ended.");
+        lii_ask_refuse(parked, 500, "InternalServerError", "The execution environment has been shut down.");
         lii_ask_answer(parked);
     }
     if (inv)

@@ -43,7 +43,8 @@ li_status li_runtimes_attach(li_runtimes *runtimes, const char *name, size_t nam
     li_runtime *runtime;
 
     if (text.len == 0 || text.len > 64 || memchr(text.ptr, ':', text.len))
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, text.ptr, text.len, "\"%.*s\" is no plain name of a function", LII_TEXT(text));
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, text.ptr, text.len,
+                        "\"%.*s\" must be a function name without a qualifier or ARN prefix", LII_TEXT(text));
     runtime = lii_runtime_new(runtimes);
     if (runtime)
         runtime->function = lii_copy_text(&lii_malloc_allocator, text.ptr, text.len);
@@ -93,7 +94,7 @@ static int32_t init(void *self, li_init *init, void **environment)
     int is_attached;
 
     if (!runtime) {
-        li_init_fail(init, "Runtime.OutOfMemory", "There is no memory for another environment");
+        li_init_fail(init, "Runtime.OutOfMemory", "Out of memory for another execution environment");
         return LI_FAILED;
     }
     *environment = runtime;

@@ -131,7 +131,7 @@ li_status li_destination_directory_on(const li_io *io, const char *path, li_dest
         return LI_E_INVALID;
     status = lii_io_read(&read, io, err);
     if (status == LI_OK && (!path || stat(path, &info) != 0 || !S_ISDIR(info.st_mode)))
-        status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, path, "%s is no directory", path ? path : "(null)");
+        status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, path, "the destination path %s is not a directory", path ? path : "(null)");
     d = status == LI_OK ? lii_zalloc(&lii_malloc_allocator, sizeof *d + len + 1) : NULL;
     if (status == LI_OK && !d)
         status = lii_no_memory(err, "a destination");

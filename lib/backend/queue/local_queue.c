@@ -41,10 +41,10 @@ static li_status check_options(const li_local_queue_options *o, li_error *err)
 
     if (o->is_fifo && (!lii_local_is_fifo_name(name) || !lii_is_plain(lii_piece(name.ptr, name.len - SUFFIX_LEN), LII_LOCAL_NAME - SUFFIX_LEN)))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_TEXT, name,
-                         "a FIFO queue's name must be 1 to 80 of a-z, A-Z, 0-9, - and _, followed by .fifo, not \"%.*s\"");
+                         "a FIFO queue's name must be 1 to 80 characters of a-z, A-Z, 0-9, - and _, followed by .fifo, not \"%.*s\"");
     if (!o->is_fifo && !lii_is_plain(name, LII_LOCAL_NAME - SUFFIX_LEN))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_TEXT, name,
-                         "a standard queue's name must be 1 to 80 of a-z, A-Z, 0-9, - and _, not \"%.*s\"");
+                         "a standard queue's name must be 1 to 80 characters of a-z, A-Z, 0-9, - and _, not \"%.*s\"");
     if (o->is_content_based && !o->is_fifo)
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_NONE, name, "content-based deduplication needs a FIFO queue, but %.*s is a standard queue");
     if (o->visibility_timeout_ms > VISIBILITY_MAX_MS && !o->is_fifo)         /* li_local_fifo_new was released without this limit */

@@ -224,7 +224,7 @@ static li_status check_lanes_locked(const lii_memory_in *in, const li_queue_even
 
     for (i = 0; i < n; i++) {
         if (events[i].header.lane >= in->n_lanes)
-            return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "no lane has the number %u",
+            return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "lane %u does not exist in the queue",
                              (unsigned)events[i].header.lane);
         *bytes += (uint64_t)events[i].header.payload_len + events[i].header.tail_len;
     }
@@ -472,7 +472,7 @@ li_status lii_memory_put(void *self, const li_queue_event *events, size_t n, li_
         status = put_copies(q, events, n, blocks, fetches);
     if (status != LI_OK) {
         unclaim(q, n, bytes);
-        return lii_error(err, status, LI_DETAIL_NONE, NULL, "no memory to queue %zu events", n);
+        return lii_error(err, status, LI_DETAIL_NONE, NULL, "out of memory while queueing %zu events", n);
     }
     if (done)
         done(user, LI_OK);

@@ -61,7 +61,7 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
 
     (void)host;
     if (s->is_open)
-        return lii_error(err, LI_E_BUSY, LI_DETAIL_NONE, "memory", "the store is in use by an engine");
+        return lii_error(err, LI_E_BUSY, LI_DETAIL_NONE, "memory", "the store is already in use by another engine");
     s->is_open = 1;
     return LI_OK;
 }
@@ -199,7 +199,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
             lii_free(&s->allocator, made[i]);
     }
     lii_free(&s->allocator, made);
-    return status == LI_OK ? LI_OK : lii_error(err, status, LI_DETAIL_NONE, NULL, "no memory for %zu changes of settings", n);
+    return status == LI_OK ? LI_OK : lii_error(err, status, LI_DETAIL_NONE, NULL, "out of memory for %zu setting changes", n);
 }
 
 static li_status store_each(void *self, li_slice name, int32_t (*each)(void *user, li_slice key, li_slice value), void *user)

@@ -193,11 +193,11 @@ li_status lii_name_parse(const char *name, size_t name_len, li_slice qualifier, 
     }
     if (wrong_name)
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_FUNCTION_NAME, text,
-                         "function name \"%.*s\" is not a name, a partial ARN or a function ARN");
+                         "\"%.*s\" is not a valid function name, partial ARN or function ARN");
     if (qualifier.len > 0) {
         if (out->qualifier.len > 0 && !lii_slice_equal(out->qualifier, qualifier))
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_QUALIFIERS_DIFFER, text.ptr, text.len,
-                            "the name's qualifier \"%.*s\" is not the qualifier given, \"%.*s\"",
+                            "the qualifier \"%.*s\" in the function name does not match the specified qualifier \"%.*s\"",
                             LII_TEXT(out->qualifier), LII_TEXT(qualifier));
         out->qualifier = qualifier;
     }

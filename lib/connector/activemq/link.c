@@ -75,7 +75,9 @@ static int begin(lii_activemq *a)
     a->proactor = pn_proactor();
     a->connection = pn_connection();
     if (!address || !transport || !a->proactor || !a->connection || (a->broker.is_tls && set_tls(a, transport) != 0)) {
-        note(a, a->broker.is_tls ? LI_E_INVALID : LI_E_NOMEM, "ESM_CONFIG_NOT_VALID", a->broker.is_tls ? "the certificates of ca_file cannot be read" : "no memory");
+        note(a, a->broker.is_tls ? LI_E_INVALID : LI_E_NOMEM, "ESM_CONFIG_NOT_VALID", a->broker.is_tls ?
+             "cannot read the certificates in ca_file" :
+             "out of memory");
         if (transport)
             pn_transport_free(transport);
         if (a->connection)
@@ -291,7 +293,7 @@ static int handle(lii_activemq *a, pn_event_t *event)
         note_condition(a, pn_transport_condition(pn_event_transport(event)));
         return 1;
     case PN_PROACTOR_TIMEOUT:
-        note(a, LI_E_TIMEOUT, NULL, "the broker does not answer");
+        note(a, LI_E_TIMEOUT, NULL, "the broker does not respond");
         return 0;
     case PN_TRANSPORT_CLOSED:
         return 0;

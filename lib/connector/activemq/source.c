@@ -261,7 +261,8 @@ static li_status make(const li_allocator *allocator, const lii_broker_options *o
     lii_activemq *a;
 
     if (lii_measured(options->virtual_host).len > 0)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "VIRTUAL_HOST", LI_Z, "VIRTUAL_HOST is for RabbitMQ: a broker of ActiveMQ has no virtual hosts");
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "VIRTUAL_HOST", LI_Z,
+                        "VIRTUAL_HOST is only supported for RabbitMQ, not for ActiveMQ");
     a = lii_broker_new(sizeof *a, allocator, options, &status, err);
 
     if (!a)

@@ -44,7 +44,7 @@ static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li
     if (r->status == LI_OK)
         return answer && r->answer.len > 0 ? answer->write(answer->self, r->answer.data, r->answer.len) : LI_OK;
     if (strstr(r->code, "InUse") || strstr(r->code, "Exists"))
-        return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "it is there already (%s)", r->code);
+        return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "the resource already exists (%s)", r->code);
     lii_aws_describe(r, r->status, text);
     return lii_fail(err, r->status, LI_DETAIL_NONE, r->action, LI_Z, "%s", text);
 }

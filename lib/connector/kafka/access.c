@@ -26,11 +26,12 @@ static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, co
     if (text.type != LII_JSON_STRING && !is_required)
         return LI_OK;
     if (text.type != LII_JSON_STRING || text.len > SECRET_MOST)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, member, LI_Z, "the secret of %.*s has to have a text \"%s\"", LII_TEXT(a->type),
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, member, LI_Z, "the secret for %.*s must have a string field \"%s\"",
+                        LII_TEXT(a->type),
                         member);
     value = lii_alloc(o->allocator, text.len);
     if (!value)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a source");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a source");
     len = lii_json_text(text, value, text.len);
     value[len < text.len ? len : text.len - 1] = '\0';
     status = lii_kafka_set(conf, name, value, err);
@@ -78,7 +79,8 @@ static li_status set_access(rd_kafka_conf_t *conf, const li_kafka_options *o, co
     if (a->type.len > 4 && memcmp(a->type.ptr, "VPC_", 4) == 0)
         return LI_OK;
     if (lii_json_check(a->secret.ptr, a->secret.len, LII_JSON_DEPTH, NULL) != 0)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, a->type.ptr, a->type.len, "the secret of %.*s is no JSON", LII_TEXT(a->type));
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, a->type.ptr, a->type.len, "the secret for %.*s is not valid JSON",
+                        LII_TEXT(a->type));
     if (lii_slice_is(a->type, "BASIC_AUTH"))
         return set_user(conf, o, a, "PLAIN", err);
     if (lii_slice_is(a->type, "SASL_SCRAM_256_AUTH"))
@@ -89,8 +91,8 @@ static li_status set_access(rd_kafka_conf_t *conf, const li_kafka_options *o, co
         return set_certificate(conf, o, a, err);
     if (!lii_slice_is(a->type, "SERVER_ROOT_CA_CERTIFICATE"))
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, a->type.ptr, a->type.len,
-                        "access is BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, CLIENT_CERTIFICATE_TLS_AUTH or "
-                        "SERVER_ROOT_CA_CERTIFICATE, not %.*s", LII_TEXT(a->type));
+                        "the source access type must be BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, CLIENT_CERTIFICATE_TLS_AUTH "
+                        "or SERVER_ROOT_CA_CERTIFICATE, but is %.*s", LII_TEXT(a->type));
     status = set_tls(conf, err);
     return status == LI_OK ? set_member(conf, o, a, "certificate", "ssl.ca.pem", 1, err) : status;
 }

@@ -14,8 +14,8 @@ static const struct trouble {
     li_status status;
     const char *reason, *text;
 } troubles[] = {
-    { RD_KAFKA_RESP_ERR__TRANSPORT, LI_E_IO, "the cluster does not answer", NULL },
-    { RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN, LI_E_IO, "the cluster does not answer", NULL },
+    { RD_KAFKA_RESP_ERR__TRANSPORT, LI_E_IO, "the Kafka cluster does not respond", NULL },
+    { RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN, LI_E_IO, "the Kafka cluster does not respond", NULL },
     { RD_KAFKA_RESP_ERR__AUTHENTICATION, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed" },
     { RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed" },
     { RD_KAFKA_RESP_ERR__SSL, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "Lambda failed to authenticate server" },

@@ -52,7 +52,8 @@ static li_status read_settings(cluster *c, li_error *err)
         equals = strchr(at, '=');
         if (!equals || n == SETTINGS_MOST)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, c->target, LI_Z,
-                            "behind ? come up to %d settings of librdkafka, NAME=VALUE&…; number %zu of %.200s is written otherwise", SETTINGS_MOST, n + 1,
+                            "the query must have at most %d librdkafka settings as NAME=VALUE&…, but setting %zu for %.200s is invalid",
+                            SETTINGS_MOST, n + 1,
                             c->target);
         *equals = '\0';
         c->settings[2 * n] = at;
@@ -88,7 +89,7 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
     if (len < sizeof scheme || memcmp(uri.ptr, scheme, sizeof scheme - 1) != 0 || memchr(uri.ptr, '@', len) ||
         memchr(uri.ptr + sizeof scheme - 1, '/', len - (sizeof scheme - 1)))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, target.ptr, target.len,
-                        "a cluster is at kafka://HOST:PORT,…[?SETTING=VALUE&…]; that of %.*s is written otherwise", LII_TEXT(target));
+                        "the endpoint for %.*s must have the form kafka://HOST:PORT,…[?SETTING=VALUE&…]", LII_TEXT(target));
     c->target = strndup(target.ptr, target.len);
     c->servers = strndup(uri.ptr + sizeof scheme - 1, len - (sizeof scheme - 1));
     c->text = rest ? strndup(rest + 1, (size_t)(end - rest - 1)) : NULL;
@@ -154,7 +155,8 @@ static li_status read_access(const cluster *c, lii_json_value properties, li_kaf
             continue;
         if (!c->secret[0])
             return lii_fail(err, LI_E_DENIED, LI_DETAIL_NONE, name.ptr, name.len,
-                            "%.*s needs a user and a password: the keys of the cluster's endpoint", LII_TEXT(name));
+                            "%.*s requires a user name and a password; set them as the credentials of the cluster's endpoint",
+                            LII_TEXT(name));
         snprintf(types[*n], sizeof types[0], "%.*s", LII_TEXT(name));
         out[*n].type = lii_slice(types[*n], LI_Z);
         out[*n].secret = lii_slice(c->secret, LI_Z);

@@ -326,9 +326,10 @@ li_status li_kafka_source_new(const li_kafka_options *options, li_source *source
     servers = lii_measured(o.servers);
     o.topic = lii_measured(o.topic);
     if (servers.len == 0)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "servers", LI_Z, "servers are \"HOST:PORT,…\"");
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "servers", LI_Z, "servers must have the form \"HOST:PORT,…\"");
     if (!is_topic(o.topic))
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "topic", LI_Z, "a topic has 1 to 249 of [a-zA-Z0-9._-], not \"%.*s\"", LII_TEXT(o.topic));
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "topic", LI_Z,
+                        "a topic name must have 1 to 249 characters of [a-zA-Z0-9._-], but is \"%.*s\"", LII_TEXT(o.topic));
     k = lii_calloc(&allocator, 1, sizeof *k);
     if (!k)
         return lii_no_memory(err, "a source");

@@ -89,7 +89,8 @@ static li_status topics_put(void *self, const li_record *record, li_destination_
     delivery *d;
 
     if (len < sizeof scheme || len - (sizeof scheme - 1) >= sizeof topic || memcmp(record->target.ptr, scheme, sizeof scheme - 1) != 0)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, record->target.ptr, len, "a topic is kafka://NAME, not %.*s", LII_TEXT(record->target));
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, record->target.ptr, len,
+                        "a Kafka destination must have the form kafka://TOPIC, but is %.*s", LII_TEXT(record->target));
     for (i = 0; i < record->n_attributes && !key; i++)
         key = lii_slice_is(record->attributes[i].name, "key") ? &record->attributes[i].value : NULL;
     len -= sizeof scheme - 1;

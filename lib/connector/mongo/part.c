@@ -53,7 +53,8 @@ static li_status read_uri(lii_mongo_server *server, const li_endpoint *e, li_err
     lii_free(server->allocator, text);
     if (!server->uri)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->service.ptr, e->service.len,
-                        "the place of %.*s is like mongodb://127.0.0.1:27017 or mongodb://HOST:27017/?tls=true&tlsCAFile=FILE", LII_TEXT(lii_measured(e->service)));
+                        "the endpoint for %.*s must be a URI such as mongodb://127.0.0.1:27017 or "
+                        "mongodb://HOST:27017/?tls=true&tlsCAFile=FILE", LII_TEXT(lii_measured(e->service)));
     set_default(server->uri, MONGOC_URI_SERVERSELECTIONTIMEOUTMS, SELECT_MS);
     set_default(server->uri, MONGOC_URI_CONNECTTIMEOUTMS, CONNECT_MS);
     set_default(server->uri, MONGOC_URI_SOCKETTIMEOUTMS, ANSWER_MS);
@@ -64,7 +65,7 @@ static li_status read_uri(lii_mongo_server *server, const li_endpoint *e, li_err
     if (!user || !password)
         status = lii_no_memory(err, "an endpoint");
     else if (!mongoc_uri_set_username(server->uri, user) || !mongoc_uri_set_password(server->uri, password))
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "a user and a password are UTF-8");
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the user name and password must be valid UTF-8");
     if (password)
         memset(password, 0, secret.len);
     lii_free(server->allocator, password);
@@ -151,7 +152,7 @@ static int read_name(lii_json_value config, const char *member, size_t most, cha
 
 static li_status wrong(li_error *err, const char *member, const char *right)
 {
-    return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, member, LI_Z, "%s is %s", member, right);
+    return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, member, LI_Z, "%s must be %s", member, right);
 }
 
 static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
@@ -168,9 +169,9 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
                  ? lii_json_get(lii_json_root(wanted->properties.ptr, wanted->properties.len), "DocumentDBEventSourceConfig", LI_Z)
                  : lii_json_root("null", 4);
     if (!read_name(config, "DatabaseName", DATABASE_MOST, database) || !database[0])
-        return wrong(err, "DatabaseName", "1 to 63 bytes, in DocumentDBEventSourceConfig");
+        return wrong(err, "DatabaseName", "a name of 1 to 63 bytes in DocumentDBEventSourceConfig");
     if (!read_name(config, "CollectionName", COLLECTION_MOST, collection))
-        return wrong(err, "CollectionName", "up to 57 bytes");
+        return wrong(err, "CollectionName", "at most 57 bytes");
     if (!read_name(config, "FullDocument", NAME_SIZE, document) || (document[0] && strcmp(document, "Default") != 0 && strcmp(document, "UpdateLookup") != 0))
         return wrong(err, "FullDocument", "UpdateLookup or Default");
     status = lii_mongo_source_make(server, lii_slice(wanted->arn, LI_Z), lii_slice(database, LI_Z), lii_slice(collection, LI_Z),

@@ -79,7 +79,9 @@ static li_status status_of(const bson_error_t *e, const char **reason)
     *reason = "EVENT_SOURCE_AUTHZ_ERROR";
     if (e->domain == MONGOC_ERROR_SERVER && e->code == UNAUTHORIZED)
         return LI_E_DENIED;
-    *reason = is_lost(e) ? "the change stream no longer has what comes next: make a new mapping" : "the server does not answer as it should";
+    *reason = is_lost(e) ?
+        "the change stream no longer contains the resume position; create a new event "
+        "source mapping" : "the server sent an unexpected response";
     return is_lost(e) ? LI_E_PRECONDITION : LI_E_IO;
 }
 

@@ -34,9 +34,10 @@ static li_status check(const lii_broker_options *o, li_error *err)
     li_slice queue = lii_measured(o->queue);
 
     if (lii_measured(o->host).len + o->hosts.len == 0 || o->port == 0 || o->port > 65535)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "host", LI_Z, "a broker has a host, and a port from 1 to 65535");
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "host", LI_Z,
+                        "a broker address must have a host and a port between 1 and 65535");
     if (queue.len == 0 || queue.len > NAME_MOST || memchr(queue.ptr, '\0', queue.len))
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "queue", LI_Z, "the name of a queue has 1 to %d bytes", NAME_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "queue", LI_Z, "the queue name must have 1 to %d bytes", NAME_MOST);
     return LI_OK;
 }
 
@@ -170,7 +171,7 @@ void lii_broker_failed(lii_broker *b, li_status status, const char *reason, cons
     turn(b);
     b->troubles++;
     b->again_ms = lii_broker_now_ms(b) + wait_ms;
-    b->host->state(b->host->host, status, reason ? reason : "the broker does not answer", why ? text : NULL);
+    b->host->state(b->host->host, status, reason ? reason : "the broker does not respond", why ? text : NULL);
 }
 
 void lii_broker_lost(lii_broker *b)

@@ -130,7 +130,8 @@ static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *sc
         return lii_no_memory(err, "an endpoint");
     if (!read_uri(rest, p))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len,
-                        "a broker is at %s://[USER:PASSWORD@]HOST[:PORT][,HOST...][/VIRTUAL_HOST][?cacertfile=FILE]; that of %.*s is written otherwise", scheme->name,
+                        "a broker endpoint must have the form %s://[USER:PASSWORD@]HOST[:PORT][,HOST...][/VIRTUAL_HOST][?cacertfile=FILE], "
+                        "but the endpoint for %.*s does not", scheme->name,
                         LII_TEXT(e->target));
     if (p->user[0] || e->key.len == 0)
         return LI_OK;
@@ -241,8 +242,8 @@ static li_status read_endpoints(const li_endpoint *endpoints, size_t n, const li
             }
         if (!scheme->name && !is_known(e.uri))
             status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e.target.ptr, e.target.len,
-                              "a broker is at amqp://HOST or amqps://HOST (RabbitMQ), or at activemq://HOST or amqp+ssl://HOST (ActiveMQ, by AMQP); that of "
-                              "%.*s is written otherwise", LII_TEXT(e.target));
+                              "the endpoint for %.*s must be amqp://HOST or amqps://HOST (RabbitMQ), or activemq://HOST or amqp+ssl://HOST "
+                              "(ActiveMQ over AMQP)", LII_TEXT(e.target));
     }
     return status;
 }

@@ -45,7 +45,7 @@ static int is_done(lii_rabbit *r, amqp_rpc_reply_t reply)
                    : fail(r, end->reply_code == AMQP_NOT_ALLOWED ? LI_E_NOT_FOUND : LI_E_IO,
                           end->reply_code == AMQP_NOT_ALLOWED ? "ESM_CONFIG_NOT_VALID" : NULL, end->reply_text.bytes, end->reply_text.len);
     if (reply.reply.id != AMQP_CHANNEL_CLOSE_METHOD)
-        return fail(r, LI_E_IO, NULL, "the broker answers what was not asked", LI_Z);
+        return fail(r, LI_E_IO, NULL, "the broker sent an unexpected response", LI_Z);
     return no->reply_code == AMQP_ACCESS_REFUSED ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", no->reply_text.bytes, no->reply_text.len)
                                                  : fail(r, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", no->reply_text.bytes, no->reply_text.len);
 }
@@ -69,7 +69,7 @@ static amqp_socket_t *new_socket(lii_rabbit *r)
     amqp_socket_t *socket = r->broker.is_tls ? amqp_ssl_socket_new(r->connection) : amqp_tcp_socket_new(r->connection);
 
     if (!socket) {
-        fail(r, LI_E_NOMEM, NULL, "no memory", LI_Z);
+        fail(r, LI_E_NOMEM, NULL, "out of memory", LI_Z);
     } else if (r->broker.is_tls && amqp_ssl_socket_set_cacert(socket, trusted(r)) != AMQP_STATUS_OK) {
         fail(r, LI_E_INVALID, "ESM_CONFIG_NOT_VALID", "the file of trusted certificates cannot be read", LI_Z);
         socket = NULL;
@@ -105,7 +105,7 @@ static int open_socket(lii_rabbit *r)
                       error);
     keep_alive(amqp_get_sockfd(r->connection));
     atomic_store(&r->fd, amqp_get_sockfd(r->connection));
-    return !atomic_load(&r->is_closing) || fail(r, LI_E_IO, NULL, "nobody wants it any more", LI_Z);
+    return !atomic_load(&r->is_closing) || fail(r, LI_E_IO, NULL, "the connection attempt was canceled", LI_Z);
 }
 
 static int open_queue(lii_rabbit *r)

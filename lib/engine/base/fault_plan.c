@@ -50,7 +50,7 @@ static li_status read_text(const reader *r, const char *member, lii_json_value v
     size_t n = value.type == LII_JSON_STRING ? lii_json_text(value, out, size) : 0;
 
     if (n == 0 || n >= size || memchr(out, '\0', n)) {
-        snprintf(right, sizeof right, "a text of 1 to %zu bytes", size - 1);
+        snprintf(right, sizeof right, "must be a string of 1 to %zu bytes", size - 1);
         return wrong(r, member, value.ptr, right);
     }
     out[n] = '\0';
@@ -64,7 +64,7 @@ static li_status read_number(const reader *r, const char *member, lii_json_value
 
     if (value.type == LII_JSON_NUMBER && lii_json_i64(value, out) == 0 && *out >= lowest && *out <= highest)
         return LI_OK;
-    snprintf(right, sizeof right, "a whole number of %lld to %lld", (long long)lowest, (long long)highest);
+    snprintf(right, sizeof right, "must be an integer between %lld and %lld", (long long)lowest, (long long)highest);
     return wrong(r, member, value.ptr, right);
 }
 
@@ -83,7 +83,7 @@ static li_status read_rate(const reader *r, lii_json_value value, uint64_t *ppm)
             part += (uint64_t)(value.ptr[i] - '0') * scale;
         }
     if (i == 0 || i != value.len || whole * LII_FAULT_SURE + part > LII_FAULT_SURE)
-        return wrong(r, "rate", value.ptr, "a number of 0 to 1 with at most six decimals");
+        return wrong(r, "rate", value.ptr, "must be a number between 0 and 1 with at most six decimals");
     *ppm = whole * LII_FAULT_SURE + part;
     return LI_OK;
 }
@@ -101,7 +101,7 @@ static li_status read_status(const reader *r, lii_json_value value, li_status *o
             *out = s;
             return LI_OK;
         }
-    return wrong(r, "status", value.ptr, "the name of an error, like \"LI_E_IO\"");
+    return wrong(r, "status", value.ptr, "must be a status name such as \"LI_E_IO\"");
 }
 
 static li_status read_counter(const reader *r, const char *name, lii_json_value value, uint64_t *out)
@@ -172,8 +172,8 @@ static li_status find_kind(const reader *r, lii_json_value object, const struct 
                 return LI_OK;
             }
     return wrong(r, "do", what.type == LII_JSON_NONE ? object.ptr : what.ptr,
-                 "throttle, fail, timeout, crash, slow, duplicate, queue_full, queue_error, destination_down, "
-                 "destination_slow, no_memory or wall_jump");
+                 "must be throttle, fail, timeout, crash, slow, duplicate, queue_full, queue_error, destination_down, destination_slow, "
+                 "no_memory or wall_jump");
 }
 
 static li_status unknown_member(const reader *r, uint32_t kinds_members, lii_json_value key)
@@ -197,7 +197,7 @@ static li_status read_fault(const reader *r, lii_json_value object, lii_fault *f
     li_status status;
 
     if (object.type != LII_JSON_OBJECT)
-        return wrong(r, "do", object.ptr, "a fault is an object with the member \"do\"");
+        return wrong(r, "do", object.ptr, "each fault must be an object with the field \"do\"");
     status = find_kind(r, object, &kind);
     if (status != LI_OK)
         return status;
@@ -209,7 +209,7 @@ static li_status read_fault(const reader *r, lii_json_value object, lii_fault *f
     fault->count.times = 1;
     fault->count.rate_ppm = LII_FAULT_SURE;
     snprintf(fault->error_type, sizeof fault->error_type, "Injected");
-    snprintf(fault->error_message, sizeof fault->error_message, "a fault was asked for");
+    snprintf(fault->error_message, sizeof fault->error_message, "error injected by the fault plan");
     while (lii_json_next(object, &at, &key, &value)) {
         if (lii_json_text_is(key, "do", 2))
             continue;
@@ -223,9 +223,9 @@ static li_status read_fault(const reader *r, lii_json_value object, lii_fault *f
             return status;
     }
     if ((kind->members & BY) && fault->by_ms == 0)
-        return wrong(r, "by_ms", object.ptr, "a number of milliseconds that is not 0");
+        return wrong(r, "by_ms", object.ptr, "must be a nonzero number of milliseconds");
     if ((kind->members & DURATION) && fault->duration_ns == 0)
-        return wrong(r, "duration_ms", object.ptr, "a number of milliseconds above 0");
+        return wrong(r, "duration_ms", object.ptr, "must be a positive number of milliseconds");
     return LI_OK;
 }
 
@@ -244,25 +244,25 @@ static li_status read_top(const char *json, size_t len, int64_t *seed, lii_json_
     size_t at = 0;
 
     if (!json || len > PLAN_BYTES)
-        return plan_wrong(json, "plan", json, "a JSON object of at most 1048576 bytes", err);
+        return plan_wrong(json, "plan", json, "must be a JSON object of at most 1048576 bytes", err);
     if (lii_json_check(json, len, PLAN_DEPTH, &bad) != 0)
         return plan_wrong(json, "plan", json + bad.offset, bad.reason, err);
     root = lii_json_root(json, len);
     if (root.type != LII_JSON_OBJECT)
-        return plan_wrong(json, "plan", root.ptr, "an object with \"faults\", and \"seed\" if wanted", err);
+        return plan_wrong(json, "plan", root.ptr, "must be an object with \"faults\" and an optional \"seed\"", err);
     faults->type = LII_JSON_NONE;
     while (lii_json_next(root, &at, &key, &value)) {
         if (lii_json_text_is(key, "seed", 4)) {
             if (value.type != LII_JSON_NUMBER || lii_json_i64(value, seed) != 0 || *seed < 0)
-                return plan_wrong(json, "seed", value.ptr, "a whole number of 0 to 9223372036854775807", err);
+                return plan_wrong(json, "seed", value.ptr, "must be an integer between 0 and 9223372036854775807", err);
         } else if (lii_json_text_is(key, "faults", 6)) {
             *faults = value;
         } else {
-            return plan_wrong(json, "plan", key.ptr, "its members are \"seed\" and \"faults\"", err);
+            return plan_wrong(json, "plan", key.ptr, "only the fields \"seed\" and \"faults\" are allowed", err);
         }
     }
     if (faults->type != LII_JSON_ARRAY)
-        return plan_wrong(json, "faults", faults->type ? faults->ptr : root.ptr, "an array of faults", err);
+        return plan_wrong(json, "faults", faults->type ? faults->ptr : root.ptr, "must be an array of faults", err);
     return LI_OK;
 }
 
@@ -283,7 +283,7 @@ li_status lii_fault_plan_read(const li_allocator *allocator, const char *json, s
         n++;
     plan = lii_zalloc(allocator, sizeof *plan + n * sizeof(lii_fault));
     if (!plan)
-        return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "no memory for a plan of %zu faults", n);
+        return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "out of memory for a plan of %zu faults", n);
     lii_random_seed(&plan->random, (uint64_t)seed);
     for (at = 0; status == LI_OK && lii_json_next(faults, &at, &key, &value); r.index++)
         status = read_fault(&r, value, &plan->faults[r.index]);

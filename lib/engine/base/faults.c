@@ -169,7 +169,7 @@ li_status li_faults_apply(li_engine *engine, const char *json, size_t len, li_er
         if (plan->faults[i].what == LII_DO_WALL_JUMP) {
             lii_free(&engine->allocator, plan);
             return lii_error(err, LI_E_NOTSUP, LI_DETAIL_FAULT_PLAN, "wall_jump",
-                             "the wall reading of a real clock is not ours to change; li_faulty_clock decorates one");
+                             "wall_jump cannot change a real clock; use a virtual clock, or wrap the clock with li_faulty_clock");
         }
     for (i = 0; i < plan->n; i++)
         if (plan->faults[i].what == LII_DO_WALL_JUMP) {

@@ -6,68 +6,84 @@
 #include <stdint.h>
 
 /* field, name, default, lowest, highest, help */
-#define LII_CONFIG_MAP(X)                                                                                              \
-    X(functions, "limits.functions", 100000, 1, 10000000, "functions that exist, and removed ones whose events wait")    \
-    X(account_concurrency, "limits.account_concurrency", 1000, 1, 1000000, "invocations at once, all functions")       \
-    X(min_unreserved, "limits.min_unreserved", 100, 0, 1000000, "what reservations must leave to the others")          \
-    X(sync_request_bytes, "limits.sync_request_bytes", 6291456, 1, INT32_MAX, "payload of a synchronous call")         \
-    X(sync_response_bytes, "limits.sync_response_bytes", 6291556, 1, INT32_MAX, "answer of a synchronous call")        \
-    X(stream_response_bytes, "limits.stream_response_bytes", 209715200, 1, INT64_MAX / 2, "answer of a streamed call; what is over is cut off") \
-    X(async_request_bytes, "limits.async_request_bytes", 1048576, 1, INT32_MAX, "payload of an event")                 \
-    X(invoke_async_bytes, "limits.invoke_async_bytes", 262144, 1, INT32_MAX, "payload of an event by InvokeAsync, the API's older form") \
-    X(client_context_bytes, "limits.client_context_bytes", 3583, 0, 1048576, "client context, as base64")              \
-    X(queued_events, "limits.queued_events", 10000000, 1, INT64_MAX, "events that wait or run; beyond: LI_E_FULL")     \
-    X(queued_bytes, "limits.queued_bytes", INT64_C(4294967296), 1, INT64_MAX, "their payloads; beyond: LI_E_FULL")     \
-    X(destinations, "limits.destinations", 10000, 1, 10000000, "registered destinations")                              \
-    X(local_queues, "limits.local_queues", 10000, 1, 10000000, "local queues, standard and FIFO together")  \
-    X(local_queue_bytes, "limits.local_queue_bytes", 1073741824, 1, INT64_MAX, "bytes of the messages of one local queue, and separately of the deduplication IDs of a FIFO queue; beyond it a send fails with LI_E_FULL") \
-    X(local_streams, "limits.local_streams", 10000, 1, 10000000, "local streams and local Kafka topics together")      \
-    X(local_stream_bytes, "limits.local_stream_bytes", 268435456, 1, INT64_MAX, "bytes of one local stream or Kafka topic that has the default max_bytes; at the limit the oldest records that all mappings have finished are deleted, and if there are none a put fails with LI_E_FULL") \
-    X(triggers, "limits.triggers", 100000, 1, 10000000, "triggers")                                                    \
-    X(policy_enforce, "policy.enforce", 0, 0, 1, "1: services may invoke what a function's policy lets them invoke only") \
-    X(s3_event_bridge, "s3.event_bridge", 0, 0, 1, "1: what occurs in a bucket is also an event of aws.s3 on the default bus") \
-    X(mappings, "limits.mappings", 10000, 1, 10000000, "event source mappings")                                        \
-    X(mapping_filters, "limits.mapping_filters", 5, 1, 10, "filters of an event source mapping")                       \
-    X(mapping_ahead, "limits.mapping_ahead", 0, 0, 10000000, "records by which a shard runs ahead of its oldest unfinished one; 0: 10 batches and 1000") \
-    X(depth, "limits.depth", 16, 1, 1000, "invocations inside invocations, synchronous")                               \
-    X(recursion, "recursion.limit", 16, 1, 999999, "invocations of a function in one chain; the next is stopped")       \
-    X(max_threads, "limits.max_threads", 64, 1, 256, "workers, those stuck in an overrun handler included")            \
-    X(timeout_max_ms, "limits.timeout_max_ms", 1800000, 1, INT64_C(86400000), "highest time-out of a function")        \
-    X(init_ms, "limits.init_ms", 10000, 1, 900000, "initialisation of an environment")                                 \
-    X(log_bytes, "limits.log_bytes", 262144, 4096, 67108864, "log kept of one invocation while it runs")               \
-    X(log_tail_bytes, "log.tail_bytes", 4096, 1, 262144, "end of the log that a caller gets")                          \
-    X(versions, "limits.versions", 100000, 0, 10000000, "published versions")                                           \
-    X(aliases, "limits.aliases", 100000, 0, 10000000, "aliases of all functions")                                      \
-    X(pending_ms, "state.pending_ms", 0, 0, 3600000, "functions and mappings take so long to be made and changed: Pending, Creating …") \
-    X(request_rate, "throttle.request_rate", 0, 0, 1000000, "requests a second for each unit of concurrency; 0: any number (service: 10)") \
-    X(scaling_rate, "scaling.rate", 0, 0, 1000000, "new environments of a function in 10 seconds; 0: any number")      \
-    X(env_idle_ms, "env.idle_ms", 600000, 1, INT64_MAX / 1000000, "an idle environment is retired after")              \
-    X(init_retry, "init.retry_in_invoke", 1, 0, 1, "1: a failed initialisation is tried again inside the invocation")  \
-    X(billing_init, "billing.init", 1, 0, 1, "1: initialisation is billed")                                            \
-    X(stream_error, "compat.stream_error", 0, 0, 1, "1: a streamed answer says nothing of an error midway, as the service")  \
-    X(strict_type, "invoke.strict_content_type", 0, 0, 1, "1: Invoke refuses a Content-Type that is not JSON, with 415")    \
-    X(stream_rate, "stream.rate", 0, 0, 1073741824, "bytes a second of a streamed answer beyond stream.burst, the service has 2097152; 0: as they come") \
-    X(stream_burst, "stream.burst", 6291456, 0, 1073741824, "bytes of a streamed answer that go at once")              \
-    X(stream_strict_type, "stream.strict_type", 0, 0, 1, "1: the streaming invocation honours DryRun, unlike the service") \
-    X(timeout_text, "compat.timeout_text", 0, 0, 1, "1: the time-out text of before 2025")                             \
-    X(async_retries, "async.retries", 2, 0, 2, "retries after function errors without an event invoke config")         \
-    X(async_max_age_s, "async.max_age_s", 21600, 60, 21600, "age limit without an event invoke config")                \
-    X(idempotency_ms, "async.idempotency_ms", 300000, 1, INT64_MAX / 1000000, "window of an idempotency key")                   \
-    X(idempotency_keys, "limits.idempotency_keys", 100000, 0, 10000000, "keys remembered in their windows; beyond: LI_E_FULL") \
-    X(throttle_wake, "async.throttle_wake", 0, 0, 1, "1: a throttled lane also wakes when a slot is released")         \
-    X(delivery_attempts, "delivery.attempts", 3, 1, 100, "tries of a destination that refuses")                        \
-    X(delivery_wait_ms, "delivery.wait_ms", 1000, 0, 3600000, "wait before the second try; doubles")                   \
-    X(destination_backlog, "limits.destination_backlog", 10000, 1, INT64_MAX, "records that one destination has not answered; beyond, it is refused like a busy one") \
-    X(deliveries, "limits.deliveries", 100000, 1, INT64_MAX, "records on their way to destinations")                   \
-    X(destination_bytes, "limits.destination_bytes", 1048576, 1024, INT32_MAX, "record of one event; over it payloads are left out") \
-    X(bus_source, "destination.bus_source", 0, 0, 1, "1: records on an event bus have the source aws.lambda, not lambda") \
-    X(auto_queues, "local_queues.auto", 0, 0, 1, "1: a queue ARN of this account makes its local queue when first used") \
-    X(store_sources, "local_sources.store", 0, 0, 1, "1: local streams and Kafka topics that are created from now on keep their contents in the store; each put waits for its commit") \
-    X(outcomes, "outcomes.events", 1024, 0, 10000000, "accepted events whose outcome is remembered")                   \
-    X(outcome_payload_bytes, "outcomes.payload_bytes", 4194304, 0, INT64_MAX, "payloads of failed events, kept for a redrive") \
-    X(outcome_records, "outcomes.records", 0, 0, 1, "1: make the record of every event, also without a destination")   \
-    X(journal_lines, "journal.lines", 1024, 0, 10000000, "lines of the ring; 0: none")                                 \
-    X(journal_steps, "journal.steps", 0, 0, 1, "1: step lines enter the ring too")
+#define LII_CONFIG_MAP(X)                                                                                                                 \
+    X(functions, "limits.functions", 100000, 1, 10000000,                                                                                 \
+      "maximum number of functions, including deleted ones that still have queued events")                                                \
+    X(account_concurrency, "limits.account_concurrency", 1000, 1, 1000000, "maximum concurrent executions across all functions")          \
+    X(min_unreserved, "limits.min_unreserved", 100, 0, 1000000, "minimum concurrency that must remain unreserved")                        \
+    X(sync_request_bytes, "limits.sync_request_bytes", 6291456, 1, INT32_MAX, "maximum request payload of a synchronous invocation")      \
+    X(sync_response_bytes, "limits.sync_response_bytes", 6291556, 1, INT32_MAX, "maximum response payload of a synchronous invocation")   \
+    X(stream_response_bytes, "limits.stream_response_bytes", 209715200, 1, INT64_MAX / 2,                                                 \
+      "maximum size of a streamed response; the rest is truncated")                                                                       \
+    X(async_request_bytes, "limits.async_request_bytes", 1048576, 1, INT32_MAX, "maximum payload of an asynchronous invocation")          \
+    X(invoke_async_bytes, "limits.invoke_async_bytes", 262144, 1, INT32_MAX, "maximum payload of the deprecated InvokeAsync operation")   \
+    X(client_context_bytes, "limits.client_context_bytes", 3583, 0, 1048576, "maximum size of the base64-encoded client context")         \
+    X(queued_events, "limits.queued_events", 10000000, 1, INT64_MAX,                                                                      \
+      "maximum number of queued and running events; more fail with LI_E_FULL")                                                            \
+    X(queued_bytes, "limits.queued_bytes", INT64_C(4294967296), 1, INT64_MAX,                                                             \
+      "maximum total payload size of queued and running events; more fail with LI_E_FULL")                                                \
+    X(destinations, "limits.destinations", 10000, 1, 10000000, "maximum number of registered destinations")                               \
+    X(local_queues, "limits.local_queues", 10000, 1, 10000000, "maximum number of local queues, standard and FIFO together")              \
+    X(local_queue_bytes, "limits.local_queue_bytes", 1073741824, 1, INT64_MAX,                                                            \
+      "maximum size of the messages in one local queue, and separately of a FIFO queue's deduplication IDs; further sends fail with LI_E_FULL") \
+    X(local_streams, "limits.local_streams", 10000, 1, 10000000, "maximum number of local streams and local Kafka topics together")       \
+    X(local_stream_bytes, "limits.local_stream_bytes", 268435456, 1, INT64_MAX,                                                           \
+      "maximum size of a local stream or Kafka topic that has the default max_bytes; at the limit the oldest records that all mappings have finished are deleted, and if there are none a put fails with LI_E_FULL") \
+    X(triggers, "limits.triggers", 100000, 1, 10000000, "maximum number of triggers")                                                     \
+    X(policy_enforce, "policy.enforce", 0, 0, 1, "1: a service can invoke a function only if its resource policy allows it")              \
+    X(s3_event_bridge, "s3.event_bridge", 0, 0, 1, "1: S3 bucket events are also sent to the default event bus, with the source aws.s3")  \
+    X(mappings, "limits.mappings", 10000, 1, 10000000, "maximum number of event source mappings")                                         \
+    X(mapping_filters, "limits.mapping_filters", 5, 1, 10, "maximum number of filters per event source mapping")                          \
+    X(mapping_ahead, "limits.mapping_ahead", 0, 0, 10000000,                                                                              \
+      "maximum records that a shard reads past its oldest unfinished record; 0: 10 batches plus 1000")                                    \
+    X(depth, "limits.depth", 16, 1, 1000, "maximum nesting depth of synchronous invocations")                                             \
+    X(recursion, "recursion.limit", 16, 1, 999999,                                                                                        \
+      "maximum invocations of a function in one chain of requests before recursive loop detection stops it")                              \
+    X(max_threads, "limits.max_threads", 64, 1, 256, "maximum number of worker threads, including those stuck in a timed-out handler")    \
+    X(timeout_max_ms, "limits.timeout_max_ms", 1800000, 1, INT64_C(86400000), "maximum timeout of a function")                            \
+    X(init_ms, "limits.init_ms", 10000, 1, 900000, "timeout for the init phase of an execution environment")                              \
+    X(log_bytes, "limits.log_bytes", 262144, 4096, 67108864, "maximum log output buffered for one running invocation")                    \
+    X(log_tail_bytes, "log.tail_bytes", 4096, 1, 262144, "size of the log tail that is returned to the caller")                           \
+    X(versions, "limits.versions", 100000, 0, 10000000, "maximum number of published versions")                                           \
+    X(aliases, "limits.aliases", 100000, 0, 10000000, "maximum number of aliases across all functions")                                   \
+    X(pending_ms, "state.pending_ms", 0, 0, 3600000,                                                                                      \
+      "time that functions and mappings stay in states such as Pending and Creating after a change")                                      \
+    X(request_rate, "throttle.request_rate", 0, 0, 1000000, "requests per second for each unit of concurrency; 0: unlimited (AWS: 10)")   \
+    X(scaling_rate, "scaling.rate", 0, 0, 1000000, "new execution environments per function in 10 seconds; 0: unlimited")                 \
+    X(env_idle_ms, "env.idle_ms", 600000, 1, INT64_MAX / 1000000, "idle time after which an execution environment is shut down")          \
+    X(init_retry, "init.retry_in_invoke", 1, 0, 1, "1: a failed init phase is retried as part of the invocation")                         \
+    X(billing_init, "billing.init", 1, 0, 1, "1: the init phase counts toward the billed duration")                                       \
+    X(stream_error, "compat.stream_error", 0, 0, 1, "1: an error in the middle of a streamed response is not reported, as in AWS")        \
+    X(strict_type, "invoke.strict_content_type", 0, 0, 1, "1: Invoke rejects a Content-Type other than JSON with status 415")             \
+    X(stream_rate, "stream.rate", 0, 0, 1073741824,                                                                                       \
+      "bytes per second of a streamed response after stream.burst; 0: unlimited (AWS: 2097152)")                                          \
+    X(stream_burst, "stream.burst", 6291456, 0, 1073741824, "bytes of a streamed response that are sent without a bandwidth limit")       \
+    X(stream_strict_type, "stream.strict_type", 0, 0, 1, "1: InvokeWithResponseStream honors DryRun, unlike AWS")                         \
+    X(timeout_text, "compat.timeout_text", 0, 0, 1, "1: use the timeout error message that AWS used before 2025")                         \
+    X(async_retries, "async.retries", 2, 0, 2, "default MaximumRetryAttempts of a function without an event invoke config")               \
+    X(async_max_age_s, "async.max_age_s", 21600, 60, 21600, "default maximum event age of a function without an event invoke config")     \
+    X(idempotency_ms, "async.idempotency_ms", 300000, 1, INT64_MAX / 1000000, "how long an idempotency key is remembered")                \
+    X(idempotency_keys, "limits.idempotency_keys", 100000, 0, 10000000,                                                                   \
+      "maximum number of remembered idempotency keys; more fail with LI_E_FULL")                                                          \
+    X(throttle_wake, "async.throttle_wake", 0, 0, 1, "1: throttled events are also retried as soon as concurrency becomes available")     \
+    X(delivery_attempts, "delivery.attempts", 3, 1, 100, "maximum attempts to deliver a record to a destination")                         \
+    X(delivery_wait_ms, "delivery.wait_ms", 1000, 0, 3600000,                                                                             \
+      "delay before the second delivery attempt; it doubles with each further attempt")                                                   \
+    X(destination_backlog, "limits.destination_backlog", 10000, 1, INT64_MAX,                                                             \
+      "maximum unacknowledged records per destination; further deliveries are treated as if it were busy")                                \
+    X(deliveries, "limits.deliveries", 100000, 1, INT64_MAX, "maximum number of records being delivered to destinations")                 \
+    X(destination_bytes, "limits.destination_bytes", 1048576, 1024, INT32_MAX,                                                            \
+      "maximum size of an invocation record; larger records omit the payloads")                                                           \
+    X(bus_source, "destination.bus_source", 0, 0, 1, "1: records on an event bus have the source aws.lambda, not lambda")                 \
+    X(auto_queues, "local_queues.auto", 0, 0, 1, "1: a local queue is created automatically when its ARN is first used")                  \
+    X(store_sources, "local_sources.store", 0, 0, 1,                                                                                      \
+      "1: local streams and Kafka topics that are created from now on keep their contents in the store; each put waits for its commit")   \
+    X(outcomes, "outcomes.events", 1024, 0, 10000000, "number of accepted events whose outcome is remembered")                            \
+    X(outcome_payload_bytes, "outcomes.payload_bytes", 4194304, 0, INT64_MAX,                                                             \
+      "maximum total size of the failed events' payloads that are stored for redrive")                                                    \
+    X(outcome_records, "outcomes.records", 0, 0, 1, "1: create an invocation record for every event, even without a destination")         \
+    X(journal_lines, "journal.lines", 1024, 0, 10000000, "number of journal lines kept in memory; 0: none")                               \
+    X(journal_steps, "journal.steps", 0, 0, 1, "1: the in-memory journal also keeps step lines")
 
 typedef struct lii_config {
 #define LII_CONFIG_FIELD(field, name, standard, lowest, highest, help) atomic_llong field;

@@ -11,7 +11,7 @@ int lii_is_shut(const li_engine *engine)
 li_status lii_forked(li_error *err)
 {
     return lii_error(err, LI_E_FORKED, LI_DETAIL_NONE, NULL,
-                     "the engine belongs to the process that made it; a forked child may exec, exit or call li_engine_abandon");
+                     "the engine cannot be used after fork; the child may only exec, exit or call li_engine_abandon");
 }
 
 /* A running handler may still invoke functions. Callbacks and timers may only queue events, as a destination does: a callback that

@@ -51,7 +51,7 @@ static void tell(call *c, const li_invoke_result *result, int is_gone)
     if (is_gone) {
         li_error err = { .size = sizeof err };
 
-        lii_error(&err, LI_E_CANCELLED, LI_DETAIL_NONE, NULL, "the caller has gone");
+        lii_error(&err, LI_E_CANCELLED, LI_DETAIL_NONE, NULL, "the caller has disconnected");
         c->done(c->user, LI_E_CANCELLED, NULL, &err);
     } else {
         c->done(c->user, LI_OK, result, NULL);

@@ -12,15 +12,15 @@ li_status lii_call_check(li_engine *engine, const li_invoke_options *o, li_error
 
     if (o->type < LI_REQUEST_RESPONSE || o->type > LI_DRY_RUN)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_INVOCATION_TYPE, "type",
-                         "type is LI_REQUEST_RESPONSE, LI_EVENT or LI_DRY_RUN, not %d", o->type);
+                         "type must be LI_REQUEST_RESPONSE, LI_EVENT or LI_DRY_RUN, but is %d", o->type);
     if (o->flags & ~(uint32_t)(LI_INVOKE_TRUSTED | LI_INVOKE_WITH_ID | LII_INVOKE_TURNS))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "flags", "unknown bits in flags: 0x%x", o->flags);
     if (o->idempotency_key.ptr && o->type != LI_EVENT)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, "idempotency_key",
-                         "an idempotency key is for events");
+                         "an idempotency key is only supported for asynchronous invocations");
     if ((lii_measured(o->client_context).len + 2) / 3 * 4 > (uint64_t)limit)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, "client_context",
-                         "client context has at most %lld bytes as base64", (long long)limit);
+                         "client context must have at most %lld bytes as base64", (long long)limit);
     return LI_OK;
 }
 
@@ -36,7 +36,7 @@ li_status lii_call_depth(li_engine *engine, li_invocation **caller, li_error *er
         return lii_shut(engine, err);
     *caller = lii_current(engine, &depth);
     if (depth >= LII_CONFIG(engine, depth))
-        return lii_error(err, LI_E_DEPTH, LI_DETAIL_NESTED, NULL, "%u invocations are nested; limits.depth is %lld", depth,
+        return lii_error(err, LI_E_DEPTH, LI_DETAIL_NESTED, NULL, "invocations are nested %u deep, but limits.depth is %lld", depth,
                          (long long)LII_CONFIG(engine, depth));
     return LI_OK;
 }
@@ -166,7 +166,7 @@ static li_status wait_for(li_engine *engine, waiter *w, li_error *err)
     lii_worker_come_back();
     if (failed)
         return lii_error(err, LI_E_WOULD_BLOCK, LI_DETAIL_NONE, NULL,
-                         "the handler is pending and nothing on the virtual clock can complete it");
+                         "the handler has not completed, and no timer on the virtual clock can complete it");
     return w->status == LI_OK ? LI_OK : lii_failed(err, w->status);
 }
 
@@ -181,7 +181,7 @@ static li_status call_end(li_invocation *inv, int is_ready, waiter *w, li_invoca
         if (caller && !atomic_load_explicit(&engine->is_threaded, memory_order_relaxed)) {
             inv->on_settled = NULL;     /* its end is nobody's any more; the environment goes back by itself */
             return lii_error(err, LI_E_WOULD_BLOCK, LI_DETAIL_NONE, NULL,
-                             "the callee went pending inside a handler of a driven engine; use li_invoke_begin");
+                             "a handler cannot wait for a pending invocation in an engine without worker threads; use li_invoke_begin");
         }
         lii_worker_step_aside(engine);
         return wait_for(engine, w, err);
@@ -260,7 +260,7 @@ static li_status check_result(const li_invoke_result *result, li_error *err)
 {
     if (result && result->size < sizeof *result)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_OPTIONS_SIZE, "li_invoke_result",
-                         "the result has an impossible size; use LI_INVOKE_RESULT_INIT");
+                         "the result struct has an invalid size; initialize it with LI_INVOKE_RESULT_INIT");
     return LI_OK;
 }
 
@@ -325,7 +325,7 @@ static LII_COLD li_status wait_for_execution(li_function *function, const char *
 
     if (caller && !atomic_load_explicit(&engine->is_threaded, memory_order_relaxed))
         return lii_error(err, LI_E_WOULD_BLOCK, LI_DETAIL_NONE, NULL,
-                         "a durable function takes turns, which a handler of a driven engine cannot wait for; use li_invoke_begin");
+                         "a handler cannot wait for a durable function in an engine without worker threads; use li_invoke_begin");
     status = engine->turns->call(engine, function->name, qualifier, payload, o, execution_ended, &w, err);
     if (status != LI_OK)
         return status;

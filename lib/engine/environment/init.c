@@ -145,7 +145,7 @@ static LII_COLD int32_t judge(li_invocation *inv, int32_t verdict)
     if (verdict == OVERRAN && init->phase == IN_INVOKE)
         inv->answer_kind = LII_ANSWER_TIMEOUT;
     else if (verdict == OVERRAN)
-        li_init_fail(&inv->init, "Sandbox.Timedout", "initialisation took longer than limits.init_ms");
+        li_init_fail(&inv->init, "Sandbox.Timedout", "the init phase took longer than limits.init_ms");
     else if (inv->answer_kind == LII_ANSWER_NONE)
         li_init_fail(&inv->init, "Runtime.InitError", "initialisation failed");
     if (init->phase == AHEAD && lii_failure_logger(inv->engine->logger)) {       /* no invocation follows that would report it */

@@ -277,18 +277,19 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
     if (n_workers < 1 || n_workers > 256)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_LIMIT_RANGE, "n_workers", "n_workers is 1 to 256, not %u", n_workers);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_LIMIT_RANGE, "n_workers", "n_workers must be between 1 and 256, but is %u",
+                         n_workers);
     if (engine->is_virtual || !lii_clock_can_wait(engine->clock))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "clock",
-                         "an engine on a virtual clock is driven, not started");
+                         "an engine with a virtual clock cannot start worker threads; advance its clock instead");
     pthread_mutex_lock(&engine->lock);
     if (atomic_load(&engine->is_threaded) || threads_locked(engine, LII_THREAD_FREE) != LII_THREADS) {
         pthread_mutex_unlock(&engine->lock);
-        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is started already");
+        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is already started");
     }
     if (engine->queue_ops.drive && engine->queue_ops.drive(engine->queue, 1) != LI_OK) {
         pthread_mutex_unlock(&engine->lock);
-        return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "the queue's thread cannot be made");
+        return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "cannot create the queue thread");
     }
     engine->locked.workers.n_wanted = n_workers;
     atomic_store(&engine->is_threaded, 1);
@@ -305,7 +306,7 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     if (status != LI_OK) {
         if (engine->queue_ops.drive)
             engine->queue_ops.drive(engine->queue, 0);
-        return lii_error(err, status, LI_DETAIL_NONE, NULL, "threads cannot be made");
+        return lii_error(err, status, LI_DETAIL_NONE, NULL, "cannot create the worker threads");
     }
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "start");
     return LI_OK;

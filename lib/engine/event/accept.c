@@ -440,7 +440,7 @@ static li_status open_batch(submission *s, size_t n, uint64_t now_ns, room *few,
         a = lii_alloc(&engine->allocator, sizeof *a + n * (sizeof(li_id) + sizeof(lii_lane *)));
     s->a = a;
     if (!a || !s->events)
-        return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "no memory for %zu events", n);
+        return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "out of memory for %zu events", n);
     a->engine = engine;
     a->now_ns = now_ns;
     a->n = n;
@@ -471,7 +471,7 @@ li_status li_event_submit_batch(li_engine *engine, const li_event_request *reque
     if (engine && lii_is_forked(engine))
         return lii_forked(err);
     if (!engine || !requests || n == 0 || n > 1000000)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "a batch has 1 to 1000000 requests");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "a batch must have 1 to 1000000 requests");
     if (lii_phase(engine) != LII_PHASE_RUNNING && lii_stop_refuses(engine, LI_EVENT))
         return lii_stopped(err);
     if (n == 1 && lii_accept_fast(engine, requests, ids, on_accepted, user))
@@ -529,8 +529,8 @@ static LII_COLD void accept_told(void *user, li_status status, const li_id *id)
 
 LII_COLD li_status lii_accept_refused(li_status status, li_error *err)
 {
-    const char *text = status == LI_E_NOSPC     ? "the queue has no space left; it accepts again when there is some"
-                       : status == LI_E_UNKNOWN ? "the queue cannot tell whether it has the event: it may run"
+    const char *text = status == LI_E_NOSPC     ? "the queue has no space left; events are rejected until space is freed"
+                       : status == LI_E_UNKNOWN ? "the queue could not confirm that it stored the event; the event may still run"
                                                 : li_strerror(status);
 
     return lii_error(err, status, LI_DETAIL_NONE, "queue", "%s", text);
@@ -578,7 +578,7 @@ LII_COLD li_status lii_fault_accepts(lii_lane *const *lanes, size_t n, li_error 
     for (i = 0; i < n; i++)
         if (lii_fault_ask(lanes[i]->engine, LII_FAULTS_ACCEPT, lanes[i]->function->name, NULL, NULL, 0, &fault))
             return lii_error(err, fault.status, fault.status == LI_E_FULL ? LI_DETAIL_QUEUE_FULL : LI_DETAIL_NONE,
-                             lanes[i]->function->name, "%s: asked for by the fault plan", li_strerror(fault.status));
+                             lanes[i]->function->name, "%s: injected by the fault plan", li_strerror(fault.status));
     return LI_OK;
 }
 

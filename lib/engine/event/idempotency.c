@@ -64,7 +64,7 @@ li_status lii_key_check(li_slice key, li_error *err)
 {
     if (key.len < 1 || key.len > LI_IDEMPOTENCY_KEY_MAX)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_IDEMPOTENCY_KEY, "idempotency_key",
-                         "an idempotency key has 1 to %d bytes, not %zu", LI_IDEMPOTENCY_KEY_MAX, key.len);
+                         "an idempotency key must have 1 to %d bytes, but has %zu", LI_IDEMPOTENCY_KEY_MAX, key.len);
     return LI_OK;
 }
 
@@ -146,12 +146,12 @@ li_status lii_key_claim(li_engine *engine, const lii_lane *lane, li_slice key, u
     }
     if (known && known->is_pending && !is_claimed(*claims, known))
         status = lii_error(err, LI_E_BUSY, LI_DETAIL_IDEMPOTENCY_BUSY, "idempotency_key",
-                           "the first event of this key is being accepted");
+                           "another event with this idempotency key is still being accepted");
     else if (known)
         *is_known = 1;
     else if ((int64_t)engine->locked.keys.table.count >= LII_CONFIG(engine, idempotency_keys))
         status = lii_error(err, LI_E_FULL, LI_DETAIL_IDEMPOTENCY_FULL, "limits.idempotency_keys",
-                           "limits.idempotency_keys is %lld", (long long)LII_CONFIG(engine, idempotency_keys));
+                           "too many idempotency keys: limits.idempotency_keys is %lld", (long long)LII_CONFIG(engine, idempotency_keys));
     else if ((status = remember_locked(engine, mine)) != LI_OK)
         lii_no_memory(err, "an idempotency key");
     if (*is_known) {

@@ -241,7 +241,7 @@ static li_status take_soon(lii_lane *lane, uint64_t now_ms, size_t max, li_lease
 /* Other hosts may have other functions: of a lane whose handler is missing here that is said once. */
 static LII_COLD void tell_parked(lii_lane *lane)
 {
-    static const char why[] = "it has no handler here: its events wait for a host that has one";
+    static const char why[] = "this process has no handler for the function; its events stay queued for a process that has one";
     li_engine *engine = lane->engine;
     int is_news;
 

@@ -40,7 +40,7 @@ static li_status not_found(const li_id *id, li_error *err)
     char text[LI_ID_TEXT_SIZE];
 
     li_id_format(id, text);
-    return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_NOT_FOUND, text, "no event %s waits, runs or is remembered", text);
+    return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_NOT_FOUND, text, "event %s is unknown, or its outcome is no longer stored", text);
 }
 
 /* ---- looking */
@@ -94,7 +94,7 @@ static li_status find_in(lii_lane *lane, const li_id *id, void *user)
 
 static li_status cannot(const char *what, li_error *err)
 {
-    return lii_error(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, what, "the queue cannot %s", what);
+    return lii_error(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, what, "the queue backend cannot %s", what);
 }
 
 li_status li_event_get(li_engine *engine, const li_id *id, li_event_info *info, li_error *err)
@@ -114,7 +114,7 @@ li_status li_event_get(li_engine *engine, const li_id *id, li_event_info *info, 
         li_id_format(id, text);
         return state < LI_EVENT_SUCCEEDED ? not_found(id, err)
                                           : lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_NOT_FOUND, text,
-                                                      "event %s has ended; its outcome is remembered", text);
+                                                      "event %s has already finished", text);
     }
     return lii_options_write(info, &found, sizeof found);
 }
@@ -251,9 +251,9 @@ li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err)
         return commit_removals(engine, err);
     }
     if (status == LI_E_STATE)
-        lii_error(err, status, LI_DETAIL_EVENT_RUNS, text, "the event runs, or its record is being delivered");
+        lii_error(err, status, LI_DETAIL_EVENT_RUNS, text, "the event is running, or its invocation record is being delivered");
     else if (status == LI_E_NOT_FOUND && state >= LI_EVENT_SUCCEEDED)
-        status = lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_ENDED, text, "the event has ended");
+        status = lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_ENDED, text, "the event has already finished");
     else if (status == LI_E_NOT_FOUND)
         not_found(id, err);
     else

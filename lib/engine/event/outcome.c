@@ -435,16 +435,16 @@ static LII_COLD li_status why_not(const li_id *id, const lii_outcome_entry *entr
 
     li_id_format(id, text);
     if (!entry)
-        return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_NOT_FOUND, text, "the event is unknown or forgotten");
+        return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_NOT_FOUND, text, "the event is unknown, or its outcome is no longer stored");
     if (entry->outcome.state < LI_EVENT_SUCCEEDED)
-        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_RUNS, text, "the event waits or runs");
+        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_RUNS, text, "the event is still queued or running");
     if (entry->outcome.state == LI_EVENT_SUCCEEDED)
         return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_SUCCEEDED, text, "the event has succeeded");
     if (entry->outcome.drop_reason == LI_DROP_CANCELLED || entry->outcome.drop_reason == LI_DROP_PURGED)
-        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_SUCCEEDED, text, "the event has not failed, it was %s",
+        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_SUCCEEDED, text, "only a failed event can be redriven, but this one was %s",
                          li_drop_name(entry->outcome.drop_reason));
     return lii_error(err, LI_E_STATE, LI_DETAIL_PAYLOAD_NOT_KEPT, text,
-                     "the payload is not kept (outcomes.payload_bytes), or the event was redriven already");
+                     "the payload is not stored (see outcomes.payload_bytes), or the event was already redriven");
 }
 
 LII_COLD li_status lii_outcome_payload_take(li_engine *engine, const li_id *id, lii_lane **lane, char **payload, size_t *len,

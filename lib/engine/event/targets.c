@@ -50,7 +50,7 @@ static li_status entry_new(li_engine *engine, li_slice target, const li_destinat
         return lii_no_memory(err, "a destination");
     status = lii_ops_read(&entry->ops, sizeof entry->ops, destination->ops, "li_destination_ops", err);
     if (status == LI_OK && !entry->ops.put)
-        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "destination", "a destination needs put");
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "destination", "a destination backend must implement put");
     if (status != LI_OK) {
         lii_free(&engine->allocator, entry);
         return status;
@@ -75,14 +75,14 @@ li_status li_destination_add(li_engine *engine, const char *target, size_t targe
     if (!engine || !destination || !destination->ops)
         return lii_is_null(err, "engine or destination");
     if (text.len == 0 || text.len > TARGET_MAX)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_DESTINATION_ARN, text.ptr, text.len, "a target has 1 to %d bytes",
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_DESTINATION_ARN, text.ptr, text.len, "a target must have 1 to %d bytes",
                           (int)TARGET_MAX);
     else
         status = entry_new(engine, text, destination, &entry, err);
     if (status == LI_OK) {
         pthread_mutex_lock(&engine->lock);
         if ((int64_t)engine->locked.targets.destinations.count >= LII_CONFIG(engine, destinations))
-            status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, NULL, "limits.destinations is %lld",
+            status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, NULL, "too many destinations: limits.destinations is %lld",
                                (long long)LII_CONFIG(engine, destinations));
         else
             status = lii_table_put(&engine->locked.targets.destinations, entry->target, text.len, entry, &old);
@@ -367,10 +367,11 @@ static li_status enter_locked(li_engine *engine, li_local_queue *made, int is_tr
         status = lii_local_queue_renew(*queue, made, is_trial);
         return status == LI_OK ? LI_OK
                                : lii_error(err, status, LI_DETAIL_NONE, name,
-                                           status == LI_E_CONFLICT ? "local queue \"%s\" exists" : "dead letters of \"%s\" would come back to it", name);
+                                           status == LI_E_CONFLICT ? "local queue \"%s\" already exists" :
+                                               "the dead-letter queues of \"%s\" would form a cycle", name);
     }
     if (engine->is_open && (int64_t)engine->locked.targets.local_queues.count >= LII_CONFIG(engine, local_queues))
-        return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, name, "limits.local_queues is %lld",
+        return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, name, "too many local queues: limits.local_queues is %lld",
                          (long long)LII_CONFIG(engine, local_queues));
     if (is_trial)
         return lii_table_reserve(&engine->locked.targets.local_queues, 1);

@@ -93,10 +93,10 @@ static li_status parse_own(li_engine *engine, const char *name, size_t name_len,
         return status;
     if (out->region.len > 0 && !lii_slice_is(out->region, engine->region))
         return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_OTHER_REGION, out->region.ptr, out->region.len,
-                        "functions of %.*s cannot be reached from %s", LII_TEXT(out->region), engine->region);
+                        "functions in region %.*s cannot be invoked from region %s", LII_TEXT(out->region), engine->region);
     if (out->account.len > 0 && !lii_slice_is(out->account, engine->account))
         return lii_fail(err, LI_E_DENIED, LI_DETAIL_OTHER_ACCOUNT, out->account.ptr, out->account.len,
-                        "account %.*s is not this engine's, %s", LII_TEXT(out->account), engine->account);
+                        "account %.*s does not match the engine's account %s", LII_TEXT(out->account), engine->account);
     return LI_OK;
 }
 

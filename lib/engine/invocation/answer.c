@@ -155,7 +155,7 @@ void lii_answer_make(li_invocation *inv)
     case LII_ANSWER_UNHANDLED:
     case LII_ANSWER_HANDLED:
         if (inv->response == NULL) {
-            own_document(inv, "Unhandled", "the handler failed without saying why", 1);
+            own_document(inv, "Unhandled", "the handler failed without an error message", 1);
         } else {
             inv->answer.payload = inv->response;
             inv->answer.payload_len = inv->response_len;

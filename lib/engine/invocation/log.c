@@ -36,13 +36,13 @@ li_status lii_logging_read(lii_code *code, const li_function_spec *s, li_error *
     int32_t application = s->application_log_level, system = s->system_log_level;
 
     if (s->log_format != LI_LOG_FORMAT_TEXT && !is_json)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_LOG_FORMAT, "log_format", "log_format is LI_LOG_FORMAT_TEXT or _JSON");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_LOG_FORMAT, "log_format", "log_format must be LI_LOG_FORMAT_TEXT or _JSON");
     if (!is_json && (application || system))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_LOG_LEVEL_TEXT, "log_format", "%s",
                          li_detail_text(LI_DETAIL_LOG_LEVEL_TEXT));
     if (application < 0 || application > LI_LEVEL_FATAL || (system && (system < LI_LEVEL_DEBUG || system > LI_LEVEL_WARN)))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_LOG_LEVEL, "log_level",
-                         "application_log_level is 0 or LI_LEVEL_TRACE to _FATAL, system_log_level 0 or LI_LEVEL_DEBUG to _WARN");
+                         "application_log_level must be 0 or LI_LEVEL_TRACE to _FATAL, and system_log_level 0 or LI_LEVEL_DEBUG to _WARN");
     code->log_format = (uint8_t)s->log_format;
     code->application_level = (uint8_t)(is_json && !application ? LI_LEVEL_INFO : application);
     code->system_level = (uint8_t)(is_json && !system ? LI_LEVEL_INFO : system);

@@ -9,7 +9,7 @@ li_status lii_payload_check(li_engine *engine, const lii_code *code, int32_t typ
     size_t len = lii_len(*payload, *payload_len);
 
     if (*payload == NULL && *payload_len != 0 && *payload_len != LI_Z)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "payload", "payload is NULL with a length");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "payload", "payload is NULL, but its length is not 0");
     if (len > (uint64_t)limit)
         return lii_error(err, LI_E_TOO_LARGE, type == LI_EVENT ? LI_DETAIL_EVENT_SIZE : LI_DETAIL_REQUEST_SIZE, NULL,
                          "%zu byte payload; the limit is %lld", len, (long long)limit);
@@ -24,7 +24,8 @@ li_status lii_payload_check(li_engine *engine, const lii_code *code, int32_t typ
     }
     if (code->active_ns != 0 && lii_now_ns(engine) < code->active_ns)
         return lii_error(err, LI_E_STATE, LI_DETAIL_FUNCTION_STATE, NULL,
-                         "the function is Pending; it is Active %lld ms after it was made", (long long)LII_CONFIG(engine, pending_ms));
+                         "the function is Pending; it becomes Active %lld ms after it was created",
+                         (long long)LII_CONFIG(engine, pending_ms));
     *payload_len = len;
     return LI_OK;
 }

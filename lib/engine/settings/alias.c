@@ -70,7 +70,7 @@ static li_status read_version_locked(li_function *function, li_slice text, uint6
     if (lii_slice_is(text, "$LATEST"))
         return LI_OK;
     if (!lii_qualifier_is_version(text))
-        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER, text, "a version is $LATEST or a number, not \"%.*s\"");
+        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER, text, "a version must be $LATEST or a number, but is \"%.*s\"");
     snprintf(qualifier, sizeof qualifier, "%.*s", LII_TEXT(text));
     if (!lii_version_number_locked(function, *number))
         return lii_not_there(function, qualifier, err);
@@ -90,9 +90,9 @@ static li_status set_weights_locked(li_function *function, lii_alias *alias, con
     if (text.ptr) {
         if (!lii_qualifier_is_version(text))
             return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER, text,
-                             "the additional version is a number, not \"%.*s\"");
+                             "the additional version must be a number, but is \"%.*s\"");
         if (!(s->weight >= 0.0 && s->weight <= 1.0))
-            return lii_error(err, LI_E_VALIDATION, LI_DETAIL_WEIGHT, "weight", "weight is 0 to 1, not %g", s->weight);
+            return lii_error(err, LI_E_VALIDATION, LI_DETAIL_WEIGHT, "weight", "weight must be between 0 and 1, but is %g", s->weight);
         status = read_version_locked(function, text, &alias->additional, err);
         if (status != LI_OK)
             return status;
@@ -100,10 +100,10 @@ static li_status set_weights_locked(li_function *function, lii_alias *alias, con
     }
     if (alias->additional && alias->version == 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_WEIGHTS_LATEST, "$LATEST",
-                         "an alias that points to two versions cannot point to $LATEST");
+                         "an alias with weighted routing cannot point to $LATEST");
     if (alias->additional && alias->additional == alias->version)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_WEIGHTS_SAME, "additional_version",
-                         "version %llu is the alias's version already", (unsigned long long)alias->version);
+                         "the additional version %llu must differ from the alias's primary version", (unsigned long long)alias->version);
     return LI_OK;
 }
 
@@ -128,10 +128,10 @@ static li_status check_name(li_slice name, li_error *err)
 {
     if (name.len == 0 || name.len > 128)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER_LENGTH, name.ptr, name.len,
-                        "the name of an alias has 1 to 128 characters, not %zu", name.len);
+                        "the name of an alias must have 1 to 128 characters, but has %zu", name.len);
     if (!lii_is_plain(name, 128) || lii_qualifier_is_version(name))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER, name,
-                         "the name of an alias is of a-z, A-Z, 0-9, - and _, and not only digits: \"%.*s\"");
+                         "an alias name must consist of a-z, A-Z, 0-9, - and _, and not only digits, but is \"%.*s\"");
     return LI_OK;
 }
 
@@ -183,9 +183,9 @@ li_status li_alias_create(li_engine *engine, const char *name, size_t name_len, 
     if (!lii_function_exists_locked(function))
         status = lii_not_there(function, "", err);
     else if (find_locked(function, s.name))
-        status = lii_blame(err, LI_E_CONFLICT, LI_DETAIL_ALIAS_EXISTS, s.name, "alias %.*s exists");
+        status = lii_blame(err, LI_E_CONFLICT, LI_DETAIL_ALIAS_EXISTS, s.name, "alias %.*s already exists");
     else if ((int64_t)engine->locked.known.n_aliases >= LII_CONFIG(engine, aliases))
-        status = lii_fail(err, LI_E_FULL, LI_DETAIL_ALIASES_FULL, s.name.ptr, s.name.len, "limits.aliases is %lld",
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_ALIASES_FULL, s.name.ptr, s.name.len, "too many aliases: limits.aliases is %lld",
                           (long long)LII_CONFIG(engine, aliases));
     else
         status = merge_locked(function, alias, &s, err);
@@ -218,7 +218,8 @@ li_status li_alias_update(li_engine *engine, const char *name, size_t name_len, 
     if (!alias) {
         status = missing(function, s.name, err);
     } else if (s.revision_id.ptr && !lii_slice_is(lii_measured(s.revision_id), alias->revision)) {
-        status = lii_error(err, LI_E_PRECONDITION, LI_DETAIL_REVISION, alias->revision, "the alias has revision %s",
+        status = lii_error(err, LI_E_PRECONDITION, LI_DETAIL_REVISION, alias->revision,
+                           "the revision ID does not match the alias's latest revision %s",
                            alias->revision);
     } else {
         next = *alias;

@@ -13,10 +13,10 @@ li_status lii_attributes_read(li_engine *engine, li_slice json, lii_attributes *
     if (json.len == 0)
         return LI_OK;
     if (json.len > ATTRIBUTES_MAX)
-        return lii_error(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "attributes", "attributes have at most %d bytes, not %zu",
+        return lii_error(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "attributes", "attributes must have at most %d bytes, but has %zu",
                          ATTRIBUTES_MAX, json.len);
     if (lii_json_check(json.ptr, json.len, LII_JSON_DEPTH / 2, NULL) != 0 || lii_json_root(json.ptr, json.len).type != LII_JSON_OBJECT)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "attributes", "attributes are a JSON object");
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "attributes", "attributes must be a JSON object");
     made = lii_alloc(&engine->allocator, sizeof *made + json.len + 1);
     if (!made)
         return lii_no_memory(err, "attributes");

@@ -13,11 +13,11 @@ li_status lii_reserve_check_locked(li_engine *engine, const li_function *functio
 
     if (reserved >= 0 && function && reserved < (int64_t)function->locked.provisioned)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_RESERVED_PROVISIONED, "reserved_concurrency",
-                         "%lld reserved is less than the %llu that are provisioned", (long long)reserved,
+                         "reserved concurrency of %lld is less than the provisioned concurrency of %llu", (long long)reserved,
                          (unsigned long long)function->locked.provisioned);
     if (reserved > 0 && left - reserved < LII_CONFIG(engine, min_unreserved))
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RESERVED_MINIMUM, "reserved_concurrency",
-                         "%lld reserved would leave %lld for functions without a reservation; the minimum is %lld",
+                         "reserved concurrency of %lld would leave %lld unreserved; the minimum is %lld",
                          (long long)reserved, (long long)(left - reserved), (long long)LII_CONFIG(engine, min_unreserved));
     return LI_OK;
 }
@@ -92,7 +92,7 @@ li_status lii_find_unqualified(li_engine *engine, const char *name, size_t name_
         return status;
     if (target.qualifier[0])     /* whether there is such a version or not (INV-304) */
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIED_NAME, target.qualifier,
-                         "give the function without \":%s\"", target.qualifier);
+                         "this operation requires a function name without the qualifier \":%s\"", target.qualifier);
     *out = target.function;
     return LI_OK;
 }
@@ -211,7 +211,7 @@ li_status li_function_set_concurrency(li_engine *engine, const char *name, size_
     li_status status;
 
     if (n < LI_UNRESERVED)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RESERVED_MINIMUM, "n", "n is LI_UNRESERVED or 0 and more");
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RESERVED_MINIMUM, "n", "reserved concurrency must be LI_UNRESERVED or at least 0");
     status = lii_find_unqualified(engine, name, name_len, &function, err);
     if (status == LI_OK)
         status = lii_function_lock(function, &row, err);
@@ -289,7 +289,7 @@ li_status li_function_set_recursion(li_engine *engine, const char *name, size_t 
         return lii_is_null(err, "engine");
     if (loop != LI_RECURSION_TERMINATE && loop != LI_RECURSION_ALLOW)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "loop",
-                         "loop is LI_RECURSION_TERMINATE or LI_RECURSION_ALLOW, not %d", loop);
+                         "loop must be LI_RECURSION_TERMINATE or LI_RECURSION_ALLOW, but is %d", loop);
     status = lii_find_unqualified(engine, name, name_len, &function, err);
     if (status == LI_OK)
         status = lii_function_lock(function, &row, err);

@@ -86,7 +86,7 @@ static void fill_info(li_function *function, const lii_event_config *config, li_
 static li_status unknown(const char *target, li_error *err)
 {
     return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_UNKNOWN, target,
-                     "nothing is registered for the destination %s", target);
+                     "no backend is registered for the destination %s", target);
 }
 
 static int ends_in_fifo(li_slice text)
@@ -119,10 +119,11 @@ li_status lii_destination_check(li_engine *engine, const char *target, const li_
             return LI_OK;
         return lii_error(err, strstr(target, "://") ? LI_E_INVALID : LI_E_VALIDATION,
                          strstr(target, "://") ? LI_DETAIL_DESTINATION_UNKNOWN : LI_DETAIL_DESTINATION_ARN, target,
-                         "%s: \"%.180s\" is no ARN and nothing is registered for it", member, target);
+                         "%s: \"%.180s\" is neither an ARN nor a registered destination", member, target);
     }
     if (ends_in_fifo(arn.resource) && (lii_slice_is(arn.service, "sqs") || lii_slice_is(arn.service, "sns")))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_FIFO, target, "%s: FIFO is not possible", member);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_FIFO, target,
+                         "%s: a FIFO queue or topic cannot be a destination", member);
     if (lii_slice_is(arn.service, "lambda"))
         return check_function(engine, target, self, err);
     if (lii_slice_is(arn.service, "events"))
@@ -133,7 +134,7 @@ li_status lii_destination_check(li_engine *engine, const char *target, const li_
     if (lii_destination_exists(engine, target, len))
         return LI_OK;
     return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_SERVICE, target,
-                     "%s: %.*s cannot be this destination", member, LII_TEXT(arn.service));
+                     "%s: the service %.*s is not supported for this destination", member, LII_TEXT(arn.service));
 }
 
 li_status lii_dead_letter_check(li_engine *engine, const char *target, li_error *err)
@@ -145,12 +146,12 @@ li_status lii_dead_letter_check(li_engine *engine, const char *target, li_error 
         return LI_OK;
     if (lii_arn_parse(target, len, &arn) != 0)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_DESTINATION_ARN, target,
-                         "dead letter: \"%.180s\" is no ARN and nothing is registered for it", target);
+                         "dead-letter target \"%.180s\" is neither an ARN nor a registered destination", target);
     if (!lii_slice_is(arn.service, "sqs") && !lii_slice_is(arn.service, "sns"))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_SERVICE, target,
-                         "a dead-letter queue is a queue or a topic, not %.*s", LII_TEXT(arn.service));
+                         "a dead-letter queue must be an SQS queue or an SNS topic, not %.*s", LII_TEXT(arn.service));
     if (ends_in_fifo(arn.resource))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_FIFO, target, "a dead-letter queue is not FIFO");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_FIFO, target, "a dead-letter queue must not be a FIFO queue or topic");
     return unknown(target, err);
 }
 
@@ -160,7 +161,7 @@ static li_status copy_target(char *out, size_t out_size, li_slice given, const c
 {
     given = lii_measured(given);
     if (given.len >= out_size)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_DESTINATION_ARN, member, "%s has at most %zu bytes", member,
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_DESTINATION_ARN, member, "%s must have at most %zu bytes", member,
                          out_size - 1);
     if (given.len > 0)
         memcpy(out, given.ptr, given.len);
@@ -172,13 +173,13 @@ static li_status check_ranges(const li_event_config *c, li_error *err)
 {
     if (c->max_retries < -1 || c->max_retries > 2)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RETRIES, "maximumRetryAttempts",
-                         "%lld is out of range: maximum retry attempts are 0 to 2", (long long)c->max_retries);
+                         "maximum retry attempts must be between 0 and 2, but is %lld", (long long)c->max_retries);
     if (c->max_age_s != -1 && (c->max_age_s < 60 || c->max_age_s > 21600))
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_EVENT_AGE, "maximumEventAgeInSeconds",
-                         "%lld is out of range: the maximum event age is 60 to 21600 seconds", (long long)c->max_age_s);
+                         "the maximum event age must be between 60 and 21600 seconds, but is %lld", (long long)c->max_age_s);
     if (c->max_retries < 0 && c->max_age_s < 0 && !c->on_success.ptr && !c->on_failure.ptr)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_EVENT_CONFIG_EMPTY, NULL,
-                         "give at least one of max_retries, max_age_s, on_success, on_failure");
+                         "at least one of max_retries, max_age_s, on_success and on_failure is required");
     return LI_OK;
 }
 

@@ -194,7 +194,8 @@ static li_status put(li_engine *engine, const lii_handler *given, int only_new, 
 
     lii_settings_lock(engine);
     if (only_new && find_locked(engine, given->symbol))
-        status = lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, given->symbol, "\"%s\" has an executor", given->symbol);
+        status = lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, given->symbol, "an executor is already registered for \"%s\"",
+                           given->symbol);
     else
         status = register_locked(engine, given, &retired);
     lii_settings_unlock(engine);
@@ -210,7 +211,7 @@ li_status lii_executor_read(lii_handler *handler, const li_executor *executor, l
 
     handler->user = executor->self;
     if (status == LI_OK && (!ops->init || !ops->run || !ops->retire))
-        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "executor", "an executor needs init, run and retire");
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "executor", "an executor must implement init, run and retire");
     return status;
 }
 
@@ -226,7 +227,7 @@ li_status li_executor_register(li_engine *engine, const char *scheme, size_t sch
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
     if (text.len < 2 || text.len > 32 || memchr(text.ptr, ':', text.len) || lii_slice_is(text, "poll"))
-        return lii_blame(err, LI_E_INVALID, LI_DETAIL_NONE, text, "a scheme has 2 to 32 characters and no colon, not \"%.*s\"");
+        return lii_blame(err, LI_E_INVALID, LI_DETAIL_NONE, text, "a scheme must have 2 to 32 characters and no colon, but is \"%.*s\"");
     snprintf(given.symbol, sizeof given.symbol, "%.*s:", LII_TEXT(text));
     status = lii_executor_read(&given, executor, err);
     return status == LI_OK ? put(engine, &given, 1, err) : status;

@@ -36,10 +36,11 @@ li_status lii_provisioned_may_follow_locked(li_function *function, const char *a
         return LI_OK;
     if (!to)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_LATEST, alias,
-                         "provisioned concurrency is for a published version or an alias of one");
+                         "provisioned concurrency requires a published version or an alias of one");
     if (to->locked.provisioned.requested > 0)
         return lii_error(err, LI_E_CONFLICT, LI_DETAIL_PROVISIONED_VERSION, to->locked.provisioned.qualifier,
-                         "version %llu is provisioned by %s already", (unsigned long long)after, to->locked.provisioned.qualifier);
+                         "version %llu already has provisioned concurrency through %s",
+                         (unsigned long long)after, to->locked.provisioned.qualifier);
     return lii_provisioned_ready_locked(to, err);
 }
 
@@ -67,7 +68,7 @@ static li_status check_room_locked(const lii_version *version, uint64_t n, li_er
     if (function->locked.reserved >= 0) {
         if (n + others > (uint64_t)function->locked.reserved)
             return lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_RESERVED, "n",
-                             "%llu provisioned is more than the %lld that are reserved", (unsigned long long)(n + others),
+                             "provisioned concurrency of %llu exceeds the reserved concurrency of %lld", (unsigned long long)(n + others),
                              (long long)function->locked.reserved);
         return LI_OK;
     }
@@ -75,10 +76,11 @@ static li_status check_room_locked(const lii_version *version, uint64_t n, li_er
            (int64_t)version->locked.provisioned.requested;
     if ((int64_t)n > pool)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_ACCOUNT, "n",
-                         "%llu is more than the unreserved concurrency, %lld", (unsigned long long)n, (long long)pool);
+                         "provisioned concurrency of %llu exceeds the unreserved concurrency of %lld",
+                         (unsigned long long)n, (long long)pool);
     if (pool - (int64_t)n < LII_CONFIG(engine, min_unreserved))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_MINIMUM, "n",
-                         "%llu provisioned would leave %lld unreserved; the minimum is %lld", (unsigned long long)n,
+                         "provisioned concurrency of %llu would leave %lld unreserved; the minimum is %lld", (unsigned long long)n,
                          (long long)(pool - (int64_t)n), (long long)LII_CONFIG(engine, min_unreserved));
     return LI_OK;
 }
@@ -91,7 +93,7 @@ static li_status find(li_engine *engine, const char *name, size_t name_len, cons
 
     if (status == LI_OK && (target->qualifier[0] == '\0' || strcmp(target->qualifier, "$LATEST") == 0))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_LATEST, "qualifier",
-                         "provisioned concurrency is for a published version or an alias of one");
+                         "provisioned concurrency requires a published version or an alias of one");
     return status;
 }
 
@@ -135,7 +137,8 @@ li_status li_provisioned_put(li_engine *engine, const char *name, size_t name_le
     if (status != LI_OK)
         return status;
     if (n < 1 || n > 1000000)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, "n", "n is 1 to 1000000, not %llu",
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, "n",
+                         "provisioned concurrency must be between 1 and 1000000, but is %llu",
                          (unsigned long long)n);
     lii_settings_lock(engine);
     version = lii_version_locked(target.function, target.qualifier, 0);
@@ -148,7 +151,7 @@ li_status li_provisioned_put(li_engine *engine, const char *name, size_t name_le
         status = lii_error(err, LI_E_CONFLICT,
                            lii_qualifier_is_version(lii_slice(target.qualifier, LI_Z)) ? LI_DETAIL_PROVISIONED_ALIAS
                                                                                        : LI_DETAIL_PROVISIONED_VERSION,
-                           version->locked.provisioned.qualifier, "version %llu is provisioned by %s already",
+                           version->locked.provisioned.qualifier, "version %llu already has provisioned concurrency through %s",
                            (unsigned long long)version->number, version->locked.provisioned.qualifier);
     else
         status = check_room_locked(version, n, err);

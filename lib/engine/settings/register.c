@@ -30,7 +30,7 @@ li_status lii_read_text(char *out, size_t out_size, li_slice text, int32_t detai
 {
     text = lii_measured(text);
     if (text.len >= out_size)
-        return lii_error(err, LI_E_VALIDATION, detail, what, "%s has at most %zu bytes, not %zu", what, out_size - 1,
+        return lii_error(err, LI_E_VALIDATION, detail, what, "%s must have at most %zu bytes, but has %zu", what, out_size - 1,
                          text.len);
     if (text.len > 0)
         memcpy(out, text.ptr, text.len);
@@ -42,26 +42,26 @@ static li_status check_name(li_slice name, li_error *err)
 {
     if (name.len > 64)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_FUNCTION_NAME_LENGTH, name.ptr, name.len,
-                        "a function name has 1 to 64 characters, not %zu", name.len);
+                        "a function name must have 1 to 64 characters, but has %zu", name.len);
     if (!lii_name_is_plain(name))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_FUNCTION_NAME, name,
-                         "a function name is 1 to 64 of a-z, A-Z, 0-9, - and _, not \"%.*s\"");
+                         "a function name must have 1 to 64 characters of a-z, A-Z, 0-9, - and _, but is \"%.*s\"");
     return LI_OK;
 }
 
 li_status lii_numbers_check(li_engine *engine, const li_function_spec *s, li_error *err)
 {
     if (s->timeout_ms < 1 || s->timeout_ms > LII_CONFIG(engine, timeout_max_ms))
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TIMEOUT, "timeout_ms", "timeout_ms is 1 to %lld, not %u",
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TIMEOUT, "timeout_ms", "timeout_ms must be between 1 and %lld, but is %u",
                          (long long)LII_CONFIG(engine, timeout_max_ms), s->timeout_ms);
     if (s->memory_mb < 128 || s->memory_mb > 10240)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MEMORY, "memory_mb", "memory_mb is 128 to 10240, not %u",
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MEMORY, "memory_mb", "memory_mb must be between 128 and 10240, but is %u",
                          s->memory_mb);
     if (s->reserved_concurrency < LI_UNRESERVED)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RESERVED_MINIMUM, "reserved_concurrency",
-                         "reserved_concurrency is LI_UNRESERVED or 0 and more, not %lld", (long long)s->reserved_concurrency);
+                         "reserved_concurrency must be LI_UNRESERVED or at least 0, but is %lld", (long long)s->reserved_concurrency);
     if (s->run_on != LI_RUN_INLINE && s->run_on != LI_RUN_WORKER)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "run_on", "run_on is LI_RUN_INLINE or LI_RUN_WORKER");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "run_on", "run_on must be LI_RUN_INLINE or LI_RUN_WORKER");
     if (s->flags & ~(uint32_t)(LI_FUNCTION_RAW | LI_FUNCTION_DURABLE))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "flags", "unknown bits in flags: 0x%x", s->flags);
     return LI_OK;
@@ -242,7 +242,7 @@ static li_status bind_locked(registration *g, li_error *err)
     registered = lii_table_get(&g->engine->locked.known.handlers, symbol.ptr, symbol.len);
     if (symbol.ptr == g->code->binding_text && (!registered || g->spec.handler))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_HANDLER_MISSING, symbol.ptr,
-                         "a binding is \"c:SYMBOL\", \"poll:\" or that of an executor, not \"%s\"", symbol.ptr);
+                         "binding must be \"c:SYMBOL\", \"poll:\" or use the scheme of a registered executor, but is \"%s\"", symbol.ptr);
     if (g->spec.handler) {
         g->handler = lii_handler_ready_locked(g->engine, symbol.ptr);
         if (!g->handler)
@@ -274,7 +274,7 @@ static li_status prepare_locked(registration *g, li_error *err)
     if (function)
         keep_settings_locked(function, g->code);
     if (g->only_new && function && lii_function_exists_locked(function))
-        return lii_blame(err, LI_E_CONFLICT, LI_DETAIL_FUNCTION_EXISTS, g->name, "function \"%.*s\" exists");
+        return lii_blame(err, LI_E_CONFLICT, LI_DETAIL_FUNCTION_EXISTS, g->name, "function \"%.*s\" already exists");
     status = lii_reserve_check_locked(engine, function, g->spec.reserved_concurrency, err);
     if (status == LI_OK && function)
         status = lii_hidden_check(function->locked.hidden_ms, g->code, err);
@@ -283,7 +283,7 @@ static li_status prepare_locked(registration *g, li_error *err)
     /* those that are there in any way are counted quickly */
     if ((int64_t)engine->locked.known.functions.count >= limit && !(function && lii_function_is_used_locked(function)) &&
         (int64_t)lii_functions_used_locked(engine) >= limit)
-        return lii_fail(err, LI_E_FULL, LI_DETAIL_FUNCTIONS_FULL, g->name.ptr, g->name.len, "limits.functions is %lld",
+        return lii_fail(err, LI_E_FULL, LI_DETAIL_FUNCTIONS_FULL, g->name.ptr, g->name.len, "too many functions: limits.functions is %lld",
                         (long long)limit);
     if (!function && (function = g->fresh = lii_function_new_locked(engine, g->name, err)) == NULL)
         return LI_E_NOMEM;

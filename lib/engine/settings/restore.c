@@ -33,7 +33,7 @@ static int64_t number_of(lii_json_value object, const char *name, int64_t standa
 
 static int32_t left_out(const restorer *r)
 {
-    lii_journal(r->engine, LI_STEP_ENGINE, NULL, "", 0, "a stored setting is damaged and was left out");
+    lii_journal(r->engine, LI_STEP_ENGINE, NULL, "", 0, "a stored setting is damaged and was skipped");
     return 0;
 }
 

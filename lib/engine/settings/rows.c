@@ -425,7 +425,7 @@ li_status lii_store_take(li_engine *engine, li_store *given, li_error *err)
     if (!engine->store_ops.open || !engine->store_ops.get || !engine->store_ops.write || !engine->store_ops.each ||
         !engine->store_ops.close)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "store",
-                         "a store needs open, get, write, each and close");
+                         "a store backend must implement open, get, write, each and close");
     return LI_OK;
 }
 

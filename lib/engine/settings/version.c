@@ -77,7 +77,8 @@ static li_status check_locked(li_function *function, const li_version_spec *s, l
         return lii_not_there(function, "", err);
     if (s->revision_id.ptr && !lii_slice_is(lii_measured(s->revision_id), function->locked.revision))
         return lii_error(err, LI_E_PRECONDITION, LI_DETAIL_REVISION, function->locked.revision,
-                         "$LATEST has revision %s, not %.*s", function->locked.revision, LII_TEXT(lii_measured(s->revision_id)));
+                         "the latest revision ID of $LATEST is %s, not %.*s",
+                         function->locked.revision, LII_TEXT(lii_measured(s->revision_id)));
     return LI_OK;
 }
 
@@ -102,7 +103,8 @@ li_status li_version_publish(li_engine *engine, const char *name, size_t name_le
     version = newest_locked(function);
     if (status == LI_OK && (!version || version->locked.generation != function->locked.generation)) {
         if ((int64_t)engine->locked.known.n_versions >= LII_CONFIG(engine, versions))
-            status = lii_error(err, LI_E_FULL, LI_DETAIL_VERSIONS_FULL, function->name, "limits.versions is %lld",
+            status = lii_error(err, LI_E_FULL, LI_DETAIL_VERSIONS_FULL, function->name,
+                               "too many published versions: limits.versions is %lld",
                                (long long)LII_CONFIG(engine, versions));
         else if (!fresh || !(code = code_copy(engine, function->latest.locked.code)))
             status = lii_no_memory(err, "a version");
@@ -170,7 +172,7 @@ li_status li_version_remove(li_engine *engine, const char *name, size_t name_len
     if (status != LI_OK)
         return status;
     if (!lii_qualifier_is_version(number))
-        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER, number, "a version is a number, not \"%.*s\"");
+        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER, number, "a version must be a number, but is \"%.*s\"");
     lii_settings_lock(engine);
     found = lii_version_number_locked(function, lii_version_number(number));
     alias = found ? alias_of_locked(function, found->number) : NULL;

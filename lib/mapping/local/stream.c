@@ -87,7 +87,7 @@ static li_status check(const li_local_stream_options *o, li_error *err)
             break;
     if (o->name.len == 0 || o->name.len > STREAM_NAME_MAX || i < o->name.len)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
-                        "a stream's name must be 1 to 128 of [a-zA-Z0-9_.-], not \"%.*s\"", LII_TEXT(o->name));
+                        "a stream's name must be 1 to 128 characters of [a-zA-Z0-9_.-], not \"%.*s\"", LII_TEXT(o->name));
     if (o->n_shards > LII_SHARDS_MAX || o->retention_ms == 0 || o->max_bytes == 0)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "n_shards", LI_Z,
                         "n_shards must be at most 1000, and retention_ms and max_bytes must be at least 1");

@@ -37,7 +37,7 @@ li_status li_postgres_cluster(const li_store *store, li_status (*write)(void *us
     li_slice text;
 
     if (!q)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "store", LI_Z, "not a store in PostgreSQL");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "store", LI_Z, "the store is not a PostgreSQL store");
     lii_pg_call_init(&call, LII_PG_CLUSTER);
     pthread_mutex_lock(&q->lend.lock);
     status = lii_pg_ask(q, &q->lend, &call, 1, &result, err);
@@ -105,15 +105,16 @@ li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *us
             const char *name, *type, *help;
             uint64_t value;
         } rows[] = {
-            { "events", "gauge", "accepted events of all hosts that have not ended", events },
-            { "oldest_event_seconds", "gauge", "since the first of them was accepted", oldest_ms / 1000 },
-            { "commits_total", "counter", "transactions that wrote events and settings", atomic_load(&q->told.commits) },
-            { "commit_milliseconds_total", "counter", "how long they took", atomic_load(&q->told.commit_ms) },
-            { "commits_looked_up_total", "counter", "transactions whose answer did not come", atomic_load(&q->told.looked_up) },
-            { "late_ends_total", "counter", "ends of events that another host had taken over", late },
-            { "silent_seconds", "gauge", "since the last sign of life that was written", silent_ms / 1000 },
-            { "dead_rows", "gauge", "ended events that are not cleaned away yet", atomic_load(&q->told.dead_rows) },
-            { "oldest_snapshot_seconds", "gauge", "age of the transaction that keeps them", atomic_load(&q->told.snapshot_s) },
+            { "events", "gauge", "Unfinished events across all servers", events },
+            { "oldest_event_seconds", "gauge", "Age of the oldest unfinished event", oldest_ms / 1000 },
+            { "commits_total", "counter", "Transactions that wrote events or settings", atomic_load(&q->told.commits) },
+            { "commit_milliseconds_total", "counter", "Total duration of the write transactions", atomic_load(&q->told.commit_ms) },
+            { "commits_looked_up_total", "counter", "Transactions whose commit was not confirmed", atomic_load(&q->told.looked_up) },
+            { "late_ends_total", "counter", "Events that finished here after another server had taken them over", late },
+            { "silent_seconds", "gauge", "Time since this server's last heartbeat was written", silent_ms / 1000 },
+            { "dead_rows", "gauge", "Finished events that have not been vacuumed yet", atomic_load(&q->told.dead_rows) },
+            { "oldest_snapshot_seconds", "gauge", "Age of the oldest transaction that prevents vacuuming",
+              atomic_load(&q->told.snapshot_s) },
         };
 
         for (i = 0; i < sizeof rows / sizeof rows[0]; i++)

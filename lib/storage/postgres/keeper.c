@@ -65,7 +65,8 @@ static li_status inherit(lii_pg *q, li_error *err)
         usleep((useconds_t)(q->ttl_ms * 1000 / BEATS / 4));
         status = look_for_name(q, &id, &beat, err);
         if (status == LI_OK && (id != first_id || beat != first || n_opened != q->keep.n_opened))
-            return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, q->name, LI_Z, "%s: a living host has the name \"%s\"; give this one another with name=",
+            return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, q->name, LI_Z,
+                            "%s: a running server already has the name \"%s\"; choose another with name=",
                             q->place, q->name);
     }
     if (status == LI_OK && first_id != 0)
@@ -308,7 +309,8 @@ static void give_sign(lii_pg *q)
     lii_pg_clear(&result, 1);
     lii_buf_fini(&running);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
-        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the other hosts held this one for dead: what it had taken may run twice");
+        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL,
+                    "the other servers considered this server dead, so the events it was running may run twice");
 }
 
 /* Autovacuum looks once a minute, when a million rows may have ended. This is sent, and looked after in the next rounds. */

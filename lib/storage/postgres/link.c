@@ -169,7 +169,7 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
         return LI_OK;
     lii_pg_disconnect(link);
     if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS)     /* others have just waited for it */
-        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: there is no connection", q->place);
+        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: not connected to the database", q->place);
     link->conn = PQconnectdbParams(names, values, 1);
     if (PQstatus(link->conn) == CONNECTION_OK) {
         PQsetNoticeReceiver(link->conn, notice, link);
@@ -178,7 +178,7 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
         return LI_OK;
     }
     link->failed_ms = lii_pg_clock_ms();
-    why = reason_of(link->conn ? PQerrorMessage(link->conn) : "no memory");
+    why = reason_of(link->conn ? PQerrorMessage(link->conn) : "out of memory");
     status = link->conn && PQconnectionNeedsPassword(link->conn) ? LI_E_DENIED : LI_E_IO;
     lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %.*s", q->place, LII_TEXT(why));
     lii_pg_disconnect(link);
@@ -326,7 +326,7 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
     if (!ok || !PQpipelineSync(link->conn) || collect(link, n, results, lii_pg_clock_ms() + link->answer_ms) != 0 || link->is_doubted) {
         lii_pg_clear(results, n);
         lii_pg_disconnect(link);
-        return lii_fail(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, 0, "%s: the connection broke, or no answer came in time", q->place);
+        return lii_fail(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, 0, "%s: the database connection was lost or timed out", q->place);
     }
     for (i = 0; i < n; i++) {
         ExecStatusType is = PQresultStatus(results[i]);

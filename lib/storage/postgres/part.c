@@ -134,7 +134,7 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
     }
     if (lii_slice_is(name, "name")) {
         if (value.len == 0 || value.len > 200 || memchr(value.ptr, '%', value.len))
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "name", LI_Z, "name is 1 to 200 characters other than %%");
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "name", LI_Z, "name must have 1 to 200 characters, and must not contain %%");
         lii_free(&q->allocator, q->name);
         q->name = lii_copy_text(&q->allocator, value.ptr, value.len);
         return q->name ? 1 : lii_no_memory(err, "a queue");
@@ -146,7 +146,7 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
             memcpy(digits, value.ptr, value.len);
         q->ttl_ms = strtoull(digits, &end, 10);
         if (*end || q->ttl_ms < 100 || q->ttl_ms > 3600000 || digits[0] < '0' || digits[0] > '9')
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "ttl", LI_Z, "ttl is 100 to 3600000 milliseconds");
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "ttl", LI_Z, "ttl must be between 100 and 3600000 milliseconds");
         return 1;
     }
     if (!is_option_of_libpq(name))
@@ -163,7 +163,7 @@ static li_status read_uri(lii_pg *q, li_slice uri, li_error *err)
     int is_ours = 0;
 
     if (uri.len > 4000 || memchr(uri.ptr, '\0', uri.len))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "a URI has at most 4000 characters, none of them NUL");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the URI must have at most 4000 characters, and must not contain NUL");
     lii_buf_init(&kept, &q->allocator);
     lii_buf_add(&kept, uri.ptr, (size_t)((rest ? rest : end) - uri.ptr));
     for (; rest && rest < end; rest = next) {
@@ -193,7 +193,8 @@ static li_status name_place(lii_pg *q, li_error *err)
 
     if (!all)                    /* libpq's own text would show all of it */
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
-                        "not a URI of PostgreSQL; it is postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE[?name=value&…], with %%XX for other characters");
+                        "invalid PostgreSQL URI; use postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE[?name=value&…], and encode special "
+                        "characters as %%XX");
     for (o = all; o->keyword; o++) {
         if (strcmp(o->keyword, "host") == 0)
             host = o->val;
@@ -230,7 +231,8 @@ static li_status begin(lii_pg *q, li_error *err)
     li_status status = lii_pg_new_number(q);
 
     if (status != LI_OK)
-        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: this role may not write into the tables in the schema %s", q->place, q->schema);
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0,
+                        "%s: the database role has no write permission on the tables in the schema %s", q->place, q->schema);
     q->owner = q->batch.id;
     lii_pg_call_init(&calls[0], LII_PG_INHERIT);
     lii_pg_add_number(&calls[0], q->owner);

@@ -56,7 +56,7 @@ static li_status check_room_locked(lii_pg *q, const li_queue_event *events, size
 
     for (i = 0; i < n; i++)
         if (events[i].header.lane >= q->locked.n_lanes)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "no lane has the number %u", events[i].header.lane);
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "lane %u does not exist in the queue", events[i].header.lane);
     return lii_room_for(q->host, q->locked.events, q->locked.bytes, n, bytes, err);
 }
 
@@ -120,12 +120,13 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
 
     for (i = 0; i < n; i++) {
         if ((uint64_t)events[i].header.payload_len + events[i].header.tail_len > MAX_BYTES)
-            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0, "an event in PostgreSQL has at most %d bytes", MAX_BYTES);
+            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0, "an event stored in PostgreSQL must have at most %d bytes",
+                            MAX_BYTES);
         bytes += (uint64_t)events[i].header.payload_len + events[i].header.tail_len;
     }
     r = copy_events(q, events, n, bytes);
     if (!r)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory to queue %zu events", n);
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory while queueing %zu events", n);
     r->done = done;
     r->user = user;
     pthread_mutex_lock(&q->lock);
@@ -346,7 +347,7 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     li_status status;
 
     if (q->host)
-        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this queue is in use by an engine", q->place);
+        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this queue is already in use by another engine", q->place);
     q->host = host;
     pthread_mutex_lock(&q->keep.lock);
     status = lii_pg_host_begin(q, err);

@@ -11,7 +11,7 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
     lii_pg *q = self;
 
     if (q->store_host)
-        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this store is in use by an engine", q->place);
+        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this store is already in use by another engine", q->place);
     q->store_host = host;
     return LI_OK;
 }
@@ -136,7 +136,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     lii_pg_request *r = request_new(q, changes, n, written, &w);
 
     if (!r)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for %zu changes of settings", n);
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for %zu setting changes", n);
     pthread_mutex_lock(&q->lock);
     lii_pg_ask_locked(q, r);
     while (!w.is_done)           /* not left to the committer: it may be in a callback that waits for what we hold */
@@ -145,8 +145,9 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     if (w.status == LI_OK)
         return LI_OK;
     if (w.status == LI_E_CONFLICT)
-        return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "another host was first to write this");
-    return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "%s: a change of settings was not written: %s", q->place, li_strerror(w.status));
+        return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "another server changed this setting first");
+    return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "%s: a setting change could not be written: %s",
+                    q->place, li_strerror(w.status));
 }
 
 /* The committer writes it, or the flush of our queue. Without a queue that the same engine has, nobody would. */

@@ -96,8 +96,8 @@ static li_status run(lii_pg *q, const char *text, li_error *err)
         status = lii_no_memory(err, "the tables");
     else if (is != PGRES_COMMAND_OK && is != PGRES_TUPLES_OK)
         status = lii_fail(err, state && strcmp(state, "42501") == 0 ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
-                          "%s: the tables cannot be made: %s. See: lambdainvoke queue schema", q->place,
-                          result ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no answer");
+                          "%s: cannot create the tables: %s. See: lambdainvoke queue schema", q->place,
+                          result ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
     PQclear(result);
     lii_free(&q->allocator, sql);
     return status;
@@ -108,12 +108,14 @@ static li_status wrong_tables(const lii_pg *q, const PGresult *result, li_error 
     const char *state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
 
     if (state && strcmp(state, "42501") == 0)
-        return lii_fail(err, LI_E_DENIED, LI_DETAIL_NONE, NULL, 0, "%s: this role may not use the tables in the schema %s", q->place, q->schema);
+        return lii_fail(err, LI_E_DENIED, LI_DETAIL_NONE, NULL, 0,
+                        "%s: the database role has no permission to use the tables in the schema %s", q->place, q->schema);
     if (PQresultStatus(result) == PGRES_TUPLES_OK || (state && strcmp(state, "42703") == 0))
         return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0,
-                        "%s: the schema %s has tables that are not a queue's; name another with schema=", q->place, q->schema);
+                        "%s: the schema %s contains tables that do not belong to lambdainvoke; choose another with schema=",
+                        q->place, q->schema);
     return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
-                    state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no answer");
+                    state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
 }
 
 /* *version: of the tables; 0: there are none. *oldest: the lowest version of a library that may use them. */
@@ -155,8 +157,8 @@ static li_status try_statements(lii_pg *q, li_error *err)
         state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
         if (PQresultStatus(result) != PGRES_COMMAND_OK)
             status = lii_fail(err, state && strncmp(state, "42", 2) == 0 ? LI_E_CORRUPT : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
-                              "%s: the tables in the schema %s are not as they were made: %s", q->place, q->schema,
-                              state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no answer");
+                              "%s: the tables in the schema %s do not have the expected structure: %s", q->place, q->schema,
+                              state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
         PQclear(result);
     }
     return status;
@@ -197,7 +199,8 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
     if (version == 0 && !may_make)
         return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, 0, "%s: there is no queue in the schema %s", q->place, q->schema);
     if (version > LII_PG_SCHEMA && (oldest > LII_PG_SCHEMA || oldest == 0))
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "%s: the tables have version %d, which this library does not know; it knows %d",
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
+                        "%s: the tables have schema version %d, but this library supports version %d",
                         q->place, version, LII_PG_SCHEMA);
     while (may_make && version < LII_PG_SCHEMA && status == LI_OK)
         status = bring_up_to(q, ++version, err);
@@ -238,7 +241,8 @@ li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err)
         if (!((name.ptr[i] >= 'a' && name.ptr[i] <= 'z') || name.ptr[i] == '_' || (i > 0 && name.ptr[i] >= '0' && name.ptr[i] <= '9')))
             break;
     if (i == 0 || i != name.len || i > 63)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "schema", LI_Z, "schema is 1 to 63 of a-z, 0-9 and _, not \"%.*s\"", LII_TEXT(name));
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "schema", LI_Z,
+                        "schema must have 1 to 63 characters of a-z, 0-9 and _, but is \"%.*s\"", LII_TEXT(name));
     quoted[0] = '"';
     memcpy(quoted + 1, name.ptr, name.len);
     memcpy(quoted + 1 + name.len, "\"", 2);

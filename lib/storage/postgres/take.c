@@ -76,7 +76,7 @@ static void set_aside(lii_pg *q, lii_pg_event *e)
     e->change = LII_PG_SET_ASIDE;
     lii_pg_changed_locked(q, e);
     pthread_mutex_unlock(&q->lock);
-    lii_pg_note(q, LI_QUEUE_NOTE_QUARANTINED, &id, name, "its sum is wrong");
+    lii_pg_note(q, LI_QUEUE_NOTE_QUARANTINED, &id, name, "checksum mismatch");
 }
 
 /* All rows of a take, in order; events has room for them. LI_E_NOMEM: none. */

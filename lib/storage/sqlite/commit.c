@@ -195,7 +195,7 @@ static void fail_all(lii_sq *q, lii_sq_request *requests, li_status status)
 static void break_off(lii_sq *q)
 {
     if (!atomic_exchange(&q->is_broken, 1))
-        lii_sq_note(q, "read-only: the disk did not take what it had accepted; close and open the queue");
+        lii_sq_note(q, "the queue is read-only because a disk write failed; close and reopen it");
 }
 
 /* What the failure means for those who wait, and what is tried again without them. */

@@ -51,7 +51,7 @@ li_status lii_sq_error(lii_sq *q, sqlite3 *db, const char *doing, li_error *err)
         status = LI_E_DENIED;
     if (status == LI_E_CORRUPT)
         return lii_fail(err, status, LI_DETAIL_SQLITE_DAMAGED, q->path, LI_Z,
-                        "%s is damaged (%s: %s); it was not changed. See what can be read: lambdainvoke queue check FILE, "
+                        "%s is damaged (%s: %s); it was not changed. To recover its events, run: lambdainvoke queue check FILE, "
                         "lambdainvoke queue export FILE", q->path, doing, sqlite3_errmsg(db));
     return lii_fail(err, status, status == LI_E_NOSPC ? LI_DETAIL_SQLITE_FULL : LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
                     "%s: %s: %s%s%s", q->path, doing, sqlite3_errmsg(db), why ? ": " : "", why ? strerror(why) : "");
@@ -158,7 +158,7 @@ static li_status migrate(lii_sq *q, sqlite3 *db, li_error *err)
     if (status == LI_OK)
         status = lii_sq_run(db, "COMMIT");
     if (status != LI_OK) {
-        lii_sq_error(q, db, "making its tables", err);
+        lii_sq_error(q, db, "creating its tables", err);
         lii_sq_run(db, "ROLLBACK");
     }
     return status;
@@ -176,10 +176,10 @@ static li_status make_file(lii_sq *q, const char *vfs, const lii_sq_outside *bef
     strcpy(fresh + strlen(q->path), "-new");
     lii_io_unlink(&q->io, fresh);
     if (sqlite3_open_v2(fresh, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)
-        status = db ? lii_sq_error(q, db, "making it", err) : LI_E_NOMEM;
+        status = db ? lii_sq_error(q, db, "creating it", err) : LI_E_NOMEM;
     snprintf(pragma, sizeof pragma, "PRAGMA page_size = %u; PRAGMA synchronous = FULL", q->options.page_bytes);
     if (status == LI_OK && (sqlite3_extended_result_codes(db, 1) != SQLITE_OK || lii_sq_run(db, pragma) != LI_OK))
-        status = lii_sq_error(q, db, "making it", err);
+        status = lii_sq_error(q, db, "creating it", err);
     if (status == LI_OK)
         status = migrate(q, db, err);
     if (status == LI_OK)         /* so that there is never a journal beside the file; whether it can be done is asked later */
@@ -192,7 +192,7 @@ static li_status make_file(lii_sq *q, const char *vfs, const lii_sq_outside *bef
     if (status == LI_OK && got == 0)
         got = lii_io_sync_parent(&q->io, q->path);
     if (got < 0)
-        status = lii_fail(err, lii_io_status(got), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: making it: %s", q->path, strerror(-got));
+        status = lii_fail(err, lii_io_status(got), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: creating it: %s", q->path, strerror(-got));
     if (status != LI_OK)
         lii_io_unlink(&q->io, fresh);
     return status;
@@ -263,7 +263,7 @@ static li_status check_structure(lii_sq *q, li_error *err)
     sqlite3_db_release_memory(q->db.writer);     /* it has read all pages, and most are not needed again */
     if (strcmp(first, "ok") != 0)
         return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_DAMAGED, q->path, LI_Z,
-                        "%s is damaged (%.120s); it was not changed. See what can be read: lambdainvoke queue check FILE, "
+                        "%s is damaged (%.120s); it was not changed. To recover its events, run: lambdainvoke queue check FILE, "
                         "lambdainvoke queue export FILE", q->path, first);
     return LI_OK;
 }
@@ -350,7 +350,7 @@ static li_status open_connections(lii_sq *q, const char *vfs, int is_new, int ha
     q->db.page_bytes = (uint32_t)actual;
     sqlite3_wal_hook(q->db.writer, note_frames, q);
     if (lii_sq_log_open(q, has_log) != SQLITE_OK)
-        return lii_sq_error(q, q->db.writer, "beginning its log", err);
+        return lii_sq_error(q, q->db.writer, "starting its write-ahead log", err);
     if (sqlite3_open_v2(q->path, &q->read.reader, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)
         return q->read.reader ? lii_sq_error(q, q->read.reader, "opening it to read", err) : LI_E_NOMEM;
     sqlite3_extended_result_codes(q->read.reader, 1);
@@ -425,14 +425,13 @@ li_status lii_sq_clock_check(lii_sq *q, int is_virtual, li_error *err)
     status = lii_sq_meta_get(q->db.writer, "clock", kind, sizeof kind - 1);
     if (status == LI_OK && !is_virtual && strcmp(kind, "virtual") == 0)
         status = lii_fail(err, LI_E_CLOCK, LI_DETAIL_SQLITE_CLOCK, q->path, LI_Z,
-                          "%s was written under a virtual clock: its times mean nothing to a real one. Open it with a virtual "
-                          "clock, or give another file", q->path);
+                          "%s was written with a virtual clock and cannot be used with the real clock. Use a virtual clock or "
+                          "another file", q->path);
     else if (status == LI_OK && kind[0] == '\0' && (status = lii_sq_status(lii_sq_log_begin(q))) == LI_OK)
         status = lii_sq_meta_set(q->db.writer, "clock", is_virtual ? "virtual" : "real", is_virtual ? 7 : 4);
     else if (status == LI_OK && is_virtual && strcmp(kind, "real") == 0)
         status = lii_fail(err, LI_E_CLOCK, LI_DETAIL_SQLITE_CLOCK, q->path, LI_Z,
-                          "%s was written under the real clock: a virtual one would mix its times with others. Give another "
-                          "file", q->path);
+                          "%s was written with the real clock and cannot be used with a virtual clock. Use another file", q->path);
     else if (status != LI_OK)
         lii_sq_error(q, q->db.writer, "reading its clock", err);
     pthread_mutex_unlock(&q->db.lock);

@@ -68,9 +68,10 @@ static li_status check_kind(inspector *in, li_error *err)
     if (status != LI_OK)
         return status;
     if (application != LII_SQ_APPLICATION)
-        return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, in->q.path, LI_Z, "%s is not a queue of lambdainvoke", in->q.path);
+        return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, in->q.path, LI_Z, "%s is not a lambdainvoke queue file", in->q.path);
     if (schema > LII_SQ_SCHEMA)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, in->q.path, LI_Z, "%s has schema %llu, this library knows %d",
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, in->q.path, LI_Z,
+                        "%s has schema version %llu, but this library supports version %d",
                         in->q.path, (unsigned long long)schema, LII_SQ_SCHEMA);
     in->report.schema = (uint32_t)schema;
     return LI_OK;
@@ -172,7 +173,7 @@ static li_status inspector_init(inspector *in, const char *path, size_t path_len
     lii_crc_init(&in->q.crc);
     lii_buf_init(&in->line, &in->q.allocator);
     if (lii_sq_paths(&in->q, lii_slice(path, path_len)) != LI_OK)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory");
     if (stat(in->q.path, &in->found) != 0)
         return lii_fail(err, errno == ENOENT ? LI_E_NOT_FOUND : LI_E_IO, LI_DETAIL_SQLITE_FILE, in->q.path, LI_Z, "%s: %s",
                         in->q.path, strerror(errno));
@@ -193,7 +194,8 @@ static li_status check_still(const inspector *in, li_error *err)
 
     if (in->is_in_use || (stat(in->q.path, &now) == 0 && memcmp(&now.st_mtim, &in->found.st_mtim, sizeof now.st_mtim) == 0))
         return LI_OK;
-    return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, in->q.path, LI_Z, "%s came into use while it was read; do it again", in->q.path);
+    return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, in->q.path, LI_Z,
+                    "%s was opened by another process while it was being read; try again", in->q.path);
 }
 
 static void read_clock(inspector *in)
@@ -214,9 +216,9 @@ static void report_log(inspector *in)
     if (in->log_error.text[0])
         say(in, "%s", in->log_error.text);
     else if (in->log == LII_SQ_LOG_OTHER && in->say)
-        in->say(in->user, "the log beside it is of another file, or of another time; this one is whole without");
+        in->say(in->user, "the write-ahead log belongs to another file or an older state; the database is complete without it");
     else if (in->log == LII_SQ_LOG_LOST)
-        say(in, "its log is missing: what follows is in the file alone");
+        say(in, "the write-ahead log is missing, so only the database file is checked");
 }
 
 static void check_structure(inspector *in)
@@ -269,12 +271,13 @@ static li_status one_event(inspector *in, sqlite3_stmt *st)
     if (lii_sq_head_read(&in->q, sqlite3_column_blob(st, 1), (size_t)sqlite3_column_bytes(st, 1), seq, data, len, &header, &more) != 0 ||
         (size_t)header.payload_len + header.tail_len != len) {
         in->report.damaged++;
-        say(in, "event %llu: its sum is wrong", (unsigned long long)seq);
+        say(in, "event %llu: checksum mismatch", (unsigned long long)seq);
         return LI_OK;
     }
     if (sqlite3_column_type(st, 3) != SQLITE_NULL &&
         lii_sq_state_read(&in->q, sqlite3_column_blob(st, 3), (size_t)sqlite3_column_bytes(st, 3), seq, &header, &more) != 0)
-        say(in, "event %llu: its counters are damaged, or another event's; the event itself is whole", (unsigned long long)seq);
+        say(in, "event %llu: its attempt counters are damaged or belong to another event; the event itself is intact",
+            (unsigned long long)seq);
     in->report.events++;
     in->report.bytes += header.payload_len;
     lane = lane_name(in, header.lane, &lane_len, &names);
@@ -365,7 +368,7 @@ static li_status one_setting(inspector *in, sqlite3_stmt *st)
     }
     if (sum != (uint32_t)sqlite3_column_int64(st, 3)) {
         in->report.damaged++;
-        say(in, "setting %.*s %.*s: its sum is wrong", (int)(len[0] & 63), part[0] ? part[0] : "", (int)(len[1] & 127),
+        say(in, "setting %.*s %.*s: checksum mismatch", (int)(len[0] & 63), part[0] ? part[0] : "", (int)(len[1] & 127),
             part[1] ? part[1] : "");
         return LI_OK;
     }
@@ -400,7 +403,7 @@ static li_status end(inspector *in, li_status status, li_sqlite_report *report, 
         return lii_sq_log_lost(&in->q, &in->beside, err);
     if (status == LI_OK && in->n_bad > 0)
         status = lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_DAMAGED, in->q.path, LI_Z,
-                          "%s: %llu findings; %llu events can be read", in->q.path, (unsigned long long)in->n_bad,
+                          "%s: %llu problems found; %llu events can be read", in->q.path, (unsigned long long)in->n_bad,
                           (unsigned long long)in->report.events);
     return status;
 }

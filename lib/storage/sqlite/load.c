@@ -227,7 +227,7 @@ static li_status each_row(lii_sq *q, const char *sql, li_status (*take)(loader *
         if (rc != SQLITE_ROW)
             status = lii_sq_error(q, q->db.writer, "reading it", err);
         else if ((status = take(l, st)) == LI_E_NOMEM)
-            lii_fail(err, status, LI_DETAIL_NONE, q->path, LI_Z, "no memory for the events of %s", q->path);
+            lii_fail(err, status, LI_DETAIL_NONE, q->path, LI_Z, "out of memory for the events of %s", q->path);
         else if (status != LI_OK && status != LI_E_CORRUPT)
             lii_sq_error(q, q->db.writer, "opening it", err);
         else if (status != LI_OK)
@@ -306,7 +306,7 @@ static li_status load(loader *l, li_error *err)
     li_status status = read_marks(l);
 
     if (status != LI_OK)
-        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory for the events of %s", q->path);
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for the events of %s", q->path);
     if (lii_sq_run(q->db.writer, "BEGIN IMMEDIATE") != LI_OK || lii_sq_log_begin(q) != SQLITE_OK || forget_old(l) != LI_OK)
         return lii_sq_error(q, q->db.writer, "opening it", err);
     status = each_row(q, "SELECT id, name, sum FROM lane ORDER BY id", take_lane, l, err);
@@ -337,14 +337,14 @@ static li_status load(loader *l, li_error *err)
 static void tell_mode(lii_sq *q)
 {
     if (q->options.sync == LI_SYNC_FULL)
-        snprintf(q->notes[1], sizeof q->notes[1], "sync=full: what is accepted is on the disk");
+        snprintf(q->notes[1], sizeof q->notes[1], "sync=full: accepted events are synced to disk");
     else if (q->options.sync == LI_SYNC_INTERVAL)
         snprintf(q->notes[1], sizeof q->notes[1],
-                 "sync=interval: a crash of the machine can lose what was accepted in its last %u ms",
+                 "sync=interval: a machine crash can lose the events accepted in the last %u ms",
                  (unsigned)q->options.sync_interval_ms);
     else
         snprintf(q->notes[1], sizeof q->notes[1],
-                 "sync=none: a crash of the machine can lose what was accepted in about its last 30000 ms");
+                 "sync=none: a machine crash can lose the events accepted in about the last 30000 ms");
     lii_sq_note(q, q->notes[1]);
 }
 
@@ -363,7 +363,7 @@ static void tell(loader *l)
         lii_sq_note(q, q->notes[0]);
     }
     for (i = 0; i < l->damaged.len && q->host->note; i += sizeof(uint64_t))
-        q->host->note(q->host->engine, LI_QUEUE_NOTE_QUARANTINED, NULL, NULL, "its sum is wrong");
+        q->host->note(q->host->engine, LI_QUEUE_NOTE_QUARANTINED, NULL, NULL, "checksum mismatch");
 }
 
 li_status lii_sq_load(lii_sq *q, li_error *err)

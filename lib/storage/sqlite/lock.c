@@ -39,7 +39,7 @@ static li_status busy(lii_sq *q, li_error *err)
 
     if (lii_io_pread(&q->io, q->lock_fd, &page, sizeof page, 0) == (int64_t)sizeof page && memcmp(page.magic, magic, sizeof magic) == 0)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
-                        "%s is open in process %llu; stop that one first, or give this one a file of its own", q->path,
+                        "%s is open in process %llu; stop that process first, or use another file", q->path,
                         (unsigned long long)page.pid);
     return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z, "%s is open in another process", q->path);
 }

@@ -58,7 +58,8 @@ li_status lii_sq_new_name_check(const char *path, li_error *err)
 
     if (len == 0 || (!is_blank(name[0]) && !is_blank(name[len - 1])) || lstat(path, &st) == 0)
         return LI_OK;
-    return lii_fail(err, LI_E_INVALID, LI_DETAIL_TEXT, path, LI_Z, "\"%s\": the name of a new file has a blank before or behind it", path);
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_TEXT, path, LI_Z,
+                    "\"%s\": the name of a new file must not begin or end with a space", path);
 }
 
 /* ---- the file */
@@ -69,11 +70,12 @@ static li_status read_header(const char *path, const unsigned char *h, int64_t n
 
     if (n < 100 || memcmp(h, "SQLite format 3", 16) != 0 || lii_sq_big32(h + 68) != LII_SQ_APPLICATION)
         return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, path, LI_Z,
-                        "%s is not a queue of lambdainvoke (or its first page is damaged); it was not changed. Give another "
-                        "file, or see: lambdainvoke queue check FILE", path);
+                        "%s is not a lambdainvoke queue file (or its first page is damaged); it was not changed. Use another file, or run: "
+                        "lambdainvoke queue check FILE", path);
     if (schema > LII_SQ_SCHEMA)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, path, LI_Z,
-                        "%s has schema %u, this library knows %d; it was not changed. Use the library that wrote it, or a newer one",
+                        "%s has schema version %u, but this library supports version %d; it was not changed. Use the library that wrote "
+                        "it, or a newer one",
                         path, schema, LII_SQ_SCHEMA);
     out->page_bytes = (uint32_t)h[16] << 8 | h[17];
     if (out->page_bytes == 1)
@@ -142,9 +144,9 @@ li_status lii_sq_log_look(lii_sq *q, const lii_sq_outside *file, lii_sq_log *log
 li_status lii_sq_log_lost(const lii_sq *q, const lii_sq_log *log, li_error *err)
 {
     return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_WAL, q->path, LI_Z,
-                    "the log of this file is missing: %s%s. Put it there, or a copy of the file made by \"lambdainvoke queue backup\"; "
-                    "what this file has alone is read by \"lambdainvoke queue export\"", q->path,
-                    log->is_there ? "-wal is of another file, or of another time" : "-wal");
+                    "the write-ahead log is missing: %s%s. Restore it, or restore a copy made by \"lambdainvoke queue backup\". To read "
+                    "the events without it, run \"lambdainvoke queue export\"", q->path,
+                    log->is_there ? "-wal belongs to another file or an older state" : "-wal");
 }
 
 /* ---- what is not the file's */
@@ -163,11 +165,11 @@ static li_status check_empty(lii_sq *q, li_error *err)
     const char *shown = has_bytes(q, "-wal") ? "-wal" : lii_sq_lock_is_signed(q) ? "-lock" : NULL;
 
     if (!shown) {
-        snprintf(q->notes[3], sizeof q->notes[3], "the file was there and empty: this is a new queue");
+        snprintf(q->notes[3], sizeof q->notes[3], "the file existed but was empty, so a new queue was created");
         return LI_OK;
     }
     return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_DAMAGED, q->path, LI_Z,
-                    "%s is empty, and was a queue before: %s%s shows it. Put a copy in its place; or remove it, to begin anew",
+                    "%s is empty, but %s%s shows that it held a queue. Restore it from a backup, or delete it to start a new queue",
                     q->path, q->path, shown);
 }
 
@@ -184,10 +186,11 @@ static li_status put_aside(lii_sq *q, li_error *err)
         got = lii_io_rename(&q->io, q->side, old);
     lii_free(&q->allocator, old);
     if (got < 0)
-        return lii_fail(err, lii_io_status(got), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s is not the log of %s, and cannot be moved: %s",
+        return lii_fail(err, lii_io_status(got), LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
+                        "%s is not the write-ahead log of %s, and cannot be moved: %s",
                         q->side, q->path, strerror(-got));
     snprintf(q->notes[2], sizeof q->notes[2],
-             "the log beside the file was of another one, or of another time; its name ends in -wal-old now");
+             "the write-ahead log belonged to another file or an older state, and was renamed to end in -wal-old");
     return LI_OK;
 }
 

@@ -48,15 +48,15 @@ void lii_sq_release(lii_sq *q)
 static li_status check_options(const li_sqlite_options *o, li_slice path, li_error *err)
 {
     if (path.len == 0 || path.len > 4000 || memchr(path.ptr, '\0', path.len))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_TEXT, "path", LI_Z, "path is the name of a file");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_TEXT, "path", LI_Z, "path must be a file name");
     if (o->sync < LI_SYNC_FULL || o->sync > LI_SYNC_NONE)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "sync", LI_Z, "sync is LI_SYNC_FULL, LI_SYNC_INTERVAL or LI_SYNC_NONE");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "sync", LI_Z, "sync must be LI_SYNC_FULL, LI_SYNC_INTERVAL or LI_SYNC_NONE");
     if (o->check != LI_SQLITE_CHECK_QUICK && o->check != LI_SQLITE_CHECK_ROWS)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "check", LI_Z, "check is LI_SQLITE_CHECK_QUICK or LI_SQLITE_CHECK_ROWS");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "check", LI_Z, "check must be LI_SQLITE_CHECK_QUICK or LI_SQLITE_CHECK_ROWS");
     if (o->page_bytes < 512 || o->page_bytes > 65536 || (o->page_bytes & (o->page_bytes - 1)) != 0)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "page_bytes", LI_Z, "page_bytes is a power of two, 512 to 65536");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "page_bytes", LI_Z, "page_bytes must be a power of two between 512 and 65536");
     if (o->sync == LI_SYNC_INTERVAL && o->sync_interval_ms == 0)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "sync_interval_ms", LI_Z, "sync_interval_ms is 1 and more");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "sync_interval_ms", LI_Z, "sync_interval_ms must be at least 1");
     return LI_OK;
 }
 
@@ -118,13 +118,13 @@ li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_s
         return status;
     path = lii_measured(o.path);
     if (!queue && !store)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "queue and store are both NULL");
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "queue and store must not both be NULL");
     if (status == LI_OK)
         status = check_options(&o, path, err);
     if (status == LI_OK)
         status = lii_allocator_read(o.allocator, &allocator, err);
     if (status == LI_OK && (q = make(&allocator, &o, &io, path)) == NULL)
-        status = lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for a queue in SQLite");
+        status = lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a queue in SQLite");
     if (!q) {
         lii_io_end(&io);
         return status;
@@ -198,7 +198,8 @@ static li_status open_uri(li_slice uri, const li_allocator *allocator, li_queue 
 
         if (read_pair(&o, pair) != 0)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, pair.ptr, pair.len,
-                            "after ? come sync=full, interval or none, quota=BYTES, cache=BYTES, not \"%.*s\"", LII_TEXT(pair));
+                            "invalid SQLite option \"%.*s\"; the valid options are sync=full|interval|none, quota=BYTES and cache=BYTES",
+                            LII_TEXT(pair));
         rest = next;
     }
     return li_sqlite_open(&o, queue, store, err);

@@ -113,7 +113,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     li_status status;
 
     if (q->host)
-        return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z, "the queue of %s is in use by an engine", q->path);
+        return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
+                        "the queue of %s is already in use by another engine", q->path);
     status = lii_sq_clock_check(q, host->is_virtual, err);
     if (status != LI_OK)
         return status;
@@ -131,11 +132,11 @@ static li_status queue_lane(void *self, const char *name, size_t name_len, uint3
     li_status status;
 
     if (len > 100000)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "a lane's name of %zu bytes is too long", len);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the lane name is too long (%zu bytes)", len);
     pthread_mutex_lock(&q->lock);
     status = lii_sq_lane_locked(q, name, len, number);
     pthread_mutex_unlock(&q->lock);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len, "no memory for another lane");
+    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len, "out of memory for another lane");
 }
 
 static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len), void *user)
@@ -165,7 +166,7 @@ static li_status check_room_locked(lii_sq *q, const li_queue_event *events, size
 
     for (i = 0; i < n; i++)
         if (events[i].header.lane >= q->locked.n_lanes)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "no lane has the number %u", events[i].header.lane);
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "lane %u does not exist in the queue", events[i].header.lane);
     return lii_room_for(q->host, q->locked.events, q->locked.bytes, n, bytes, err);
 }
 
@@ -234,13 +235,14 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
 
     if (atomic_load_explicit(&q->is_broken, memory_order_relaxed))
         return lii_fail(err, LI_E_IO, LI_DETAIL_SQLITE_READ_ONLY, q->path, LI_Z,
-                        "%s is read-only since the disk refused a write; what was accepted is safe. Close it and open it again", q->path);
+                        "%s is read-only because a disk write failed; accepted events are safe. Close and reopen it", q->path);
     for (i = 0; i < n; i++)
         if ((uint64_t)events[i].header.payload_len + events[i].header.tail_len > MAX_BYTES)
-            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0, "an event in SQLite has at most %d bytes", MAX_BYTES);
+            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0, "an event stored in SQLite must have at most %d bytes",
+                            MAX_BYTES);
     r = copy_events(q, events, n);
     if (!r)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory to queue %zu events", n);
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory while queueing %zu events", n);
     r->done = done;
     r->user = user;
     pthread_mutex_lock(&q->lock);
@@ -250,7 +252,7 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
         if (status == LI_OK)
             put_locked(q, r);
         else
-            lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "no memory to queue another event");
+            lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory while queueing another event");
     }
     pthread_mutex_unlock(&q->lock);
     if (status != LI_OK) {
@@ -300,7 +302,7 @@ static void set_aside_locked(lii_sq *q, lii_sq_event *e)
         lii_sq_event_free(q, e);
     pthread_mutex_unlock(&q->lock);
     if (q->host->note)
-        q->host->note(q->host->engine, LI_QUEUE_NOTE_QUARANTINED, &id, name, "its sum is wrong");
+        q->host->note(q->host->engine, LI_QUEUE_NOTE_QUARANTINED, &id, name, "checksum mismatch");
     pthread_mutex_lock(&q->lock);
 }
 

@@ -118,7 +118,7 @@ static void look_again(lii_sq *q)
         return;
     q->refused = 0;
     atomic_store(&q->is_full, 0);
-    lii_sq_note(q, "space again: events are accepted");
+    lii_sq_note(q, "disk space is available again: events are accepted");
 }
 
 int lii_sq_has_room(lii_sq *q, uint64_t bytes)
@@ -134,7 +134,7 @@ void lii_sq_refused(lii_sq *q, uint64_t bytes)
     if (bytes > q->refused)
         q->refused = bytes;
     if (!atomic_exchange(&q->is_full, 1))
-        lii_sq_note(q, "no space: events are refused");
+        lii_sq_note(q, "no disk space: events are rejected");
 }
 
 li_status lii_sq_check(void *self, li_error *err)
@@ -148,8 +148,8 @@ li_status lii_sq_check(void *self, li_error *err)
     }
     if (atomic_load(&q->is_broken))
         return lii_fail(err, LI_E_IO, LI_DETAIL_SQLITE_READ_ONLY, q->path, LI_Z,
-                        "the disk did not take what was written: events are refused until the queue is opened again");
+                        "a disk write failed: events are rejected until the queue is reopened");
     if (atomic_load(&q->is_full))
-        return lii_fail(err, LI_E_NOSPC, LI_DETAIL_SQLITE_FULL, q->path, LI_Z, "the disk or the quota is full: events are refused");
+        return lii_fail(err, LI_E_NOSPC, LI_DETAIL_SQLITE_FULL, q->path, LI_Z, "the disk or the quota is full: events are rejected");
     return LI_OK;
 }

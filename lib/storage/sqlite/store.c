@@ -9,7 +9,8 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
     li_status status;
 
     if (q->store_host)
-        return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z, "the store of %s is in use by an engine", q->path);
+        return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
+                        "the store of %s is already in use by another engine", q->path);
     status = lii_sq_clock_check(q, host->is_virtual, err);
     if (status == LI_OK)
         q->store_host = host;
@@ -134,7 +135,7 @@ static li_status store_each(void *self, li_slice table, int32_t (*each)(void *us
     lii_buf_init(&rows, &q->allocator);
     status = read_rows(q, table, &rows, &n_damaged);
     if (n_damaged > 0)
-        lii_sq_note(q, "a setting is damaged and was left out");
+        lii_sq_note(q, "a stored setting is damaged and was skipped");
     while (status == LI_OK && at < rows.len) {
         memcpy(&key.len, rows.data + at, sizeof key.len);
         memcpy(&value.len, rows.data + at + sizeof key.len, sizeof value.len);
@@ -189,7 +190,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     uint32_t seen;
 
     if (!r)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "no memory for %zu changes of settings", n);
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for %zu setting changes", n);
     atomic_fetch_add(&q->idle.n_writing, 1);
     pthread_mutex_lock(&q->lock);
     lii_sq_ask_locked(q, r);
@@ -212,7 +213,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     if (w.status == LI_OK)
         return LI_OK;
     return lii_fail(err, w.status, w.status == LI_E_NOSPC ? LI_DETAIL_SQLITE_FULL : LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
-                    "%s: a change of settings was not written: %s", q->path, li_strerror(w.status));
+                    "%s: a setting change could not be written: %s", q->path, li_strerror(w.status));
 }
 
 /* The committer writes it, or the flush of our queue. Without a queue that the same engine has, nobody would. */

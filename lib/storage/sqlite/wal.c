@@ -81,8 +81,8 @@ static int next(wal *w, uint64_t number, int *is_commit)
 static li_status damaged(const char *path, uint64_t frame, li_error *err)
 {
     return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_WAL, path, LI_Z,
-                    "%s: frame %llu is damaged, and whole transactions follow it; nothing was changed. See what can be read: "
-                    "lambdainvoke queue check FILE, lambdainvoke queue export FILE", path, (unsigned long long)frame);
+                    "%s: write-ahead log frame %llu is damaged, and committed transactions follow it; nothing was changed. To recover "
+                    "events, run: lambdainvoke queue check FILE, lambdainvoke queue export FILE", path, (unsigned long long)frame);
 }
 
 /* What ties the log to its file (tie.c), from a frame that is good. */

@@ -199,8 +199,8 @@ START_TEST(test_dur_71_dur_94_an_error_has_the_form_that_the_model_gives_it)
     start(NULL, "1");
     advance_s(&w, 1);
     for (i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
-        ASK("POST", answer_at("fail"), bodies[i], 400, "An error has to be an object");
-        ASK("POST", of("/stop"), bodies[i], 400, "An error has to be an object");
+        ASK("POST", answer_at("fail"), bodies[i], 400, "The error must be an object");
+        ASK("POST", of("/stop"), bodies[i], 400, "The error must be an object");
     }
     ASK("GET", of(""), NULL, 200, "\"Status\":\"RUNNING\"");
     ASK("POST", answer_at("fail"), "{\"ErrorMessage\":\"no\",\"StackTrace\":[\"here\"],\"ErrorType\":null}", 200, "{}");
@@ -397,7 +397,7 @@ START_TEST(test_dur_42_dur_52_dur_74_bad_input_is_refused_and_changes_nothing)
     snprintf(history, sizeof history, "%.3999s", got.body);
     ASK("POST", answer_at("succeed"), large, 413, "Request must be smaller than 1048576 bytes");
     ASK("POST", answer_at("fail"), "{", 400, "");
-    ASK("POST", answer_at("cancel"), "", 404, "There is no operation at this path");
+    ASK("POST", answer_at("cancel"), "", 404, "No API operation matches this path");
     ASK("POST", of("/checkpoint"), "{}", 400, "Invalid checkpoint token");
     ASK("POST", of("/checkpoint"), "{\"CheckpointToken\":\"x\",\"Updates\":[]}", 400, "Invalid checkpoint token");
     ASK("POST", of("/checkpoint"), "{\"CheckpointToken\":\"x\",\"Updates\":7}", 400, "Updates");
@@ -406,8 +406,8 @@ START_TEST(test_dur_42_dur_52_dur_74_bad_input_is_refused_and_changes_nothing)
     ASK("DELETE", of(""), NULL, 409, "has not ended");
     ASK("GET", EXECUTIONS "nothing", NULL, 400, "Value 'nothing' at 'durableExecutionArn' failed to satisfy constraint");
     ASK("POST", EXECUTIONS "nothing/stop", "", 400, "\\\\$LATEST(?:\\\\.PUBLISHED)?|[0-9]+)/durable-execution/");
-    ASK("GET", of("/history?Marker=x"), NULL, 400, "The marker is of another list.");
-    ASK("GET", of("/state?Marker=-1"), NULL, 400, "The marker is of another list.");
+    ASK("GET", of("/history?Marker=x"), NULL, 400, "The Marker is not valid for this list.");
+    ASK("GET", of("/state?Marker=-1"), NULL, 400, "The Marker is not valid for this list.");
     ASK("GET", EXECUTIONS "..", NULL, 400, "");
     ASK("GET", of("/history"), NULL, 200, history);
     memcpy(old, arn, sizeof old);

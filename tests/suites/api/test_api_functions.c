@@ -50,7 +50,7 @@ START_TEST(test_inv_610_a_new_function_needs_a_name_a_role_and_code)
                                       "not be null; Value null at 'functionName'");
     ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\",\"Role\":\"r\",\"Code\":{}}", 400, "Value 'r' at 'role' failed to satisfy constraint");
     ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{}}", 400, "Please provide a source for function code.");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"!\"}}", 400, "ZipFile is no base64");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"!\"}}", 400, "ZipFile is not valid base64");
     ASK("POST", FUNCTIONS, "{\"FunctionName\":\"a.b\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}", 400, "Value 'a.b' at 'functionName' failed to satisfy");
     ASK("POST", FUNCTIONS, "{\"FunctionName\":\"" SIXTY "12345\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}", 400,
         "Value '" SIXTY "12345' at 'functionName' failed to satisfy constraint: Member must have length less than or equal to 64\"");
@@ -176,8 +176,8 @@ END_TEST
 
 START_TEST(test_rel_81_a_package_has_no_name_that_leads_out_of_it)
 {
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" UP "\"}}", 400, "(../a: a name has no ..)");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" NUL "\"}}", 400, "(a: a name has a NUL)");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" UP "\"}}", 400, "(../a: the entry's path contains ..)");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" NUL "\"}}", 400, "(a: the entry name contains a NUL character)");
 }
 END_TEST
 
@@ -303,8 +303,8 @@ START_TEST(test_inv_608_lists_of_configs_have_pages)
     ck_assert_int_eq(next_page(CONFIGS "/list?MaxItems=1", "FunctionArn"), 1);
     ck_assert_int_eq(next_page(CONFIGS "/list?MaxItems=1", "FunctionArn"), 1);
     ck_assert_ptr_null(strstr(got.body, "NextMarker"));
-    ASK("GET", CONFIGS "/list?Marker=functions/a", NULL, 400, "The marker is of another list.");
-    ASK("GET", CONFIGS "/list?Marker=event-configs/gone", NULL, 400, "has gone: begin the list again");
+    ASK("GET", CONFIGS "/list?Marker=functions/a", NULL, 400, "The Marker is not valid for this list.");
+    ASK("GET", CONFIGS "/list?Marker=event-configs/gone", NULL, 400, "valid. List again from the first page");
 }
 END_TEST
 
@@ -324,8 +324,8 @@ END_TEST
 
 START_TEST(test_half_of_a_surrogate_pair_is_refused_with_its_place)
 {
-    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\ud83d\"}", 400, "half of a surrogate pair at byte 16");
-    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\ude00\"}", 400, "half of a surrogate pair");
+    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\ud83d\"}", 400, "an unpaired surrogate at byte 16");
+    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\ude00\"}", 400, "an unpaired surrogate");
     ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\\\ud83d \\ud83d\\ude00\"}", 200, "\xf0\x9f\x98\x80");
 }
 END_TEST
@@ -333,8 +333,8 @@ END_TEST
 static const struct {
     const char *name, *value, *part;
 } promises[] = { { "X-Amz-Log-Type", "tail", "Value 'tail' at 'logType' failed to satisfy constraint: Member must satisfy enum value set" },
-                 { "X-Amz-Tenant-Id", "me", "isolates its environments by tenant" },
-                 { "X-Amz-Durable-Execution-Name", "one", "is durable" } };
+                 { "X-Amz-Tenant-Id", "me", "uses tenant isolation" },
+                 { "X-Amz-Durable-Execution-Name", "one", "not a durable function" } };
 
 START_TEST(test_a_header_whose_promise_nobody_keeps_is_refused)
 {
@@ -410,7 +410,7 @@ static const char *many_members(const char *before, int n, const char *after)
 START_TEST(test_a_body_has_a_bounded_number_of_members)
 {
     ask("POST", FUNCTIONS, CREATE "}");
-    ASK("PUT", F "/configuration", many_members("{", 2049, "}"), 400, "The body has at most 2048 members.");
+    ASK("PUT", F "/configuration", many_members("{", 2049, "}"), 400, "The request body can have at most 2048 fields.");
     ASK("PUT", F "/configuration", many_members("{\"Environment\":{\"Variables\":{", 2049, "}}}"), 400,
         "1 validation error detected: Value '{aa0=, ");
     check_contains(got.body, "at 'environment.variables' failed to satisfy constraint: Member must have length less than or equal to 2048");

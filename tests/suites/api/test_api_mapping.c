@@ -108,9 +108,9 @@ static const struct {
     { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"Topics\":[\"t\"]}", 400, "Unsupported Topics parameter" },
     { "{\"SelfManagedEventSource\":{\"Endpoints\":{\"KAFKA_BOOTSTRAP_SERVERS\":[\"b:1\"]}},\"Topics\":[\"t\"],\"FunctionName\":\"scripted\"}", 400,
       "Required 'sourceAccessConfigurations' parameter is missing." },
-    { "{\"EventSourceArn\":\"" CLUSTER "\",\"FunctionName\":\"scripted\"}", 400, "Topics has exactly one topic." },
+    { "{\"EventSourceArn\":\"" CLUSTER "\",\"FunctionName\":\"scripted\"}", 400, "Topics must have exactly one topic." },
     { "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\",\"ProvisionedPollerConfig\":{\"MinimumPollers\":9,"
-      "\"MaximumPollers\":2}}", 400, "MinimumPollers is not above" },
+      "\"MaximumPollers\":2}}", 400, "MinimumPollers must not be greater than" },
 };
 
 START_TEST(test_esm_4_to_esm_12_wrong_mappings_are_refused_in_the_recorded_words)
@@ -207,7 +207,7 @@ START_TEST(test_esm_2_esm_17_esm_38_mappings_are_listed_by_source_and_function_i
     ASK("GET", target, NULL, 200, "kinesis");
     check_lacks(got.body, "NextMarker");
     check_lacks(got.body, ":sqs:");
-    ASK("GET", MAPPINGS "?Marker=x", NULL, 400, "Marker is the NextMarker");
+    ASK("GET", MAPPINGS "?Marker=x", NULL, 400, "Marker must be the NextMarker");
 }
 END_TEST
 

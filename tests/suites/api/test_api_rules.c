@@ -31,7 +31,7 @@ START_TEST(test_inv_603_what_there_is_not_is_said_in_json)
     ASK("GET", "/2015-03-31/nothing", NULL, 404, "{\"Type\":\"User\",\"Message\":\"");
     check_contains(got.headers, "x-amzn-ErrorType: UnknownOperationException\n");
     check_contains(got.headers, "Content-Type: application/json\n");
-    ASK("PATCH", FUNCTIONS, NULL, 405, "{\"Type\":\"User\",\"message\":\"This path does not take this method, but GET, POST.\"}");
+    ASK("PATCH", FUNCTIONS, NULL, 405, "{\"Type\":\"User\",\"message\":\"This method is not allowed for this path. Allowed methods: GET, POST.\"}");
     check_contains(got.headers, "Allow: GET, POST\n");
 }
 END_TEST

@@ -85,9 +85,9 @@ START_TEST(test_esm_361_a_stream_is_made_and_resharded_over_http)
     ASK("PUT", STREAMS "/orders", NULL, 200, "\"Shards\":2");
     ASK("POST", STREAMS "/orders/split", "{\"Shard\":0}", 204, "");
     ASK("POST", STREAMS "/orders/merge", "{\"Shard\":2,\"Neighbour\":3}", 204, "");
-    ASK("POST", STREAMS "/orders/merge", "{\"Shard\":2,\"Neighbour\":3}", 400, "no such open shard");
+    ASK("POST", STREAMS "/orders/merge", "{\"Shard\":2,\"Neighbour\":3}", 400, "The shard does not exist or is closed.");
     ASK("GET", STREAMS, NULL, 200, "\"Shards\":2");
-    ASK("PUT", LOGS "/orders", NULL, 409, "orders is a local stream");
+    ASK("PUT", LOGS "/orders", NULL, 409, "orders already exists as a local stream");
 }
 END_TEST
 
@@ -119,8 +119,8 @@ START_TEST(test_esm_361_a_log_and_a_fifo_queue_appear_when_they_are_first_used)
     check_contains(events, id);
     check_contains(events, "\"messageAttributes\":{\"a\":{\"stringValue\":\"1\",");
     ASK("GET", QUEUES "/in.fifo/messages", NULL, 200, "{\"Messages\":[]}");
-    ASK("PUT", QUEUES "/in.fifo", "{\"VisibilityTimeout\":77}", 409, "exists, with a VisibilityTimeout of");
-    ASK("PUT", QUEUES "/in.fifo", "{\"ContentBasedDeduplication\":true}", 409, "exists, with ContentBasedDeduplication false");
+    ASK("PUT", QUEUES "/in.fifo", "{\"VisibilityTimeout\":77}", 409, "exists with a different VisibilityTimeout (");
+    ASK("PUT", QUEUES "/in.fifo", "{\"ContentBasedDeduplication\":true}", 409, "exists with ContentBasedDeduplication false");
     ASK("GET", QUEUES "/other.fifo/messages", NULL, 404, "no local queue other.fifo");
 }
 END_TEST
@@ -144,7 +144,7 @@ START_TEST(test_esm_71_a_queue_takes_what_people_send)
         "{\"MessageId\":\"");
     ASK("POST", QUEUES "/first/messages", "{\"MessageBody\":\"m\",\"DelaySeconds\":901}", 400, "DelaySeconds must be");
     ASK("POST", QUEUES "/first/messages", "\xff", 400, "UTF-8");
-    ASK("POST", QUEUES "/first/messages", "{\"MessageBody\":", 400, "no JSON");
+    ASK("POST", QUEUES "/first/messages", "{\"MessageBody\":", 400, "not valid JSON");
     map(QUEUE "first", "");
     advance_s(&w, 1);
     check_contains(events, "\"body\":\"behind a line\"");
@@ -165,17 +165,17 @@ START_TEST(test_esm_361_a_record_that_is_too_large_and_a_shard_too_many_are_refu
     ck_assert_ptr_nonnull(record);
     memset(record, 'x', SIZE);
     record[SIZE] = '\0';
-    ASK("POST", STREAMS "/s/records", record, 400, "10 MiB at most");
-    ASK("POST", LOGS "/l/records", record, 400, "10 MiB at most");
+    ASK("POST", STREAMS "/s/records", record, 400, "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.");
+    ASK("POST", LOGS "/l/records", record, 400, "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.");
     free(record);
     ASK("PUT", STREAMS "/wide", "{\"ShardCount\":1000}", 201, "\"Shards\":1000");
-    ASK("POST", STREAMS "/wide/split", "{\"Shard\":0}", 400, "a limit");
+    ASK("POST", STREAMS "/wide/split", "{\"Shard\":0}", 400, "limit is reached");
 }
 END_TEST
 
 START_TEST(test_esm_361_of_several_records_all_are_put_or_none)
 {
-    ASK("POST", STREAMS "/s/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"YQ==\"},{\"PartitionKey\":\"k\",\"Data\":\"?\"}]}", 400, "not base64");
+    ASK("POST", STREAMS "/s/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"YQ==\"},{\"PartitionKey\":\"k\",\"Data\":\"?\"}]}", 400, "not valid base64");
     ASK("GET", STREAMS, NULL, 200, "\"Records\":0,");
 }
 END_TEST
@@ -189,15 +189,15 @@ static const struct {
 } wrong[] = {
     { QUEUES "/q.fifo/messages", "{\"MessageBody\":\"m\",\"MessageGroupId\":\"" TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN "\"}", 400, "128 characters" },
     { QUEUES "/q/messages", "{\"MessageBody\":\"m\",\"MessageAttributes\":{\"0\":{},\"1\":{},\"2\":{},\"3\":{},\"4\":{},\"5\":{},\"6\":{},\"7\":{},\"8\":{},\"9\":{},\"a\":{}}}", 400,
-      "10 attributes at most" },
-    { LOGS "/l/records", "{\"Value\":{\"a\":1}}", 400, "texts or null" },
-    { LOGS "/l/records", "{\"Value\":\"a\",\"Partition\":\"1\"}", 400, "the number of a Partition" },
-    { STREAMS "/s/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"\"},{\"Data\":\"\"}]}", 400, "PartitionKey has 1 to 256" },
-    { STREAMS "/s/records", "{\"PartitionKey\":\"k\",\"Data\":\"?\"}", 400, "not base64" },
-    { STREAMS "/s/records", "{\"PartitionKey\":\"k\",\"Data\":1}", 400, "Data is a text" },
-    { STREAMS "/s/records", "{\"Data\":\"\"}", 400, "PartitionKey has 1 to 256" },
+      "A message can have at most 10 attributes." },
+    { LOGS "/l/records", "{\"Value\":{\"a\":1}}", 400, "strings or null" },
+    { LOGS "/l/records", "{\"Value\":\"a\",\"Partition\":\"1\"}", 400, "its Partition must be a number" },
+    { STREAMS "/s/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"\"},{\"Data\":\"\"}]}", 400, "PartitionKey must have 1 to 256" },
+    { STREAMS "/s/records", "{\"PartitionKey\":\"k\",\"Data\":\"?\"}", 400, "not valid base64" },
+    { STREAMS "/s/records", "{\"PartitionKey\":\"k\",\"Data\":1}", 400, "Data must be a base64-encoded" },
+    { STREAMS "/s/records", "{\"Data\":\"\"}", 400, "PartitionKey must have 1 to 256" },
     { STREAMS "/a%20b/records", "x", 400, "not \\\"a b\\\"" },
-    { STREAMS "/s/split", "{\"Shard\":9}", 400, "no such open shard" },
+    { STREAMS "/s/split", "{\"Shard\":9}", 400, "The shard does not exist or is closed." },
     { STREAMS "/s/split", "{\"Shard\":-1}", 400, "'shard'" },
     { LOGS "/l/records", "{\"Partition\":-1,\"Value\":\"v\"}", 400, "'partition'" },
 };

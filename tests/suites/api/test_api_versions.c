@@ -145,7 +145,7 @@ START_TEST(test_inv_608_versions_are_listed_by_number_in_pages)
     ASK("GET", F "/versions?Marker=versions/2", NULL, 200, ARN "f:3\"");
     check_lacks(got.body, "f:2\"");
     check_lacks(got.body, "NextMarker");
-    ASK("GET", F "/versions?Marker=functions/a", NULL, 400, "The marker is of another list.");
+    ASK("GET", F "/versions?Marker=functions/a", NULL, 400, "The Marker is not valid for this list.");
     ASK("GET", F "/versions?MaxItems=0", NULL, 400, "Value '0' at 'maxItems'");
     ASK("GET", "/2015-03-31/functions/nope/versions", NULL, 404, ARN "nope");
 }
@@ -231,7 +231,7 @@ START_TEST(test_inv_636_what_is_there_already_or_not_at_all)
     ASK("POST", F "/aliases", "{\"Name\":\"c\"}", 400, "Value null at 'functionVersion'");
     ASK("POST", F "/aliases", "{\"Name\":\"12\",\"FunctionVersion\":\"1\"}", 400, "Value '12' at 'name'");
     ASK("POST", F "/aliases", "{\"Name\":\"a!\",\"FunctionVersion\":\"1\"}", 400, "(?!^[0-9]+$)([a-zA-Z0-9-_]+)");
-    ASK("POST", F "/aliases", "{\"Name\":7}", 400, "Name is a text");
+    ASK("POST", F "/aliases", "{\"Name\":7}", 400, "Name must be a string");
 }
 END_TEST
 
@@ -248,7 +248,7 @@ START_TEST(test_inv_608_aliases_are_listed_by_name_in_pages_and_by_version)
     check_lacks(got.body, "NextMarker");
     ASK("GET", F "/aliases?FunctionVersion=2", NULL, 200, ARN "f:b\"");
     check_lacks(got.body, "f:a\"");
-    ASK("GET", F "/aliases?Marker=versions/1", NULL, 400, "The marker is of another list.");
+    ASK("GET", F "/aliases?Marker=versions/1", NULL, 400, "The Marker is not valid for this list.");
 }
 END_TEST
 
@@ -399,25 +399,25 @@ START_TEST(test_single_events_are_listed_read_cancelled_and_redriven)
     snprintf(path, sizeof path, "/_lambdainvoke/events/%s", id);
     ASK("GET", path, NULL, 200, "\"State\":\"waiting\"");
     ASK("DELETE", path, NULL, 204, "");
-    ASK("DELETE", path, NULL, 409, "the event has ended");
+    ASK("DELETE", path, NULL, 409, "the event has already finished");
     snprintf(path, sizeof path, "/_lambdainvoke/events/%s/redrive", id);
-    ASK("POST", path, NULL, 409, "the event has not failed, it was cancelled");
+    ASK("POST", path, NULL, 409, "only a failed event can be redriven, but this one was cancelled");
     snprintf(path, sizeof path, "/_lambdainvoke/events/%s", id);
     ASK("GET", "/_lambdainvoke/outcomes/7", NULL, 400, "UUID");
-    ASK("GET", path, NULL, 404, "has ended");
+    ASK("GET", path, NULL, 404, "has already finished");
     ASK("GET", "/_lambdainvoke/events/7", NULL, 400, "UUID");
-    ASK("GET", "/_lambdainvoke/events?max=1001", NULL, 400, "max is a whole number up to 1000");
+    ASK("GET", "/_lambdainvoke/events?max=1001", NULL, 400, "max must be a whole number up to 1000");
     ASK("GET", "/_lambdainvoke/events?function=nope", NULL, 404, "");
     w.script.fail_times = 1;
     ASK("GET", "/_lambdainvoke/events?function=f", NULL, 200, "");
     snprintf(path, sizeof path, "/_lambdainvoke/events/%s/redrive", text_of("RequestId"));
-    ASK("POST", path, NULL, 409, "the event waits or runs");
+    ASK("POST", path, NULL, 409, "the event is still queued or running");
     ASK("POST", "/_lambdainvoke/functions/f/resume", NULL, 204, "");
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     ASK("POST", path, NULL, 202, "\"RequestId\":\"");
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     ck_assert_int_eq(w.script.runs, 2);
-    ASK("POST", path, NULL, 409, "redriven already");
+    ASK("POST", path, NULL, 409, "the payload is not stored (see outcomes.payload_bytes), or the event was already redriven");
 }
 END_TEST
 
@@ -439,10 +439,10 @@ START_TEST(test_rel_60_limits_are_read_and_changed)
     ASK("GET", "/_lambdainvoke/limits", NULL, 200, "{\"Name\":\"limits.functions\",");
     check_contains(got.body, "\"Used\":3,\"Beyond\":\"LI_E_FULL\"}");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":8}", 200, "\"Value\":8");
-    ASK("POST", "/_lambdainvoke/limits", "{\"limits.functions\":2}", 409, "limits.functions cannot be 2 while 3 are in use");
-    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":0}", 400, "limits.depth is 1 to 1000, not 0");
-    ASK("POST", "/_lambdainvoke/limits", "{\"limits.nope\":0}", 404, "there is no setting");
-    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":\"x\"}", 400, "limits.depth is a whole number");
+    ASK("POST", "/_lambdainvoke/limits", "{\"limits.functions\":2}", 409, "limits.functions cannot be set to 2 while 3 are in use");
+    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":0}", 400, "limits.depth must be between 1 and 1000, but is 0");
+    ASK("POST", "/_lambdainvoke/limits", "{\"limits.nope\":0}", 404, "unknown setting");
+    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":\"x\"}", 400, "limits.depth must be a whole number");
 }
 END_TEST
 
@@ -455,7 +455,7 @@ START_TEST(test_rel_60_of_several_limits_all_are_set_or_none)
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":8,\"scaling.rate\":5}", 200, "");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"limits.depth\":10,\"scaling.rate\":6,\"limits.functions\":2}", 409, "in use");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"limits.nope\":1}", 404, "limits.nope");
-    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"scaling.rate\":\"x\"}", 400, "scaling.rate is a whole number");
+    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"scaling.rate\":\"x\"}", 400, "scaling.rate must be a whole number");
     ck_assert_int_eq(li_config_get(w.engine, "limits.depth", &depth), LI_OK);
     ck_assert_int_eq(li_config_get(w.engine, "scaling.rate", &rate), LI_OK);
     ck_assert_int_eq(depth, 8);
@@ -469,20 +469,20 @@ START_TEST(test_inv_171_a_member_of_another_type_is_refused_and_changes_nothing)
     static const struct wrong {
         const char *verb, *path, *body, *says;
     } wrongs[] = {
-        { "POST", F "/aliases", "{\"Name\":\"new\",\"FunctionVersion\":1}", "FunctionVersion is a text" },
-        { "PUT", F "/aliases/live", "{\"RoutingConfig\":\"x\"}", "RoutingConfig is an object" },
-        { "PUT", F "/aliases/live", "{\"RoutingConfig\":{\"AdditionalVersionWeights\":5}}", "AdditionalVersionWeights is an object" },
-        { "PUT", F "/aliases/live", "{\"RoutingConfig\":{\"AdditionalVersionWeights\":{\"2\":\"x\"}}}", "versions and numbers" },
-        { "PUT", PROVISIONED "?Qualifier=1", "{\"ProvisionedConcurrentExecutions\":\"x\"}", "ProvisionedConcurrentExecutions is a whole number" },
-        { "PUT", PROVISIONED "?Qualifier=1", "{\"ProvisionedConcurrentExecutions\":1.5}", "ProvisionedConcurrentExecutions is a whole number" },
-        { "PUT", "/2017-10-31/functions/f/concurrency", "{\"ReservedConcurrentExecutions\":1.5}", "ReservedConcurrentExecutions is a whole number" },
-        { "PUT", F "/configuration", "{\"Description\":5}", "Description is a text" },
-        { "PUT", F "/configuration", "{\"DeadLetterConfig\":{\"TargetArn\":5}}", "TargetArn is a text" },
-        { "PUT", F "/configuration", "{\"Description\":\"d\\\\\\u0000x\"}", "NUL at byte 19" },
+        { "POST", F "/aliases", "{\"Name\":\"new\",\"FunctionVersion\":1}", "FunctionVersion must be a string" },
+        { "PUT", F "/aliases/live", "{\"RoutingConfig\":\"x\"}", "RoutingConfig must be an object" },
+        { "PUT", F "/aliases/live", "{\"RoutingConfig\":{\"AdditionalVersionWeights\":5}}", "AdditionalVersionWeights must be an object" },
+        { "PUT", F "/aliases/live", "{\"RoutingConfig\":{\"AdditionalVersionWeights\":{\"2\":\"x\"}}}", "versions to numbers" },
+        { "PUT", PROVISIONED "?Qualifier=1", "{\"ProvisionedConcurrentExecutions\":\"x\"}", "ProvisionedConcurrentExecutions must be a whole number" },
+        { "PUT", PROVISIONED "?Qualifier=1", "{\"ProvisionedConcurrentExecutions\":1.5}", "ProvisionedConcurrentExecutions must be a whole number" },
+        { "PUT", "/2017-10-31/functions/f/concurrency", "{\"ReservedConcurrentExecutions\":1.5}", "ReservedConcurrentExecutions must be a whole number" },
+        { "PUT", F "/configuration", "{\"Description\":5}", "Description must be a string" },
+        { "PUT", F "/configuration", "{\"DeadLetterConfig\":{\"TargetArn\":5}}", "TargetArn must be a string" },
+        { "PUT", F "/configuration", "{\"Description\":\"d\\\\\\u0000x\"}", "NUL character at byte 19" },
         { "POST", F "/policy", "{\"StatementId\":\"s\",\"Action\":\"lambda:InvokeFunction\",\"Principal\":\"s3.amazonaws.com\",\"SourceArn\":5}",
-          "SourceArn is a text" },
-        { "PUT", "/2019-09-25/functions/f/event-invoke-config", "{\"MaximumRetryAttempts\":\"1\"}", "MaximumRetryAttempts is a whole number" },
-        { "POST", F "/versions", "{\"RevisionId\":5}", "RevisionId is a text" },
+          "SourceArn must be a string" },
+        { "PUT", "/2019-09-25/functions/f/event-invoke-config", "{\"MaximumRetryAttempts\":\"1\"}", "MaximumRetryAttempts must be a whole number" },
+        { "POST", F "/versions", "{\"RevisionId\":5}", "RevisionId must be a string" },
     };
     char before[sizeof got.body];
     size_t i;

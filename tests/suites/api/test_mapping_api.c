@@ -253,44 +253,44 @@ static const struct {
     { "{" DATABASES ",\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"d\"},\"FunctionResponseTypes\":[\"ReportBatchItemFailures\"]}",
       "\"Invalid parameters: functionResponseTypes\"" },
     { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":1}"), "minimumPollers" },
-    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":9,\"MaximumPollers\":2}"), "MinimumPollers is not above MaximumPollers." },
-    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2},\"ScalingConfig\":{\"MaximumConcurrency\":2}"), "exclude each other" },
+    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":9,\"MaximumPollers\":2}"), "MinimumPollers must not be greater than MaximumPollers." },
+    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2},\"ScalingConfig\":{\"MaximumConcurrency\":2}"), "cannot both be set" },
     { "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\",\"ProvisionedPollerConfig\":{\"MaximumPollers\":2001}}",
       "maximumPollers" },
     { "{\"SelfManagedEventSource\":{\"Endpoints\":{\"KAFKA_BOOTSTRAP_SERVERS\":[\"a:1\"]}},\"Topics\":[\"t\"],\"FunctionName\":\"scripted\","
       "\"SourceAccessConfigurations\":[{\"Type\":\"BASIC_AUTH\",\"URI\":\"arn:s\"}],\"SelfManagedKafkaEventSourceConfig\":{\"ConsumptionMode\":"
       "\"Queue\"}}", "ConsumptionMode Queue" },
-    { OF_CLUSTER("\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]}"), "EventCount only with ProvisionedPollerConfig" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"TumblingWindowInSeconds\":30,\"ParallelizationFactor\":2"), "whose ParallelizationFactor is 1" },
+    { OF_CLUSTER("\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]}"), "For this type of event source, the EventCount metric requires ProvisionedPollerConfig." },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"TumblingWindowInSeconds\":30,\"ParallelizationFactor\":2"), "or with a ParallelizationFactor above 1" },
     { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"" QUEUE "q.fifo\"}}"), "a standard queue" },
-    { OF_CLUSTER(REGISTRY("\"EventRecordFormat\":\"JSON\"")), "SchemaRegistryURI is" },
+    { OF_CLUSTER(REGISTRY("\"EventRecordFormat\":\"JSON\"")), "SchemaRegistryURI must be" },
     { OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"XML\"")),
       "Value 'XML' at 'eventRecordFormat' failed to satisfy constraint: Member must satisfy enum value set: [JSON, SOURCE]" },
     { OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\",\"SchemaValidationConfigs\":[{\"Attribute\":\"ALL\"}]")),
       "[KEY, VALUE]" },
     { OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"")), "needs ProvisionedPollerConfig" },
-    { OF_QUEUE("\"MetricsConfig\":{\"Metrics\":[\"ErrorCount\"]}"), "EventCount alone" },
-    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2,\"PollerGroupName\":\"g\"}"), "PollerGroupName is for" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"), "records of Kafka alone" },
-    { OF_CLUSTER("\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"), "another topic" },
+    { OF_QUEUE("\"MetricsConfig\":{\"Metrics\":[\"ErrorCount\"]}"), "For this type of event source, MetricsConfig supports only EventCount." },
+    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2,\"PollerGroupName\":\"g\"}"), "PollerGroupName is only supported for" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"), "A Kafka topic can only be the Destination of a Kafka event source." },
+    { OF_CLUSTER("\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"), "The Destination must not be the source topic." },
     { OF_QUEUE("\"Tags\":{\"a\":5}"), "message" },
     { OF_QUEUE("\"Tags\":[\"a\"]"), "message" },
-    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":1e99"), "StartingPositionTimestamp is a time that has passed" },
+    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":1e99"), "StartingPositionTimestamp must be in the past" },
     { OF_QUEUE("\"BatchSize\":0"), "batchSize" },
-    { OF_QUEUE("\"FunctionResponseTypes\":\"ReportBatchItemFailures\""), "FunctionResponseTypes is a list" },
-    { OF_QUEUE("\"FunctionResponseTypes\":[\"ReportBatchItemFailures\",\"ReportBatchItemFailures\"]"), "FunctionResponseTypes has up to 1, not 2" },
+    { OF_QUEUE("\"FunctionResponseTypes\":\"ReportBatchItemFailures\""), "FunctionResponseTypes must be a list" },
+    { OF_QUEUE("\"FunctionResponseTypes\":[\"ReportBatchItemFailures\",\"ReportBatchItemFailures\"]"), "FunctionResponseTypes must be at most 1, but is 2" },
     { OF_QUEUE("\"FunctionResponseTypes\":[\"All\"]"), "Value 'All' at 'functionResponseTypes'" },
-    { OF_QUEUE("\"FilterCriteria\":{\"Filters\":\"{}\"}"), "Filters is a list" },
+    { OF_QUEUE("\"FilterCriteria\":{\"Filters\":\"{}\"}"), "Filters must be a list" },
     { OF_QUEUE("\"MetricsConfig\":{\"Metrics\":[\"Events\"]}"), "[EventCount, ErrorCount, KafkaMetrics]" },
-    { OF_QUEUE("\"KMSKeyArn\":\"key\""), "KMSKeyArn is the ARN of a key" },
+    { OF_QUEUE("\"KMSKeyArn\":\"key\""), "KMSKeyArn must be the ARN of a KMS key" },
     { OF_CLUSTER("\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"" LONG LONG LONG "\"}"), "less than or equal to 200" },
     { OF_CLUSTER("\"ProvisionedPollerConfig\":{\"PollerGroupName\":\"" LONG LONG "\"}"), "less than or equal to 128" },
     { OF_CLUSTER("\"LoggingConfig\":{\"SystemLogLevel\":\"ALL\"}"), "[DEBUG, INFO, WARN]" },
     { OF_CLUSTER("\"SourceAccessConfigurations\":[{\"Type\":\"KERBEROS\",\"URI\":\"u\"}]"), "Value 'KERBEROS' at 'sourceAccessConfigurations.type'" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":\"" QUEUE "q\"}"), "OnFailure is an object" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"q\"}}"), "is the ARN of a standard queue" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"MaximumRecordAgeInSeconds\":59"), "MaximumRecordAgeInSeconds is -1, or 60 to 604800" },
-    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":4e9"), "StartingPositionTimestamp is a time that has passed" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":\"" QUEUE "q\"}"), "OnFailure must be an object" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"q\"}}"), "must be the ARN of a standard queue" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"MaximumRecordAgeInSeconds\":59"), "MaximumRecordAgeInSeconds must be -1, or between 60 and 604800" },
+    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":4e9"), "StartingPositionTimestamp must be in the past" },
     { "{\"EventSourceArn\":\"arn:aws:mq:us-east-1:000000000000:broker:b:b-1\",\"Queues\":[\"q\"],\"FunctionName\":\"scripted\","
       "\"SourceAccessConfigurations\":[{\"Type\":\"BASIC_AUTH\",\"URI\":\"s\"}]}", "--endpoint mq=URI" },
     { "{\"EventSourceArn\":\"arn:aws:mq:us-east-1:000000000000:broker:b:b-1\",\"Queues\":[\"q\"],\"FunctionName\":\"scripted\","
@@ -338,9 +338,9 @@ END_TEST
 START_TEST(test_esm_39_esm_240_a_queue_is_scaled_by_concurrency_or_by_pollers)
 {
     create(OF_QUEUE("\"ScalingConfig\":{\"MaximumConcurrency\":5}"));
-    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{\"MinimumPollers\":2}}", 400, "exclude each other");
+    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{\"MinimumPollers\":2}}", 400, "cannot both be set");
     ASK("PUT", one, "{\"ProvisionedPollerConfig\":{\"MinimumPollers\":2},\"ScalingConfig\":{}}", 202, "\"MinimumPollers\":2");
-    ASK("PUT", one, "{\"ScalingConfig\":{\"MaximumConcurrency\":5}}", 400, "exclude each other");
+    ASK("PUT", one, "{\"ScalingConfig\":{\"MaximumConcurrency\":5}}", 400, "cannot both be set");
     ASK("PUT", one, "{\"ProvisionedPollerConfig\":{},\"ScalingConfig\":{\"MaximumConcurrency\":5}}", 202, "\"MaximumConcurrency\":5");
 }
 END_TEST

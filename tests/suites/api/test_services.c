@@ -179,9 +179,9 @@ START_TEST(test_trg_105_functions_ask_for_clients_of_a_websocket_api)
     ask_connection("POST", "/@connections/slow", li_z("x"), 429, "LimitExceededException");
     ask_connection("POST", "/@connections/a%2F%3D", (li_slice){ large, sizeof large - 1 }, 200, "");
     ask_connection("POST", "/@connections/a%2F%3D", (li_slice){ large, sizeof large }, 413, "PayloadTooLargeException");
-    ask_connection("PUT", "/@connections/a%2F%3D", li_z("x"), 405, "POST, GET and DELETE");
-    ask_connection("POST", "/@connections/", li_z("x"), 400, "stands behind /@connections/");
-    ask_connection("POST", "/@connections/%zz", li_z("x"), 400, "stands behind /@connections/");
+    ask_connection("PUT", "/@connections/a%2F%3D", li_z("x"), 405, "POST, GET or DELETE");
+    ask_connection("POST", "/@connections/", li_z("x"), 400, "ID is missing after /@connections/");
+    ask_connection("POST", "/@connections/%zz", li_z("x"), 400, "ID is missing after /@connections/");
 }
 END_TEST
 

@@ -105,18 +105,18 @@ static const struct {
     mode_t mode;
     const char *text, *why;
 } bad_rows[] = {
-    { "../x", S_IFREG | 0644, "", "a name has no .." },
-    { "a/../../x", S_IFREG | 0644, "", "a name has no .." },
-    { "/x", S_IFREG | 0644, "", "a name is relative" },
-    { "good", S_IFREG | 0644, "", "a name is there twice" },
-    { "./good", S_IFREG | 0644, "", "a name is there twice" },
-    { "good/x", S_IFREG | 0644, "", "a file and a folder have one name" },
-    { "link/x", S_IFREG | 0644, "", "a file and a folder have one name" },
-    { "x", S_IFLNK | 0777, "/etc/passwd", "a link that leads out" },
-    { "x", S_IFLNK | 0777, "..", "a link that leads out" },
-    { "a/x", S_IFLNK | 0777, "../../x", "a link that leads out" },
-    { "a/x", S_IFLNK | 0777, "link/../..", "a link that leads out" },
-    { "x", S_IFLNK | 0777, "", "a link that leads out" },
+    { "../x", S_IFREG | 0644, "", "the entry's path contains .." },
+    { "a/../../x", S_IFREG | 0644, "", "the entry's path contains .." },
+    { "/x", S_IFREG | 0644, "", "the entry has an absolute path" },
+    { "good", S_IFREG | 0644, "", "duplicate entry" },
+    { "./good", S_IFREG | 0644, "", "duplicate entry" },
+    { "good/x", S_IFREG | 0644, "", "a file and a folder have the same name" },
+    { "link/x", S_IFREG | 0644, "", "a file and a folder have the same name" },
+    { "x", S_IFLNK | 0777, "/etc/passwd", "the symbolic link points outside the archive" },
+    { "x", S_IFLNK | 0777, "..", "the symbolic link points outside the archive" },
+    { "a/x", S_IFLNK | 0777, "../../x", "the symbolic link points outside the archive" },
+    { "a/x", S_IFLNK | 0777, "link/../..", "the symbolic link points outside the archive" },
+    { "x", S_IFLNK | 0777, "", "the symbolic link points outside the archive" },
 };
 
 START_TEST(test_rel_81_what_would_come_to_lie_elsewhere_is_refused_and_leaves_nothing)

@@ -171,7 +171,7 @@ START_TEST(test_status_names_texts_and_retryables)
 {
     ck_assert_str_eq(li_status_name(LI_E_FULL), "LI_E_FULL");
     ck_assert_str_eq(li_strerror(LI_OK), "success");
-    ck_assert_str_eq(li_detail_text(LI_DETAIL_NESTED), "nested invocations are over limits.depth");
+    ck_assert_str_eq(li_detail_text(LI_DETAIL_NESTED), "invocations are nested deeper than limits.depth");
     ck_assert_ptr_nonnull(li_strerror(-1000));
     ck_assert_ptr_nonnull(li_status_name(12));
     ck_assert_ptr_nonnull(li_detail_text(-1));

@@ -202,7 +202,7 @@ START_TEST(test_esm_41_a_mapping_of_activemq_has_no_virtual_host)
     spec.function = li_z("see");
     spec.properties = li_z("{\"Queues\":[\"orders\"],\"SourceAccessConfigurations\":[{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}");
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_VALIDATION);
-    check_contains(err.text, "VIRTUAL_HOST is for RabbitMQ");
+    check_contains(err.text, "VIRTUAL_HOST is only supported for RabbitMQ");
     world_free(&w);
 }
 END_TEST

@@ -434,7 +434,7 @@ static void add_warning(void *self, int32_t level, const char *text, size_t len)
     (void)self, (void)level;
     pthread_mutex_lock(&f.lock);
     f.n_warnings++;
-    f.n_silences += len > 27 && memmem(text, len, "the cluster does not answer", 27) != NULL;
+    f.n_silences += memmem(text, len, "the Kafka cluster does not respond", 34) != NULL;
     pthread_cond_broadcast(&f.changed);
     pthread_mutex_unlock(&f.lock);
 }
@@ -480,7 +480,7 @@ START_TEST(test_esm_20_esm_246_a_mapping_without_a_decoder_says_so_again_when_it
     snprintf(uuid, sizeof uuid, "%s", li_mapping_get_uuid(map(engine, "bare", LI_POSITION_TRIM_HORIZON, 10)));
     wait_for_reason(engine, uuid, "ESM_CONFIG_NOT_VALID");
     rd_kafka_mock_broker_set_down(there.mock, 1);
-    wait_for_reason(engine, uuid, "the cluster does not answer");
+    wait_for_reason(engine, uuid, "the Kafka cluster does not respond");
     rd_kafka_mock_broker_set_up(there.mock, 1);
     wait_for_reason(engine, uuid, "ESM_CONFIG_NOT_VALID");
     engine_end(engine);
@@ -637,10 +637,10 @@ START_TEST(test_esm_147_esm_151_what_cannot_be_right_is_refused_at_once)
         const char *servers, *topic, *type, *secret, *text;
         li_status status;
     } rows[] = {
-        { "", "t", NULL, NULL, "servers are", LI_E_VALIDATION },
+        { "", "t", NULL, NULL, "servers must have the form", LI_E_VALIDATION },
         { "h:1", "a b", NULL, NULL, "not \"a b\"", LI_E_VALIDATION },
         { "h:1", "t", "KERBEROS", "{}", "not KERBEROS", LI_E_NOTSUP },
-        { "h:1", "t", "BASIC_AUTH", "user", "no JSON", LI_E_INVALID },
+        { "h:1", "t", "BASIC_AUTH", "user", "not valid JSON", LI_E_INVALID },
         { "h:1", "t", "BASIC_AUTH", "{\"username\":\"u\"}", "\"password\"", LI_E_INVALID },
         { "h:1", "t", "SASL_SCRAM_512_AUTH", "{\"username\":\"u\",\"password\":\"p\"}", NULL, LI_OK },
         { "h:1", "t", "VPC_SUBNET", "", NULL, LI_OK },
@@ -699,7 +699,7 @@ static const struct {
     { "kafka://h:1,i:1?sasl.username=me&sasl.password=hush", NULL },
     { "kafka://h:1/?sasl.password=hush", "kafka://HOST:PORT" },
     { "kafka://me:hush@h:1", "kafka://HOST:PORT" },
-    { "kafka://h:1?sasl.password=h&hush", "number 2 of arn:aws:kafka: is written otherwise" },
+    { "kafka://h:1?sasl.password=h&hush", "setting 2 for arn:aws:kafka: is invalid" },
     { "h:1", "kafka://HOST:PORT" },
 };
 

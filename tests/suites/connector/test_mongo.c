@@ -184,11 +184,11 @@ START_TEST(test_esm_163_lost_history_disables_the_mapping_with_its_reason)
     live(there.uri, NULL);
     while (li_mapping_describe(w.engine, uuid, LI_Z, &info) != LI_OK || strcmp(info.state, "Disabled") != 0)
         go_on();
-    check_contains(info.reason, "no longer has what comes next");
+    check_contains(info.reason, "no longer contains the resume position;");
     ck_assert_int_eq(f.n, 3);
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
     snprintf(target, sizeof target, "/2015-03-31/event-source-mappings/%s", uuid);
-    ASK("GET", target, NULL, 200, "\"State\":\"Disabled\",\"StateTransitionReason\":\"the change stream no longer has");
+    ASK("GET", target, NULL, 200, "\"State\":\"Disabled\",\"StateTransitionReason\":\"the change stream no longer contains");
     ck_assert_int_eq(li_api_free(api), LI_OK);
 }
 END_TEST

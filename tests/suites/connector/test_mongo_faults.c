@@ -74,7 +74,7 @@ START_TEST(test_esm_163_a_server_that_hides_its_log_and_has_forgotten_changes_di
     ck_assert_msg(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0) == LI_OK, "%s", err.text);
     while (li_mapping_describe(w.engine, uuid, LI_Z, &info) != LI_OK || strcmp(info.state, "Disabled") != 0)
         go_on();
-    check_contains(info.reason, "no longer has what comes next");
+    check_contains(info.reason, "no longer contains the resume position;");
 }
 END_TEST
 
@@ -83,17 +83,17 @@ START_TEST(test_esm_41_esm_164_what_cannot_be_right_is_refused_at_once_and_no_pa
     static const struct {
         const char *uri, *text;
     } places[] = {
-        { "http://127.0.0.1:1", "is like mongodb://" },
-        { "mongodb://me:hush:hush@", "is like mongodb://" },
+        { "http://127.0.0.1:1", "must be a URI such as mongodb://" },
+        { "mongodb://me:hush:hush@", "must be a URI such as mongodb://" },
     };
     static const struct {
         const char *config, *text;
     } rows[] = {
-        { "{}", "DatabaseName is 1 to 63 bytes" },
-        { "{\"DatabaseName\":\"\"}", "DatabaseName is 1 to 63 bytes" },
+        { "{}", "DatabaseName must be a name of 1 to 63 bytes" },
+        { "{\"DatabaseName\":\"\"}", "DatabaseName must be a name of 1 to 63 bytes" },
         { "{\"DatabaseName\":\"d\",\"CollectionName\":\"0123456789012345678901234567890123456789012345678901234567\"}",
-          "CollectionName is up to 57 bytes" },
-        { "{\"DatabaseName\":\"d\",\"FullDocument\":\"yes\"}", "FullDocument is UpdateLookup or Default" },
+          "CollectionName must be at most 57 bytes" },
+        { "{\"DatabaseName\":\"d\",\"FullDocument\":\"yes\"}", "FullDocument must be UpdateLookup or Default" },
     };
     li_endpoint place = { .size = sizeof place, .service = li_z("docdb"), .target = li_z("arn:aws:rds:") };
     size_t i;

@@ -141,7 +141,7 @@ START_TEST(test_dur_2_who_takes_pieces_gets_the_result_as_one)
     advance_s(&w, 5);
     li_stream_release(stream);
     ck_assert_str_eq(pieces, "[42]");
-    ck_assert_str_eq(told, "the caller has gone");
+    ck_assert_str_eq(told, "the caller has disconnected");
 }
 END_TEST
 

@@ -181,10 +181,10 @@ START_TEST(test_dur_97_what_a_job_cannot_be_is_refused)
     ASK("POST", FUNCTION "f/durable-executions/stop", "{}", 400, "ExecutionStatuses");
     ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[]}", 400, "ExecutionStatuses");
     ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"PAUSING\"]}", 400, "ExecutionStatuses");
-    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\",\"RUNNING\"]}", 400, "each once");
+    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\",\"RUNNING\"]}", 400, "without duplicates");
     ASK("POST", FUNCTION "f/durable-executions/stop?Qualifier=live", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 400, "live is an alias");
     ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"],\"StartedBefore\":99999999999}", 400, "15 minutes");
-    ASK("POST", FUNCTION "plain/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 400, "not durable");
+    ASK("POST", FUNCTION "plain/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 400, "not a durable function");
     ASK("POST", FUNCTION "none/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 404, "none");
     ASK("GET", FUNCTION "f/durable-execution-jobs/job", NULL, 400, "jobId");
     ASK("GET", FUNCTION "f/durable-execution-jobs/job?JobId=x", NULL, 404, "f has no job x");

@@ -312,7 +312,7 @@ START_TEST(test_dur_53_an_execution_has_at_most_3000_operations)
         snprintf(id, sizeof id, "%d", i);
         ck_assert_str_eq(send_one(LII_TYPE_STEP, LII_ACT_SUCCEED, id), "");
     }
-    ck_assert_str_eq(send_one(LII_TYPE_STEP, LII_ACT_SUCCEED, "one-more"), "An execution has at most 3000 operations.");
+    ck_assert_str_eq(send_one(LII_TYPE_STEP, LII_ACT_SUCCEED, "one-more"), "An execution can have at most 3000 operations.");
     ck_assert_uint_eq(x.n, 3000);
 }
 END_TEST

@@ -279,14 +279,14 @@ END_TEST
 START_TEST(test_dur_41_a_member_of_another_type_is_refused)
 {
     static const struct { const char *updates, *said; } rows[] = {
-        { A_STEP("\"Payload\":5"), "Payload of an update has to be a text." },
-        { A_STEP("\"Name\":{}"), "Name of an update has to be a text." },
-        { A_STEP("\"Name\":\"\\u00e9\""), "Name of an update has to be printable ASCII characters." },
-        { A_STEP("\"Name\":\"a\\tb\""), "Name of an update has to be printable ASCII characters." },
-        { A_STEP("\"Error\":\"no\""), "Error of an update has to be an object." },
-        { A_STEP("\"Error\":{\"ErrorType\":5}"), "Error of an update has to be an object whose ErrorType" },
-        { A_STEP("\"StepOptions\":[]"), "StepOptions of an update has to be an object." },
-        { "[{\"Id\":\"w\",\"Type\":\"WAIT\",\"Action\":\"START\",\"WaitOptions\":{\"WaitSeconds\":1.5}}]", "WaitSeconds of an update has to be a whole number" },
+        { A_STEP("\"Payload\":5"), "Payload of an update must be a string." },
+        { A_STEP("\"Name\":{}"), "Name of an update must be a string." },
+        { A_STEP("\"Name\":\"\\u00e9\""), "Name of an update must be printable ASCII characters." },
+        { A_STEP("\"Name\":\"a\\tb\""), "Name of an update must be printable ASCII characters." },
+        { A_STEP("\"Error\":\"no\""), "Error of an update must be an object." },
+        { A_STEP("\"Error\":{\"ErrorType\":5}"), "Error of an update must be an object whose ErrorType" },
+        { A_STEP("\"StepOptions\":[]"), "StepOptions of an update must be an object." },
+        { "[{\"Id\":\"w\",\"Type\":\"WAIT\",\"Action\":\"START\",\"WaitOptions\":{\"WaitSeconds\":1.5}}]", "WaitSeconds of an update must be a non-negative whole number" },
         { "[{\"Id\":\"w\",\"Type\":\"CALLBACK\",\"Action\":\"START\",\"CallbackOptions\":{\"TimeoutSeconds\":-1}}]", "TimeoutSeconds of an update" },
         { "[{\"Id\":\"w\",\"Type\":\"CALLBACK\",\"Action\":\"START\",\"CallbackOptions\":{\"TimeoutSeconds\":100000000}}]", "between 0 and 99999999" },
         { AN_INVOKE("\"FunctionName\":\"a b\""), "Invalid function ARN 'a b'" },

@@ -209,11 +209,11 @@ static const struct { const char *history, *said; } documents[] = {
     { AWS("box"), "" },
     { AWS("bag"), "event 3: StepStarted \"bag\" expected, got \"box\"" },
     { "{", "" /* any words */ },
-    { "[]", "it is no history: GetDurableExecutionHistory answers {\"Events\": [...]}" },
-    { "{\"Events\":[]}", "it is no history: GetDurableExecutionHistory answers {\"Events\": [...]}" },
-    { "{\"Events\":[7]}", "event 1 expected, got 0: a history is replayed whole, the oldest event first" },
-    { "{\"Events\":[{\"EventId\":4,\"EventType\":\"StepStarted\"}]}", "event 1 expected, got 4: a history is replayed whole, the oldest event first" },
-    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"StepStarted\"}]}", "event 1: ExecutionStarted is the first event of a history, and no other" },
+    { "[]", "it is no history: expected a GetDurableExecutionHistory response, {\"Events\": [...]}" },
+    { "{\"Events\":[]}", "it is no history: expected a GetDurableExecutionHistory response, {\"Events\": [...]}" },
+    { "{\"Events\":[7]}", "event 1 expected, got 0: the history must be complete, with the oldest event first" },
+    { "{\"Events\":[{\"EventId\":4,\"EventType\":\"StepStarted\"}]}", "event 1 expected, got 4: the history must be complete, with the oldest event first" },
+    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"StepStarted\"}]}", "event 1: ExecutionStarted must be the first event of a history, and must occur only once" },
     { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"},{\"EventId\":2,\"EventType\":\"StepStarted\"}]}", "event 2: StepStarted is of no operation" },
     { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"}],\"NextMarker\":\"2\"}", "the history goes on after event 1: all of its pages are needed" }
 };
@@ -272,8 +272,8 @@ static const struct { const char *summary, *end, *answer, *said; } programs[] = 
       "event 5: ContextSucceeded \"all\" expected, got StepStarted \"two\"" },
     { "", "", "{\"Calls\":[[\"c0\",\"CONTEXT\",\"all\",null,\"Parallel\"]," CHARGE "],\"Status\":\"PENDING\"}", "event 2: a Map expected, got a Parallel of that name" },
     { "", "", "{\"Calls\":[[\"c0\",\"CONTEXT\",\"all\",null,\"Map\"]," CHARGE "],\"Status\":\"PENDING\"}", "" },
-    { "", "", "{\"Calls\":[[\"beef\",\"SLEEP\"]],\"Status\":\"PENDING\"}", "the program of the function does not say what it has called" },
-    { "", "", "Killed", "the program of the function does not say what it has called" }
+    { "", "", "{\"Calls\":[[\"beef\",\"SLEEP\"]],\"Status\":\"PENDING\"}", "the function's process did not report which operations it called" },
+    { "", "", "Killed", "the function's process did not report which operations it called" }
 };
 
 static li_status run_program(void *user, li_slice event, li_slice *answer, li_error *err)
@@ -367,7 +367,7 @@ END_TEST
 START_TEST(test_replay_of_a_history_without_its_data_says_so)
 {
     record("s:charge", 0, "?IncludeExecutionData=false");
-    ck_assert_str_eq(replay(plan), "event 1: ExecutionStarted has no data: a history is replayed with all of it (--include-execution-data)");
+    ck_assert_str_eq(replay(plan), "event 1: ExecutionStarted has no data; export the history with --include-execution-data to replay it");
 }
 END_TEST
 
@@ -376,7 +376,7 @@ START_TEST(test_replay_is_for_durable_functions)
     li_error err = LI_ERROR_INIT;
 
     ck_assert_int_eq(li_durable_replay(w.engine, "shipping", LI_Z, "{}", LI_Z, &err), LI_E_INVALID);
-    ck_assert_str_eq(err.text, "shipping is not durable");
+    ck_assert_str_eq(err.text, "shipping is not a durable function");
     ck_assert_int_eq(li_durable_replay(w.engine, "nobody", LI_Z, "{}", LI_Z, &err), LI_E_NOT_FOUND);
     ck_assert_int_eq(li_durable_replay(NULL, "f", LI_Z, "{}", LI_Z, &err), LI_E_MISUSE);
 }

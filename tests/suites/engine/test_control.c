@@ -309,7 +309,7 @@ START_TEST(test_an_event_is_seen_waiting_with_its_counters_and_gone_after_its_en
     advance_s(&w, 60);
     ck_assert_int_eq(li_event_get(w.engine, &id, &info, &err), LI_E_NOT_FOUND);
     ck_assert_int_eq(err.detail, LI_DETAIL_EVENT_NOT_FOUND);
-    check_contains(err.text, "has ended");
+    check_contains(err.text, "has already finished");
 }
 END_TEST
 

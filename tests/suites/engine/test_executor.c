@@ -322,7 +322,7 @@ START_TEST(test_a_scheme_has_one_executor_and_a_binding_needs_it)
     spec.name = li_z("g");
     spec.binding = li_z("wasm:g");
     ck_assert_int_eq(li_function_create(w.engine, &spec, NULL, &err), LI_E_INVALID);
-    ck_assert_str_eq(err.text, "a binding is \"c:SYMBOL\", \"poll:\" or that of an executor, not \"wasm:g\"");
+    ck_assert_str_eq(err.text, "binding must be \"c:SYMBOL\", \"poll:\" or use the scheme of a registered executor, but is \"wasm:g\"");
 }
 END_TEST
 

@@ -716,7 +716,7 @@ START_TEST(test_rel_19_whoever_does_not_wait_is_told_too_that_an_event_may_run)
     rule("put", LI_FAULTY_UNKNOWN, LI_E_UNKNOWN, 0, 1);
     ck_assert_int_eq(li_invoke_begin(engine_of, "scripted", LI_Z, "{}", LI_Z, &o, keep_text, text), LI_OK);
     advance_s(&w, 1);
-    ck_assert_ptr_nonnull(strstr(text, "it may run"));
+    ck_assert_ptr_nonnull(strstr(text, "the event may still run"));
     ck_assert_int_eq(doings.runs, 1);
 }
 END_TEST

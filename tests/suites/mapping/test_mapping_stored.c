@@ -237,7 +237,7 @@ START_TEST(test_rel_20_a_mapping_waits_for_a_queue_that_is_made_later)
     live_again();
     advance_s(&w, 60);
     ck_assert_str_eq(info_of(uuid).state, "Enabled");
-    check_contains(info_of(uuid).reason, "waits for its queue");
+    check_contains(info_of(uuid).reason, "waiting for its source queue");
     late = add_queue(w.engine, "late");
     ck_assert_int_eq(li_local_queue_send(late, "m", 1, NULL, 0, NULL), LI_OK);
     advance_s(&w, 1);
@@ -338,7 +338,7 @@ START_TEST(test_rel_20_mappings_that_cannot_be_read_are_waited_for)
     send();
     advance_s(&w, 10);
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_IO);
-    check_contains(err.text, "the store does not give its mappings");
+    check_contains(err.text, "cannot read the event source mappings from the store:");
     is_unreadable = 0;
     advance_s(&w, 2);
     ck_assert_int_eq(w.script.runs, 1);
@@ -479,7 +479,7 @@ START_TEST(test_rel_20_esm_25_gs_27_a_source_that_the_program_gives_again_goes_o
     live_again();
     advance_s(&w, 60);
     ck_assert_str_eq(info_of(uuid).kind, "numbers");
-    check_contains(info_of(uuid).reason, "its program");
+    check_contains(info_of(uuid).reason, "the application");
     spec.source.self = &again;
     make(&spec, other);
     ck_assert_str_eq(uuid, other);

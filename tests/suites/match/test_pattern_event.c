@@ -35,7 +35,7 @@ static void agree(const li_pattern *pattern, const char *text, size_t len, size_
     memset(exact, ' ', n_before);
     memcpy(exact + n_before, text, len);
     status = li_pattern_match(pattern, exact, n_before + len, &is_match, &err);
-    if (lii_json_check_bytewise(exact, n_before + len, 512, &error) == 0 || strcmp(error.reason, "nothing may follow the value") == 0)
+    if (lii_json_check_bytewise(exact, n_before + len, 512, &error) == 0 || strcmp(error.reason, "unexpected text after the end of the JSON value") == 0)
         ck_assert_msg(status == LI_OK || err.detail == LI_DETAIL_EVENT_OBJECT, "%.*s: %s", (int)len, text, err.text);
     else
         ck_assert_msg(status == LI_E_JSON && (err.offset == error.offset || err.detail == LI_DETAIL_EVENT_OBJECT),

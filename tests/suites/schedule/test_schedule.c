@@ -309,9 +309,9 @@ static const struct near_expression {
     { "rate(5minutes)", 6, "one space" },
     { "rate(1.5 hours)", 6, "a positive integer" },
     { "rate(1,5 hours)", 6, "a positive integer" },
-    { "rate(5\302\240minutes)", 6, "no ASCII" },
-    { "cron(0\302\2409 ? * MON-FRI *)", 6, "no ASCII" },
-    { "cron(0 9 ? * MON\342\200\223FRI *)", 16, "no ASCII" },
+    { "rate(5\302\240minutes)", 6, "non-ASCII" },
+    { "cron(0\302\2409 ? * MON-FRI *)", 6, "non-ASCII" },
+    { "cron(0 9 ? * MON\342\200\223FRI *)", 16, "non-ASCII" },
 };
 
 START_TEST(test_an_expression_that_is_nearly_right_is_told_what_is_wrong)

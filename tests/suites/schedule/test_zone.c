@@ -262,17 +262,17 @@ START_TEST(test_trg_154_what_is_wrong_with_a_file_is_said)
 
     ck_assert_uint_eq(lii_zone_count(zone), 3);
     lii_zone_release(zone);
-    expect_refused(0, 'X', "begin as");
-    expect_refused(35, 3, "cut short");
-    expect_refused(33, 0xFF, "impossible");
-    expect_refused(39, 0, "no type");
+    expect_refused(0, 'X', "not a TZif");
+    expect_refused(35, 3, "truncated");
+    expect_refused(33, 0xFF, "invalid count");
+    expect_refused(39, 0, "no local time type");
 }
 END_TEST
 
 START_TEST(test_trg_154_changes_must_be_in_order_types_there_and_offsets_possible)
 {
     expect_refused(46, 0x08, "in order");  /* the first change after the second */
-    expect_refused(52, 2, "not there");    /* a third type */
+    expect_refused(52, 2, "undefined");    /* a third type */
     expect_refused(60, 0x7F, "26 hours");  /* an offset of years */
 }
 END_TEST

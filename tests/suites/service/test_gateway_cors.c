@@ -151,7 +151,7 @@ START_TEST(test_a_mock_of_options_is_given_to_the_functions_at_its_path)
     read_with(MOCK("method.response.header.Access-Control-Allow-Origin: \"'*'\", method.response.header.Vary: \"'Origin'\"", ""), NULL, 0);
     ck_assert_str_eq(problems(1), "");
     ck_assert_ptr_nonnull(strstr(calls("AddTrigger"), "\"method\":\"GET\",\"path\":\"/a\",\"preflight\":{" ANY ",\"Vary\":\"Origin\"}"));
-    ck_assert_ptr_nonnull(strstr(calls("Skip"), "what it answers to a preflight"));
+    ck_assert_ptr_nonnull(strstr(calls("Skip"), "the preflight response is configured with the functions at its path"));
 }
 END_TEST
 
@@ -182,11 +182,11 @@ END_TEST
 
 static const struct said wrong[] = {
     { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: {AllowOrigin: ['*']}}}\n", "no property \"AllowOrigin\"; did you mean \"AllowOrigins\"?" },
-    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: {AllowOrigins: ['*'], AllowCredentials: true}}}\n", "AllowCredentials needs origins by name" },
-    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: yes}}\n", "CorsConfiguration is true, or a map" },
+    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: {AllowOrigins: ['*'], AllowCredentials: true}}}\n", "AllowCredentials requires explicit origins" },
+    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: yes}}\n", "CorsConfiguration must be true or a map" },
     { "Api", "", "Globals: {Api: {Cors: {AllowOrigins: \"'*'\"}}}\n", "no property \"AllowOrigins\"; did you mean \"AllowOrigin\"?" },
-    { "Api", "", "Globals: {Api: {Cors: {AllowCredentials: true}}}\n", "AllowCredentials needs origins by name" },
-    { "Api", "", "Globals: {Api: {Cors: ['*']}}\n", "Cors is an origin" },
+    { "Api", "", "Globals: {Api: {Cors: {AllowCredentials: true}}}\n", "AllowCredentials requires explicit origins" },
+    { "Api", "", "Globals: {Api: {Cors: ['*']}}\n", "Cors must be an origin" },
 };
 
 START_TEST(test_cors_that_aws_refuses_is_an_error_at_its_line)
@@ -202,7 +202,7 @@ START_TEST(test_an_origin_without_its_quotes_is_taken_and_warned_of)
 
     read_sam(&bare);
     ck_assert_ptr_nonnull(strstr(calls("AddTrigger"), ANY));
-    ck_assert_ptr_nonnull(strstr(problems(0), "AWS wants quotes within this text: \"'*'\""));
+    ck_assert_ptr_nonnull(strstr(problems(0), "AWS requires single quotes inside this string: \"'*'\""));
 }
 END_TEST
 

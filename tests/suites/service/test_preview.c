@@ -233,7 +233,7 @@ START_TEST(test_trg_195_a_preview_needs_a_kind_that_can_be_added)
     ck_assert_int_eq(err.detail, LI_DETAIL_TRIGGER_KIND);
     spec.kind = li_z("sqs");
     ck_assert_int_eq(li_trigger_preview(w.engine, &spec, NULL, 0, keep_text, preview, &err), LI_E_INVALID);
-    check_contains(err.text, "event source mappings");
+    check_contains(err.text, "event source mapping");
     ck_assert_int_eq(li_trigger_preview(w.engine, NULL, NULL, 0, keep_text, preview, &err), LI_E_INVALID);
 }
 END_TEST

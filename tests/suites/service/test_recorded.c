@@ -296,7 +296,7 @@ START_TEST(test_trg_57_58_an_input_that_is_no_json_is_a_dead_letter_and_everybod
     ck_assert_int_eq(kept.runs, 0);
     ck_assert_int_eq(lines, 2);
     ck_assert_int_eq(li_trigger_get(w.engine, "t", LI_Z, keep_warning, warning, NULL), LI_OK);
-    check_contains(warning, "no JSON");
+    check_contains(warning, "invalid JSON");
     ck_assert_uint_eq(li_local_queue_count(queue), 2);
     ck_assert_str_eq(attribute(queue, 0, "ERROR_CODE"), "INVALID_JSON");
     check_contains(message(queue, 0), "\"detail-type\":\"order\"");

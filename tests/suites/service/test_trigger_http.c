@@ -885,7 +885,7 @@ START_TEST(test_trg_32_a_body_without_bytes_is_no_empty_configuration)
     ck_assert_int_eq(reply.status, 204);
     call(api, "PUT", "/_lambdainvoke/s3/b/notification", "127.0.0.1", NULL);
     ck_assert_int_eq(reply.status, 400);
-    check_contains(reply.body, "{} removes");
+    check_contains(reply.body, "Send {} to remove");
     call(api, "POST", "/_lambdainvoke/occur/s3", "127.0.0.1", "{\"bucket\":\"b\",\"key\":\"k\"}");
     ck_assert_str_eq(reply.body, "{\"Matched\":1}");
     ck_assert_int_eq(li_api_free(api), LI_OK);

@@ -115,7 +115,7 @@ static int try_pair(int file, int log, int lock)
     copy_file(file_of(FIRST + lock, "-lock"), file_of(0, "-lock"));
     if (open_path(file_of(0, ""), &q, &err) != LI_OK) {
         ck_assert_msg(!points[file].is_closed && log != file, "%d with the log of %d: %s", file, log, err.text);
-        ck_assert_msg(strstr(err.text, "the log of this file is missing") != NULL, "%d with the log of %d: %s", file, log, err.text);
+        ck_assert_msg(strstr(err.text, "the write-ahead log is missing") != NULL, "%d with the log of %d: %s", file, log, err.text);
         return 0;
     }
     count_all(&q, seen);
@@ -148,10 +148,10 @@ START_TEST(test_rel_20_a_new_file_is_new_whatever_lies_beside_it)
     make_killed(1, 50);
     ck_assert_int_eq(unlink(file_of(1, "")), 0);
     ck_assert_int_eq(count_file(1), 0);
-    check_contains(notes, "3 the log beside the file was of another one");
+    check_contains(notes, "3 the write-ahead log belonged to another file");
     ck_assert_int_eq(access(file_of(1, "-wal-old"), F_OK), 0);   /* a person may still want it */
     ck_assert_int_eq(count_file(1), 0);
-    ck_assert_str_eq(strstr(notes, "log beside") ? notes : "", "");
+    ck_assert_str_eq(strstr(notes, "log belonged") ? notes : "", "");
 }
 END_TEST
 
@@ -167,7 +167,7 @@ START_TEST(test_rel_20_a_backup_over_the_file_brings_its_own_events)
     close_queue(&q);
     copy_file(file_of(2, ""), file_of(3, ""));
     ck_assert_int_eq(count_file(3), 50);
-    check_contains(notes, "3 the log beside the file was of another one");
+    check_contains(notes, "3 the write-ahead log belonged to another file");
 }
 END_TEST
 
@@ -181,10 +181,10 @@ START_TEST(test_rel_23_a_copy_without_its_log_is_refused_and_says_so)
     copy_file(file_of(1, ""), file_of(2, ""));
     ck_assert_int_eq(open_path(file_of(2, ""), &q, &err), LI_E_CORRUPT);
     ck_assert_int_eq(err.detail, LI_DETAIL_SQLITE_WAL);
-    check_contains(err.text, "the log of this file is missing");
+    check_contains(err.text, "the write-ahead log is missing");
     check_contains(err.text, "2.db-wal");
     ck_assert_int_eq(li_sqlite_check(file_of(2, ""), LI_Z, &r, NULL, NULL, &err), LI_E_CORRUPT);
-    check_contains(err.text, "the log of this file is missing");
+    check_contains(err.text, "the write-ahead log is missing");
     ck_assert_int_eq(li_sqlite_backup(file_of(2, ""), LI_Z, file_of(3, ""), LI_Z, &err), LI_E_CORRUPT);
     ck_assert_int_eq(access(file_of(3, ""), F_OK), -1);
     copy_file(file_of(1, "-wal"), file_of(2, "-wal"));

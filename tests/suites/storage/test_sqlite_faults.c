@@ -395,7 +395,7 @@ START_TEST(test_rel_24_a_failed_sync_makes_the_queue_read_only_until_it_is_opene
     e.header.lane = lane;
     ck_assert_int_eq(q.ops->put(q.self, &e, 1, told, &fates[3].told, &err), LI_E_IO);
     ck_assert_int_eq(err.detail, LI_DETAIL_SQLITE_READ_ONLY);
-    ck_assert(strstr(err.text, "open it again") != NULL);
+    ck_assert(strstr(err.text, "is read-only because a disk write failed; accepted events are safe. Close and reopen it") != NULL);
     /* what was accepted is still worked on */
     ck_assert_int_eq(q.ops->take(q.self, lane, clock_ms, clock_ms + 1000, 1, &l, &n), LI_OK);
     ck_assert_uint_eq(n, 1);

@@ -753,7 +753,7 @@ START_TEST(test_rel_25_a_quota_refuses_accepts_and_lets_the_rest_go_on)
     }
     q.ops->flush(q.self);
     ck_assert_int_eq(put(&q, full), LI_OK);
-    ck_assert(strstr(last_state, "space again") != NULL);
+    ck_assert(strstr(last_state, "space is available again") != NULL);
     close_queue(&q);
 }
 END_TEST
@@ -932,7 +932,7 @@ END_TEST
 START_TEST(test_rel_5_the_weaker_modes_of_sync_keep_events_over_the_death_of_a_process)
 {
     static const char *const modes[] = { "interval", "none", "full" };
-    static const char *const told_of[] = { "in its last 1000 ms", "its last 30000 ms", "is on the disk" };
+    static const char *const told_of[] = { "in the last 1000 ms", "the last 30000 ms", "events are synced to disk" };
     char uri[400], seen[4];
     const li_part *part = li_part_sqlite();
     li_error err = LI_ERROR_INIT;

@@ -76,18 +76,18 @@ START_TEST(test_rel_25_health_is_503_on_a_full_disk_and_good_again_by_itself)
     while (accept_bytes(50000, NULL) == LI_OK)
         ck_assert_int_lt(k++, 100);
     ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_NOSPC);
-    check_contains(health(), "503 {\"status\":\"failing\",\"reason\":\"the disk or the quota is full: events are refused\"");
+    check_contains(health(), "503 {\"status\":\"failing\",\"reason\":\"the disk or the quota is full: events are rejected\"");
     for (k = 0; k < 10; k++)     /* what is small may still go in: that is no space again */
         accept_bytes(k % 2 ? 50000 : 10, NULL);
     ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_NOSPC);
     ck_assert_int_eq(n_lines, 1);
-    ck_assert_str_eq(lines[0], "queue: no space: events are refused");
+    ck_assert_str_eq(lines[0], "queue: no disk space: events are rejected");
 
     ck_assert_int_eq(li_function_resume(w.engine, "scripted", LI_Z, NULL), LI_OK);
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     check_contains(health(), "200 {");
     ck_assert_int_eq(n_lines, 2);
-    ck_assert_str_eq(lines[1], "queue: space again: events are accepted");
+    ck_assert_str_eq(lines[1], "queue: disk space is available again: events are accepted");
 }
 END_TEST
 

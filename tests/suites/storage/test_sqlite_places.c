@@ -26,16 +26,16 @@ START_TEST(test_rel_23_an_empty_file_is_new_unless_something_shows_that_it_was_n
 
     write_bytes(file_of(1, ""), 0);
     ck_assert_int_eq(count_file(1), 0);
-    check_contains(notes, "3 the file was there and empty: this is a new queue");
+    check_contains(notes, "3 the file existed but was empty, so a new queue was created");
     ck_assert_int_eq(stat(file_of(1, ""), &st), 0);
     ck_assert_uint_eq(st.st_mode & 0777, 0640);
     make_killed(2, 50);
     ck_assert_int_eq(truncate(file_of(2, ""), 0), 0);
     ck_assert_int_eq(open_path(file_of(2, ""), &q, &err), LI_E_CORRUPT);
-    check_contains(err.text, "2.db-wal shows it");
+    check_contains(err.text, "2.db-wal shows that it held a queue");
     ck_assert_int_eq(unlink(file_of(2, "-wal")), 0);
     ck_assert_int_eq(open_path(file_of(2, ""), &q, &err), LI_E_CORRUPT);
-    check_contains(err.text, "2.db-lock shows it");
+    check_contains(err.text, "2.db-lock shows that it held a queue");
     ck_assert_int_eq(li_sqlite_check(file_of(2, ""), LI_Z, NULL, NULL, NULL, &err), LI_E_CORRUPT);
     check_contains(err.text, "is empty");
     ck_assert_int_eq(unlink(file_of(2, "")), 0);         /* as the refusal says */
@@ -62,11 +62,11 @@ START_TEST(test_rel_23_what_is_no_file_is_refused_at_once_by_its_kind)
     ck_assert_int_eq(li_sqlite_check(file_of(1, ""), LI_Z, NULL, NULL, NULL, &err), LI_E_INVALID);
     expect_refused(here.dir, "is a directory, not a file");
     snprintf(path, sizeof path, "%s ", file_of(2, ""));
-    expect_refused(path, "has a blank before or behind it");
+    expect_refused(path, "must not begin or end with a space");
     snprintf(path, sizeof path, "%s\n", file_of(2, ""));
-    expect_refused(path, "has a blank before or behind it");
+    expect_refused(path, "must not begin or end with a space");
     snprintf(path, sizeof path, "%s/ 2.db", here.dir);
-    expect_refused(path, "has a blank before or behind it");
+    expect_refused(path, "must not begin or end with a space");
     snprintf(path, sizeof path, "%s-lock", here.dir);
     ck_assert_int_eq(access(path, F_OK), -1);
 }
@@ -82,7 +82,7 @@ START_TEST(test_rel_23_a_new_directory_with_a_blank_behind_its_name_is_refused)
 
     snprintf(path, sizeof path, "%s/data ", here.dir);
     ck_assert_int_eq(li_part_open_data(&part, 1, NULL, path, NULL, &queue, &store, &err), LI_E_INVALID);
-    check_contains(err.text, "data \": the name of a new directory has a blank behind it");
+    check_contains(err.text, "data \": the name of a new directory must not end with a space");
     ck_assert_int_eq(mkdir(path, 0700), 0);              /* one that is called so is opened */
     ck_assert_int_eq(li_part_open_data(&part, 1, NULL, path, NULL, &queue, &store, &err), LI_OK);
     queue.ops->free(queue.self);

@@ -63,78 +63,87 @@ static const struct wrong {
 } wrongs[] = {
     { "", "1:1: the template is empty" },
     { "# nothing\n", "1:1: the template is empty" },
-    { "a text", "1:1: a template is a map with Resources in it" },
-    { "Resources: {}\n", "1:1: there are no Resources" },
-    { "Resources:\n  A: {Type: T}\n---\nResources: {}\n", "3:1: a second document: a template is one" },
-    { "Resources:\n\tA: 1\n", "2:1: a tab indents this line: YAML takes spaces only" },
-    { "Resources:\n  A:\n  \tType: T\n", "3:3: a tab indents this line" },
-    { "Resources:\xc2\xa0\n  A: {Type: T}\n", "1:11: a no-break space (U+00A0): type a space" },
-    { "Resources:\n  A: {Type: T}\n\xc2\xa0 B: {Type: T}\n", "3:1: a no-break space" },
-    { "Resources:\n  A:\n    Type: \xe2\x80\x9cT: x\xe2\x80\x9d\n", "3:11: a typographic quote: type ' or \"" },
-    { "```yaml\nResources: {}\n```\n", "1:1: ``` is Markdown, and no part of a template" },
-    { "Resources:\n  A:\n    Type: T\n    Size:5\n    Name: a\n", "4:9: a space is missing behind this \":\"" },
-    { "Resources:\n  A: 'x\n", "2:6: the text that begins with this quote has no end" },
-    { "Resources:\n  A: b: c\n", "2:7: not YAML: mapping values are not allowed in this context; a text with \": \" in it needs quotes" },
-    { "\x01\x02", "1:1: not YAML: " },
-    { "{\"Resources\": {\"A\": }}", "1:21: not JSON: " },
-    { "Resources: &a\n  A: *a\n", "2:6: *a stands within its own anchor" },
-    { "Resources: *a\n", "1:12: no anchor &a stands before this" },
-    { "Resources: !Reff a\n", "1:12: no function !Reff in CloudFormation" },
-    { "Resources:\n  A: [1]\n", "2:6: A: a resource is a map with its Type and Properties" },
-    { "Resources:\n  A: {Type: T, Properties: [1]}\n", "2:28: A: Properties is a map" },
-    { VALUE "!Ref Qu", "9:20: F: no parameter or resource \"Qu\"; did you mean \"Q\"?" },
+    { "a text", "1:1: a template must be a map with a Resources section" },
+    { "Resources: {}\n", "1:1: the template has no Resources" },
+    { "Resources:\n  A: {Type: T}\n---\nResources: {}\n", "3:1: found a second YAML document, but a template must have only one" },
+    { "Resources:\n\tA: 1\n", "2:1: this line is indented with a tab, but YAML allows only spaces" },
+    { "Resources:\n  A:\n  \tType: T\n", "3:3: this line is indented with a tab, but YAML allows only spaces" },
+    { "Resources:\xc2\xa0\n  A: {Type: T}\n", "1:11: found a no-break space (U+00A0); replace it with a normal space" },
+    { "Resources:\n  A: {Type: T}\n\xc2\xa0 B: {Type: T}\n", "3:1: found a no-break space" },
+    { "Resources:\n  A:\n    Type: \xe2\x80\x9cT: x\xe2\x80\x9d\n", "3:11: found a typographic quote; replace it with ' or \"" },
+    { "```yaml\nResources: {}\n```\n", "1:1: found a Markdown code fence (```); remove it from the template" },
+    { "Resources:\n  A:\n    Type: T\n    Size:5\n    Name: a\n", "4:9: a space is missing after this \":\"" },
+    { "Resources:\n  A: 'x\n", "2:6: the string that begins here has no closing quote" },
+    { "Resources:\n  A: b: c\n", "2:7: invalid YAML: mapping values are not allowed in this context; check the indentation, and quote strings that contain \": \"" },
+    { "\x01\x02", "1:1: invalid YAML: " },
+    { "{\"Resources\": {\"A\": }}", "1:21: invalid JSON: " },
+    { "// orders\n{\"Resources\": {}}", "1:1: invalid JSON: JSON does not allow comments" },
+    { "\n/* orders: all */\n{\"Resources\": {}}", "2:1: invalid JSON: JSON does not allow comments" },
+    { "{\n  // note: orders\n  \"Resources\": {}\n}", "2:3: invalid JSON: JSON does not allow comments" },
+    { "\xef\xbb\xbf{\n  // note: orders\n  \"Resources\": {}\n}", "2:3: invalid JSON: JSON does not allow comments" },
+    { "{\n  \"Resources\": {} // orders\n}", "2:19: invalid JSON: JSON does not allow comments" },
+    { "{\n  \"Resources\": {},\n}", "3:1: invalid JSON: JSON does not allow a trailing comma" },
+    { "{\n  \"Resources\": {}\n", "3:1: invalid JSON: expected a comma or a closing brace" },
+    { "{\n", "2:1: invalid JSON: expected a key in double quotes" },
+    { "  \"Resources\": {}\n}\n", "1:1: invalid JSON: the opening brace is missing" },
+    { "Resources: &a\n  A: *a\n", "2:6: the alias *a is used inside its own anchor" },
+    { "Resources: *a\n", "1:12: the anchor &a is not defined before this alias" },
+    { "Resources: !Reff a\n", "1:12: !Reff is not a CloudFormation intrinsic function" },
+    { "Resources:\n  A: [1]\n", "2:6: A: a resource must be a map with Type and Properties" },
+    { "Resources:\n  A: {Type: T, Properties: [1]}\n", "2:28: A: Properties must be a map" },
+    { VALUE "!Ref Qu", "9:20: F: the parameter or resource \"Qu\" is not defined; did you mean \"Q\"?" },
     { VALUE "!GetAtt Q.Size", "9:20: F: Q is an AWS::SQS::Queue, and has no attribute \"Size\"" },
-    { VALUE "!Select [2, [a, b]]", "9:20: F: Fn::Select: no place 2 in a list of 2" },
+    { VALUE "!Select [2, [a, b]]", "9:20: F: Fn::Select: index 2 is out of range for a list of 2" },
     { VALUE "!FindInMap [M, a, b]\nMappings: {M: {c: {b: 1}}}", "9:20: F: mapping M has no key \"a\"" },
     { VALUE "!If [C, a, b]\nConditions: {C: !Not [!Condition D], D: !Not [!Condition C]}", "10:17: condition D: the condition depends on itself" },
-    { VALUE "!Ref P\nParameters: {P: {Type: String}}", "10:17: parameter P: it has no Default and no value: give --parameter P=VALUE" },
+    { VALUE "!Ref P\nParameters: {P: {Type: String}}", "10:17: parameter P: it has no Default and no value; pass --parameter P=VALUE" },
     { VALUE "a\nParameters: {P: {Type: String, Default: c, AllowedValues: [a, b]}}",
-      "10:41: parameter P: \"c\" is none of the AllowedValues [\"a\",\"b\"]" },
-    { VALUE "a\nParameters: {P: {Type: Number, Default: 9, MaxValue: 5}}", "10:41: parameter P: 9 is not within any number to 5" },
-    { EVENT "{Type: API, Properties: {}}", "11:18: F: event E: no event type \"API\"; did you mean \"Api\"?" },
+      "10:41: parameter P: \"c\" is not one of the AllowedValues [\"a\",\"b\"]" },
+    { VALUE "a\nParameters: {P: {Type: Number, Default: 9, MaxValue: 5}}", "10:41: parameter P: 9 is outside the allowed range (MinValue: none, MaxValue: 5)" },
+    { EVENT "{Type: API, Properties: {}}", "11:18: F: event E: unknown event type \"API\"; did you mean \"Api\"?" },
     { EVENT "{Type: Api, Properties: {Path: /a, Methud: get}}", "11:46: F: event E: an event of type Api has no property \"Methud\"; did you mean \"Method\"?" },
-    { EVENT "{Type: Api, Properties: {Path: /a}}", "11:11: F: event E: it needs Method" },
+    { EVENT "{Type: Api, Properties: {Path: /a}}", "11:11: F: event E: Method is required" },
     { EVENT "{Type: Api, Properties: {Path: /a, Method: get}}\n        E2: {Type: Api, Properties: {Path: /a, Method: GET}}",
-      "12:13: F: event E2: another event has GET /a already" },
-    { F "  G: {Type: 'AWS::Serverless::Function', Properties: {FunctionName: F, Handler: a, Runtime: r}}", "9:6: G: F is called \"F\", too" },
+      "12:13: F: event E2: another event already uses the route GET /a" },
+    { F "  G: {Type: 'AWS::Serverless::Function', Properties: {FunctionName: F, Handler: a, Runtime: r}}", "9:6: G: F already has the function name \"F\"" },
     { "Resources:\n  A: {Type: 'AWS::SQS::Queue', Properties: {X: !GetAtt B.Arn}}\n  B: {Type: 'AWS::SNS::Topic', Properties: {X: !Sub '${C}'}}\n"
-      "  C: {Type: 'AWS::SNS::Topic', Properties: {X: !Ref A}}\n", "2:6: A: it waits for itself: A → B → C → A" },
+      "  C: {Type: 'AWS::SNS::Topic', Properties: {X: !Ref A}}\n", "2:6: A: circular dependency: A → B → C → A" },
     { F "      Memory: 1\n", "9:7: F: a function has no property \"Memory\"" },
     { VALUE "a\nParameters: {P: {Type: String, Default: A1, AllowedPattern: '[a-z]+', ConstraintDescription: small letters}}",
-      "10:41: parameter P: \"A1\" is not as the AllowedPattern [a-z]+ has it: small letters" },
+      "10:41: parameter P: \"A1\" does not match the AllowedPattern [a-z]+: small letters" },
     { F "      Policies: [{SQSPollerPolicy: {Queue: q}}]\n", "9:36: F: SQSPollerPolicy needs QueueName" },
-    { F "      Policies: [{SQSPolerPolicy: {Queue: q}}]\n", "9:35: F: no policy template \"SQSPolerPolicy\"; did you mean \"SQSPollerPolicy\"?" },
-    { F "      Policies: [{PolicyName: p, PolicyDocument: {}}]\n", "9:18: F: a policy is a name, a policy template, or a document with its Statement" },
-    { F "  FRole: {Type: 'AWS::IAM::Role'}\n", "5:5: F: AWS makes a role FRole for it, and there is such a resource: say Role: !GetAtt FRole.Arn" },
-    { EVENT "{Type: Api, Properties: {Path: /a, Method: get, RequestParameters: [Authorization]}}", "11:79: F: event E: a parameter of a request is method.request." },
-    { EVENT "{Type: Api, Properties: {Path: /a, Method: get, RequestModel: {Model: M, ValidateBody: 'true'}}}", "11:98: F: event E: ValidateBody is true or false" },
+    { F "      Policies: [{SQSPolerPolicy: {Queue: q}}]\n", "9:35: F: unknown policy template \"SQSPolerPolicy\"; did you mean \"SQSPollerPolicy\"?" },
+    { F "      Policies: [{PolicyName: p, PolicyDocument: {}}]\n", "9:18: F: a policy must be a name, a policy template or a document with a Statement" },
+    { F "  FRole: {Type: 'AWS::IAM::Role'}\n", "5:5: F: SAM generates a role FRole for this function, but a resource with that ID exists; set Role: !GetAtt FRole.Arn" },
+    { EVENT "{Type: Api, Properties: {Path: /a, Method: get, RequestParameters: [Authorization]}}", "11:79: F: event E: a request parameter must be method.request." },
+    { EVENT "{Type: Api, Properties: {Path: /a, Method: get, RequestModel: {Model: M, ValidateBody: 'true'}}}", "11:98: F: event E: ValidateBody must be true or false" },
     { F "    DependsOn: Q\n  R: {Type: 'AWS::SNS::Topic', DependsOn: R2}\n  R2: {Type: 'AWS::SNS::Topic', DependsOn: [Q, R]}\n",
-      "10:6: R: it waits for itself: R → R2 → R" },
-    { F "    DependsOn: X\n", "9:16: F: no parameter or resource \"X\"" },
+      "10:6: R: circular dependency: R → R2 → R" },
+    { F "    DependsOn: X\n", "9:16: F: the parameter or resource \"X\"" },
     /* mappings: as CreateEventSourceMapping reads them */
     { EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, BatchSize: 20000}}", "11:69: F: event E: Value '20000' at 'batchSize' failed" },
-    { EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, BatchSize: many}}", "11:69: F: event E: BatchSize is a whole number" },
+    { EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, BatchSize: many}}", "11:69: F: event E: BatchSize must be a whole number" },
     { F "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {FunctionName: !Ref F, EventSourceArn: !GetAtt Q.Arn, TumblingWindowInSeconds: 9}}",
       "9:139: M: Unsupported TumblingWindowInSeconds parameter for given event source mapping type" },
     { F "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {FunctionName: !Ref F, EventSourceArn: !GetAtt Q.Arn, ScalingConfig: {MaximumConcurrency: 1}}}",
       "9:150: M: Value '1' at 'maximumConcurrency' failed" },
     { EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn}}\n"
       "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {FunctionName: !Ref F, EventSourceArn: !GetAtt Q.Arn}}",
-      "12:6: M: another event source mapping has this source and this function already" },
-    { EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, BatchSize: 20}}", "11:69: F: event E: a BatchSize over 10 needs MaximumBatchingWindowInSeconds" },
-    { EVENT "{Type: SQS, Properties: {Queue: !Ref Q}}", "11:43: F: event E: \"http://localhost/000000000000/Q\" is not the ARN of a source: !GetAtt NAME.Arn is" },
+      "12:6: M: another event source mapping already has the same event source and function" },
+    { EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, BatchSize: 20}}", "11:69: F: event E: a BatchSize over 10 requires a MaximumBatchingWindowInSeconds" },
+    { EVENT "{Type: SQS, Properties: {Queue: !Ref Q}}", "11:43: F: event E: \"http://localhost/000000000000/Q\" is not an event source ARN; use !GetAtt NAME.Arn" },
     { EVENT "{Type: DynamoDB, Properties: {Stream: !GetAtt T.Arn, StartingPosition: LATEST}}\n  T: {Type: 'AWS::DynamoDB::Table'}",
-      "11:49: F: event E: this is the ARN of a table: that of its stream is !GetAtt NAME.StreamArn" },
+      "11:49: F: event E: this is the ARN of a table; use !GetAtt NAME.StreamArn for its stream" },
     { EVENT "{Type: Kinesis, Properties: {Stream: !GetAtt S.Arn, StartingPosition: AT_TIMESTAMP, StartingPositionTimestamp: 1735689600000}}\n"
-      "  S: {Type: 'AWS::Kinesis::Stream'}", "11:122: F: event E: StartingPositionTimestamp counts seconds since 1970, and 1735689600000 would be milliseconds" },
+      "  S: {Type: 'AWS::Kinesis::Stream'}", "11:122: F: event E: StartingPositionTimestamp must be in seconds since 1970, but 1735689600000 looks like milliseconds" },
     { EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, FilterCriteria: {Filters: [{Pattern: {body: {a: [b]}}}]}}}",
-      "11:95: F: event E: Pattern is a text that holds JSON: '{\"body\":{\"a\":[\"b\"]}}'" },
-    { F "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {EventSourceArn: !GetAtt Q.Arn}}", "9:6: M: it needs FunctionName" },
-    { F "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {FunctionName: !Ref F}}", "9:6: M: it needs EventSourceArn, or SelfManagedEventSource" },
+      "11:95: F: event E: Pattern must be a string that contains JSON: '{\"body\":{\"a\":[\"b\"]}}'" },
+    { F "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {EventSourceArn: !GetAtt Q.Arn}}", "9:6: M: FunctionName is required" },
+    { F "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {FunctionName: !Ref F}}", "9:6: M: EventSourceArn or SelfManagedEventSource is required" },
     { F "  M: {Type: 'AWS::Lambda::EventSourceMapping', Properties: {FunctionName: !Ref F, EventSourceArn: !GetAtt Q.Arn, BatchSise: 9}}",
       "9:114: M: an event source mapping has no property \"BatchSise\"; did you mean \"BatchSize\"?" },
     { "Resources: {Fn::ForEach::A: [B, [c], {'${B}': {Type: T}}]}", "1:29: Fn::ForEach needs \"Transform: AWS::LanguageExtensions\"" },
-    { "Transform: AWS::LanguageExtensions\nResources: {Q: {Type: T}, Fn::ForEach::A: [B, c]}", "2:43: Resources: Fn::ForEach takes a name, a list of values, and a map" },
+    { "Transform: AWS::LanguageExtensions\nResources: {Q: {Type: T}, Fn::ForEach::A: [B, c]}", "2:43: Resources: Fn::ForEach requires a name, a list of values, and a map" },
 };
 
 START_TEST(test_trg_167_what_is_wrong_is_said_with_its_place)
@@ -151,7 +160,7 @@ START_TEST(test_trg_167_a_mapping_is_judged_by_what_is_known_of_it)
 {
     ck_assert_int_eq(read_with(EVENT "{Type: SQS, Properties: {Queue: !ImportValue q, BatchSize: !ImportValue n}}\n", NULL, 0), LI_OK);
     ck_assert_int_eq(read_with(EVENT "{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, FilterCriteria: {Filters: [{Pattern: '{\"a\":1}'}]}}}\n", NULL, 0), LI_OK);
-    ck_assert_msg(strstr(problems(0), "11:95: F: event E: this filter will be refused: ") != NULL, "%s", text);
+    ck_assert_msg(strstr(problems(0), "11:95: F: event E: this filter is invalid: ") != NULL, "%s", text);
 }
 END_TEST
 
@@ -161,7 +170,7 @@ START_TEST(test_esm_223_a_filter_that_no_record_can_match_is_a_warning)
     ck_assert_int_eq(read_with(EVENT "{Type: Kinesis, Properties: {Stream: !GetAtt S.Arn, StartingPosition: LATEST, FilterCriteria: {Filters: [\n"
                                      "            {Pattern: '{\"kinesis\":{\"data\":{\"a\":[1]}}}'}, {Pattern: '{\"data\":{\"a\":[1]},\"partitionKey\":[\"k\"]}'}]}}}\n"
                                      "  S: {Type: 'AWS::Kinesis::Stream'}\n", NULL, 0), LI_OK);
-    ck_assert_str_eq(problems(0), "12:23: F: event E: no record of this source has \"kinesis\" for filters; its data is \"data\"\n");
+    ck_assert_str_eq(problems(0), "12:23: F: event E: records of this event source have no field \"kinesis\" to filter on; their payload is in \"data\"\n");
 }
 END_TEST
 
@@ -172,7 +181,7 @@ START_TEST(test_esm_223_a_long_list_is_no_filter)
 
     snprintf(template, sizeof template, "%s{Type: SQS, Properties: {Queue: !GetAtt Q.Arn, FilterCriteria: {Filters: [{Pattern: '[\"%05000d\"]'}]}}}\n", EVENT, 1);
     read_with(template, NULL, 0);
-    ck_assert_ptr_null(strstr(problems(0), "no record of this source"));
+    ck_assert_ptr_null(strstr(problems(0), "records of this event source"));
 }
 END_TEST
 
@@ -198,15 +207,15 @@ END_TEST
 START_TEST(test_trg_188_a_missing_list_is_one_error)
 {
     ck_assert_int_eq(read_with(VALUE "!Select [1, !Ref P]\nParameters: {P: {Type: CommaDelimitedList}}", NULL, 0), LI_E_INVALID);
-    ck_assert_str_eq(problems(1), "10:17: parameter P: it has no Default and no value: give --parameter P=VALUE\n");
+    ck_assert_str_eq(problems(1), "10:17: parameter P: it has no Default and no value; pass --parameter P=VALUE\n");
 }
 END_TEST
 
 START_TEST(test_trg_167_all_errors_are_said_at_once_and_each_once)
 {
     ck_assert_int_eq(read_with(VALUE "!Ref X\n      Timeout: !Ref Y\n      Events: {E: {Type: Apy}, E2: {Type: SQS}}\n", NULL, 0), LI_E_INVALID);
-    ck_assert_str_eq(problems(1), "9:20: F: no parameter or resource \"X\"\n10:16: F: no parameter or resource \"Y\"\n"
-                                  "11:26: F: event E: no event type \"Apy\"; did you mean \"Api\"?\n11:36: F: event E2: it needs Queue\n");
+    ck_assert_str_eq(problems(1), "9:20: F: the parameter or resource \"X\" is not defined\n10:16: F: the parameter or resource \"Y\" is not defined\n"
+                                  "11:26: F: event E: unknown event type \"Apy\"; did you mean \"Api\"?\n11:36: F: event E2: Queue is required\n");
 }
 END_TEST
 
@@ -219,7 +228,7 @@ START_TEST(test_rel_97_a_template_that_stands_for_too_much_is_refused)
     memset(much, '[', len);
     much[len] = '\0';
     ck_assert_int_eq(read_with(much, NULL, 0), LI_E_INVALID);
-    ck_assert_str_eq(problems(1), "1:201: more than 200 levels of lists and maps\n");
+    ck_assert_str_eq(problems(1), "1:201: lists and maps are nested more than 200 levels deep\n");
     at = (size_t)sprintf(much, "a: &a0 [x, x]\n");
     for (i = 0; i < 11; i++)
         at += (size_t)sprintf(much + at, "a%zu: &a%zu [*a%zu, *a%zu, *a%zu, *a%zu, *a%zu, *a%zu, *a%zu, *a%zu, *a%zu]\n", i + 1, i + 1, i, i, i, i, i, i, i, i, i);
@@ -241,7 +250,7 @@ START_TEST(test_trg_191_what_yaml_has_for_people_is_read)
     ck_assert_int_eq(read_with("\xef\xbb\xbfResources:\r\n  F:\r\n    Type: AWS::Lambda::Function\r\n    Properties:\r\n      <<: &all {Handler: a.b, Runtime: r, Timeout: 1}\r\n"
                                "      Timeout: 2\r\n      Timeout: 3\r\n", NULL, 0), LI_OK);
     ck_assert_str_eq(calls("CreateFunction"), "{\"FunctionName\":\"F\",\"Handler\":\"a.b\",\"Runtime\":\"r\",\"Timeout\":3}\n");
-    ck_assert_str_eq(problems(0), "7:7: \"Timeout\" stands here again: the last one counts\n");
+    ck_assert_str_eq(problems(0), "7:7: duplicate key \"Timeout\": the last value is used\n");
 }
 END_TEST
 

@@ -17,26 +17,26 @@ static const struct refused {
     const char *template, *says;
 } refused[] = {
     /* TRG-168 */
-    { EVENT "Schedule, Properties: {Schedule: rate(1 day), State: ENABLED, Enabled: true}}}\n", "State and Enabled say the same" },
-    { EVENT "S3, Properties: {Bucket: elsewhere, Events: 's3:ObjectCreated:*'}}}\n", "Bucket is !Ref to an AWS::S3::Bucket of this template" },
+    { EVENT "Schedule, Properties: {Schedule: rate(1 day), State: ENABLED, Enabled: true}}}\n", "State and Enabled cannot both be" },
+    { EVENT "S3, Properties: {Bucket: elsewhere, Events: 's3:ObjectCreated:*'}}}\n", "Bucket must be a !Ref to an AWS::S3::Bucket in this template" },
     { EVENT "HttpApi, Properties: {Path: /a}}}\n", "it has a Path and needs a Method, too" },
-    { EVENT "Schedule, Properties: {Schedule: rate(1 day), DeadLetterConfig: {}}}}\n", "DeadLetterConfig has either Arn or Type" },
-    { EVENT "Schedule, Properties: {Schedule: rate(1 day), DeadLetterConfig: {Type: SNS}}}}\n", "the Type of DeadLetterConfig is SQS" },
-    { EVENT "ScheduleV2, Properties: {ScheduleExpression: rate(1 day), Name: a, OmitName: true}}}\n", "OmitName says that it has none" },
+    { EVENT "Schedule, Properties: {Schedule: rate(1 day), DeadLetterConfig: {}}}}\n", "DeadLetterConfig must have either Arn or Type" },
+    { EVENT "Schedule, Properties: {Schedule: rate(1 day), DeadLetterConfig: {Type: SNS}}}}\n", "the Type of DeadLetterConfig must be SQS" },
+    { EVENT "ScheduleV2, Properties: {ScheduleExpression: rate(1 day), Name: a, OmitName: true}}}\n", "Name cannot be set together with OmitName" },
     /* TRG-171 */
     { EVENT "SNS, Properties: {Topic: !Ref T, FilterCriteria: {}}}}\n", "has no property \"FilterCriteria\"" },
     { EVENT "SQS, Properties: {Queue: !GetAtt Q.Arn, FilterCriteria: {Patterns: []}}}}\n", "FilterCriteria has no property \"Patterns\"" },
-    { EVENT "SQS, Properties: {Queue: !GetAtt Q.Arn, ConsumerGroupId: a}}}\n", "ConsumerGroupId is for MSK and SelfManagedKafka" },
+    { EVENT "SQS, Properties: {Queue: !GetAtt Q.Arn, ConsumerGroupId: a}}}\n", "ConsumerGroupId is only supported for MSK and SelfManagedKafka" },
     /* TRG-173 */
-    { F "TenancyConfig: {}\n      Events: {E: {Type: SQS, Properties: {Queue: !GetAtt Q.Arn}}}\n", "by events of type Api and HttpApi only" },
-    { F "TenancyConfig: {}\n      FunctionUrlConfig: {AuthType: NONE}\n", "a function with TenancyConfig has no FunctionUrlConfig" },
+    { F "TenancyConfig: {}\n      Events: {E: {Type: SQS, Properties: {Queue: !GetAtt Q.Arn}}}\n", "only Api and HttpApi events" },
+    { F "TenancyConfig: {}\n      FunctionUrlConfig: {AuthType: NONE}\n", "a function with TenancyConfig cannot have FunctionUrlConfig" },
     /* TRG-174, TRG-175 */
-    { F "EventInvokeConfig: {DestinationConfig: {OnFailure: {Destination: !Ref T}}}\n", "the Type of OnFailure is" },
+    { F "EventInvokeConfig: {DestinationConfig: {OnFailure: {Destination: !Ref T}}}\n", "the Type of OnFailure must be" },
     { F "EventInvokeConfig: {DestinationConfig: {OnFailure: {Type: Lambda}}}\n", "OnFailure needs a Destination" },
     { F "FunctionUrlConfig: {Cors: {}}\n", "FunctionUrlConfig needs AuthType" },
     { F "FunctionUrlConfig: {AuthType: NONE, Cors: {AllowOrigin: '*'}}\n", "Cors has no property \"AllowOrigin\"; did you mean \"AllowOrigins\"?" },
     /* TRG-177, TRG-178, TRG-179 */
-    { F "AutoPublishAlias: '12'\n", "not digits only" },
+    { F "AutoPublishAlias: '12'\n", "not only digits, but" },
     { F "ProvisionedConcurrencyConfig: {ProvisionedConcurrentExecutions: 1}\n", "ProvisionedConcurrencyConfig needs AutoPublishAlias" },
     { F "Timeout: 1\nGlobals: {Functions: {}}\n", "Globals has no property \"Functions\"; did you mean \"Function\"?" },
     { F "Timeout: 1\nGlobals: {Function: {Timout: 1}}\n", "Function has no property \"Timout\"; did you mean \"Timeout\"?" },
@@ -62,7 +62,7 @@ START_TEST(test_trg_170_a_queue_between_topic_and_function_is_enabled_whatever_i
 {
     check_calls(EVENT "SNS, Properties: {Topic: !Ref T, SqsSubscription: {QueueArn: !GetAtt Q.Arn, QueueUrl: !Ref Q, Enabled: false}}}}\n", NULL,
                 "{\"FunctionName\":\"F\",\"EventSourceArn\":\"arn:aws:sqs:us-east-1:000000000000:Q\",\"BatchSize\":10,\"Enabled\":true}\n");
-    ck_assert_msg(strstr(problems(0), "AWS enables it all the same") != NULL, "%s", text);
+    ck_assert_msg(strstr(problems(0), "AWS ignores Enabled here, so the event source is enabled") != NULL, "%s", text);
 }
 END_TEST
 
@@ -70,7 +70,7 @@ START_TEST(test_trg_180_a_mistyped_type_of_sam_is_told_with_the_right_one)
 {
     check_calls("Transform: AWS::Serverless-2016-10-31\nResources: {A: {Type: AWS::Serverless::Functio}, B: {Type: AWS::Serverless::Connector}}\n",
                 "CreateFunction", "");
-    ck_assert_msg(strstr(problems(0), "A: no resource type \"AWS::Serverless::Functio\" is known here; did you mean \"Function\"?"), "%s", text);
+    ck_assert_msg(strstr(problems(0), "A: unknown resource type \"AWS::Serverless::Functio\"; did you mean \"Function\"?"), "%s", text);
     ck_assert_ptr_null(strstr(text, "Connector"));
 }
 END_TEST
@@ -123,8 +123,8 @@ START_TEST(test_trg_177_an_alias_leads_to_a_new_version_at_once_whatever_the_pre
     read_with(says[_i], NULL, 0);
     ck_assert_str_eq(problems(1), "");
     if (_i < 2)
-        ck_assert_msg(strstr(problems(0), _i == 0 ? "F: DeploymentPreference is not followed: the alias live leads to each new version at once"
-                                                  : "A: CodeDeployLambdaAliasUpdate is not followed: the alias live leads"), "%s", text);
+        ck_assert_msg(strstr(problems(0), _i == 0 ? "F: DeploymentPreference is not supported: the alias live switches to each new version immediately"
+                                                  : "A: CodeDeployLambdaAliasUpdate is not supported: the alias live switches"), "%s", text);
     else
         ck_assert_str_eq(problems(0), "");
     ck_assert_str_eq(calls("CreateAlias"), "{\"FunctionName\":\"F\",\"Name\":\"live\",\"FunctionVersion\":\"1\"}\n");
@@ -137,7 +137,7 @@ START_TEST(test_esm_246_a_mapping_with_a_schema_registry_is_made_and_waits_for_w
               "      ProvisionedPollerConfig: {MinimumPollers: 1, MaximumPollers: 2}, SchemaRegistryConfig: {SchemaRegistryURI: 'https://r',\n"
               "      EventRecordFormat: JSON, SchemaValidationConfigs: [{Attribute: VALUE}]}}}}\n", NULL, 0);
     ck_assert_str_eq(problems(1), "");
-    ck_assert_msg(strstr(problems(0), "records are not decoded by the schemas of a registry here"), "%s", text);
+    ck_assert_msg(strstr(problems(0), "schema registry decoding is not built in"), "%s", text);
     ck_assert_msg(!strstr(calls("CreateEventSourceMapping"), "\"Enabled\":false"), "%s", text);
 }
 END_TEST
@@ -159,7 +159,7 @@ START_TEST(test_esm_11_each_queue_of_a_broker_may_have_a_mapping)
     read_with(F "Timeout: 1\n  M: " OF_BROKER("a") "  N: " OF_BROKER("b"), NULL, 0);
     ck_assert_str_eq(problems(1), "");
     read_with(F "Timeout: 1\n  M: " OF_BROKER("a") "  N: " OF_BROKER("a"), NULL, 0);
-    ck_assert_msg(strstr(problems(1), "has this source and this function already"), "%s", text);
+    ck_assert_msg(strstr(problems(1), "has the same event source and function"), "%s", text);
 }
 END_TEST
 
@@ -181,7 +181,7 @@ START_TEST(test_trg_180_trg_183_what_makes_nothing_is_skipped_and_says_why)
     check_calls("Transform: AWS::Serverless-2016-10-31\nResources:\n  M: {Type: 'AWS::Serverless::StateMachine'}\n"
                 "  A: {Type: 'AWS::Serverless::Application', Properties: {Location: x}}\n  V: {Type: 'AWS::EC2::VPC'}\n"
                 "  P: {Type: 'AWS::Lambda::Permission', Properties: {Action: 'lambda:InvokeFunction', FunctionName: F, Principal: s3.amazonaws.com}}\n",
-                "Skip", "state machines are not run\nan application of the repository, or a stack within a stack, is not read\ntakes no part in invoking\ntriggers here need no permission\n");
+                "Skip", "state machines are not run\nServerless Application Repository applications and nested stacks are not supported\nit does not affect function invocations\npermissions are not required for local triggers\n");
 }
 END_TEST
 

@@ -229,7 +229,7 @@ START_TEST(test_trg_209_polled_sources_are_no_triggers_and_the_text_names_mappin
     world_new(&w);
     ck_assert_int_eq(try_add(&w, polled[_i], "scripted", NULL, "{}", &err), LI_E_INVALID);
     ck_assert_int_eq(err.detail, LI_DETAIL_TRIGGER_KIND);
-    check_contains(err.text, "event source mappings");
+    check_contains(err.text, "event source mapping");
     world_free(&w);
 }
 END_TEST
@@ -1095,13 +1095,13 @@ static void keep_warning(void *user, const li_trigger_info *info)
 
 static void count_warnings(void *user, const li_journal_line *line)
 {
-    ((warned *)user)->n_lines += strstr(line->why, "invokes itself") != NULL;
+    ((warned *)user)->n_lines += strstr(line->why, "recursive loop") != NULL;
 }
 
 static void log_warning(void *self, int32_t level, const char *text, size_t len)
 {
     (void)len;
-    ((warned *)self)->n_logged += level == LI_LOG_WARN && strstr(text, "invokes itself") != NULL;
+    ((warned *)self)->n_logged += level == LI_LOG_WARN && strstr(text, "recursive loop") != NULL;
 }
 
 /* Writes an object of this key, once. */
@@ -1152,7 +1152,7 @@ START_TEST(test_trg_40_a_function_that_writes_where_it_is_triggered_is_warned_of
     run(&w);
     ck_assert_int_eq(by.runs, 1 + cases[_i].is_warned);
     ck_assert_int_eq(li_trigger_get(w.engine, "r", LI_Z, keep_warning, &heard, NULL), LI_OK);
-    ck_assert_int_eq(strstr(heard.text, "invokes itself") != NULL, cases[_i].is_warned);
+    ck_assert_int_eq(strstr(heard.text, "recursive loop") != NULL, cases[_i].is_warned);
     ck_assert_int_eq(li_trigger_get(w.engine, "o", LI_Z, keep_warning, &heard, NULL), LI_OK);
     ck_assert_str_eq(heard.text, "");
     ck_assert_int_eq(heard.n_lines, cases[_i].is_warned);

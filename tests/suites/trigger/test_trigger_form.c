@@ -282,10 +282,10 @@ START_TEST(test_trg_196_an_unknown_member_is_refused_and_those_that_there_are_ar
     li_trigger_kind_each(w.engine, add_example, NULL);
     ck_assert_int_eq(add_with(&w, "s3", "sufix", "\".jpg\"", NULL, &err), LI_E_INVALID);
     ck_assert_str_eq(err.subject, "sufix");
-    check_contains(err.text, "there are bucket, events, prefix, suffix,");
+    check_contains(err.text, "the valid options are bucket, events, prefix, suffix,");
     ck_assert_int_eq(li_trigger_occur(w.engine, "s3", LI_Z, occurrence, LI_Z, NULL, &err), LI_E_INVALID);
     ck_assert_str_eq(err.subject, "sise");
-    check_contains(err.text, "there are bucket, key, size,");
+    check_contains(err.text, "the valid fields are bucket, key, size,");
     world_free(&w);
 }
 END_TEST

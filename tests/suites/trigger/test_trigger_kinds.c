@@ -172,7 +172,7 @@ START_TEST(test_trg_25_polled_kinds_need_no_statement_and_have_none)
         snprintf(text, sizeof text, "%s", services[i].principal);
         ck_assert_str_eq(text, "");
         ck_assert_int_eq(try_trigger(&w, services[i].kind, "echo", "p", "{}", &err), LI_E_INVALID);
-        check_contains(err.text, "event source mappings");
+        check_contains(err.text, "event source mapping");
     }
     ck_assert_int_eq(li_permission_get(w.engine, "echo", LI_Z, NULL, 0, NULL, NULL, &err), LI_E_INVALID);
     ck_assert_uint_eq(li_permission_each(w.engine, "echo", LI_Z, NULL, 0, no_statement, NULL), 0);

@@ -167,10 +167,10 @@ class Engine:
         """Let time pass: what is due on the way happens, at its time. advance() alone runs what is due now."""
         ns = round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1e9)
         if ns < 0:
-            raise Error("LI_E_INVALID", "time does not go back")
+            raise Error("LI_E_INVALID", "the clock cannot go back: the duration must not be negative")
         self._open()
         if self._is_real:
-            raise Error("LI_E_NOTSUP", "an engine with workers has real time, which passes by itself")
+            raise Error("LI_E_NOTSUP", "an engine with workers uses the real clock, which cannot be advanced")
         self._pass(ns)
 
     def _pass(self, ns: int) -> None:
@@ -200,7 +200,7 @@ class Engine:
             self._pass(0)
             if not is_done():
                 if not due:
-                    raise Error("LI_E_WOULD_BLOCK", "nothing is due that could bring the answer")
+                    raise Error("LI_E_WOULD_BLOCK", "the invocation would never finish: no timer or event is pending")
                 self._pass(max(0, min(due) - now))
 
     def _wait_for_call(self, function: Function, payload: bytes) -> Call:
@@ -293,7 +293,7 @@ def _arn_of(target: Queue | Function | str) -> bytes:
         return target.arn.encode()
     if isinstance(target, str):
         return target.encode()
-    raise TypeError(f"a destination is a queue, a function or an ARN, not {type(target).__name__}")
+    raise TypeError(f"a destination must be a queue, a function or an ARN, not {type(target).__name__}")
 
 
 # ---- what the library calls

@@ -105,7 +105,7 @@ class Function:
         check(lib.li_trigger_spec_init(spec, ffi.sizeof("li_trigger_spec")))
         set_text(spec.kind, kind.encode(), keep)
         set_text(spec.function, self._name, keep)
-        set_text(spec.options, need_json(options, "what the trigger is given"), keep)
+        set_text(spec.options, need_json(options, "the trigger configuration"), keep)
         detail = self._engine._new_detail()
         check(lib.li_trigger_add(self._engine._open(), spec, ffi.NULL, detail), detail)
         return self
@@ -216,7 +216,7 @@ class Function:
 
 def need_handler(name: str, handler: Any) -> None:
     if not callable(handler):
-        raise TypeError(f"{name}: a handler is a function of (event, context), not {type(handler).__name__}")
+        raise TypeError(f"{name}: the handler must be a function of (event, context), not {type(handler).__name__}")
     try:
         signature = inspect.signature(handler)
     except (TypeError, ValueError):

@@ -24,7 +24,8 @@ _ENDS = {"Succeeded": "SUCCEEDED", "Failed": "FAILED", "TimedOut": "TIMED_OUT", 
 def _data(event: dict[str, Any], details: dict[str, Any], name: str) -> Any:
     data = details.get(name) or {}
     if data.get("Truncated") and "Payload" not in data:
-        raise Error("LI_E_INVALID", f"event {event['EventId']}: {event['EventType']} has no data: a history is replayed with all of it (--include-execution-data)")
+        raise Error("LI_E_INVALID", f"event {event['EventId']}: {event['EventType']} has no data; "
+                                    "export the history with --include-execution-data to replay it")
     return data.get("Payload")
 
 
@@ -79,7 +80,8 @@ def _read(events: list[dict[str, Any]]) -> tuple[dict[str, Any], dict[str, int],
     for number, event in enumerate(events, 1):
         kind = event.get("EventType", "")
         if event.get("EventId") != number or (number == 1) != (kind == "ExecutionStarted"):
-            raise Error("LI_E_INVALID", f"event {number} expected, got {event.get('EventId')}: a history is replayed whole, the oldest event first")
+            raise Error("LI_E_INVALID", f"event {number} expected, got {event.get('EventId')}: "
+                                        "the history must be complete, with the oldest event first")
         details = event.get(kind + "Details") or {}
         if kind == "ExecutionStarted":
             operations[""] = {"Id": "replay", "Type": "EXECUTION", "Status": "STARTED", "ExecutionDetails": {"InputPayload": _data(event, details, "Input")}}
@@ -160,7 +162,7 @@ def replay(history: Any, handler: Callable[[Any, Any], Any]) -> None:
     try:
         execution, service, exceptions, identifier = (import_module(sdk + part) for part in ("execution", "lambda_service", "exceptions", "identifier"))
     except ImportError as error:
-        raise Error("LI_E_NOTSUP", "pip install aws-durable-execution-sdk-python (3.0 or later): handlers are replayed by it") from error
+        raise Error("LI_E_NOTSUP", "replay requires aws-durable-execution-sdk-python 3.0 or later; install it with pip") from error
     events = _load(history)
     operations, started, seen, end = _read(events)
     with_branches = {operation.get("ParentId") for operation in operations.values() if operation.get("SubType") in _BRANCHES}
@@ -176,7 +178,7 @@ def replay(history: Any, handler: Callable[[Any, Any], Any]) -> None:
         """The handler begins an operation. Only what has ended lets it go on: no step runs."""
         now, then = (call.type.value, call.name or None), operations.get(call.operation_id)
         if differences:
-            raise exceptions.SuspendExecution("the handler does something else than its history")
+            raise exceptions.SuspendExecution("the handler diverges from its history")
         parent = operations.get(call.parent_id or "-")
         if then is None and parent and call.sub_type in _BRANCHES and call.parent_id not in with_branches:
             return    # of a flat map: what is in its branches has a history, and they have none
@@ -185,14 +187,14 @@ def replay(history: Any, handler: Callable[[Any, Any], Any]) -> None:
                 differ(seen[call.parent_id], _say(parent["Type"], parent.get("Name"), parent["Status"].title()), _say(*now))
             elif end:
                 differ(len(events), end, _say(*now))
-            raise exceptions.SuspendExecution("from here on it is new")
+            raise exceptions.SuspendExecution("the replay has reached the end of the history")
         if now != (then["Type"], then.get("Name")):
             differ(started[call.operation_id], _say(then["Type"], then.get("Name")), f'"{now[1]}"' if now[1] and now[0] == then["Type"] else _say(*now))
-            raise exceptions.SuspendExecution("the handler does something else than its history")
+            raise exceptions.SuspendExecution("the handler diverges from its history")
         kind, was = getattr(call.sub_type, "value", call.sub_type), then.get("SubType")
         if kind and was and kind != was:    # the SDK would not take the one for the other
             differ(started[call.operation_id], f"a {was}", f"a {kind} of that name")
-            raise exceptions.SuspendExecution("the handler does something else than its history")
+            raise exceptions.SuspendExecution("the handler diverges from its history")
         met.add(call.operation_id)
 
     nothing = service.CheckpointOutput.from_dict({"CheckpointToken": "replay"})

@@ -17,7 +17,7 @@ def write(value: Any, encode: Callable[[Any], str] = encode_json) -> bytes:
     try:
         return encode(value).encode()
     except UnicodeEncodeError as error:
-        raise NotJson(f"text has half a surrogate pair, U+{ord(error.object[error.start]):04X}, which UTF-8 does not have") from None
+        raise NotJson(f"text has half a surrogate pair, U+{ord(error.object[error.start]):04X}, which cannot be encoded as UTF-8") from None
     except RecursionError:
         raise NotJson("it is nested too deeply") from None
     except (TypeError, ValueError) as error:

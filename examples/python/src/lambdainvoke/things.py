@@ -47,7 +47,7 @@ def need_json(value: Any, what: str) -> bytes:
     try:
         return write(value)
     except NotJson as error:
-        raise Error("LI_E_JSON", f"{what} is no JSON: {error}") from None
+        raise Error("LI_E_JSON", f"{what} cannot be serialized as JSON: {error}") from None
 
 
 class Event:
