@@ -638,8 +638,8 @@ START_TEST(test_esm_147_esm_151_what_cannot_be_right_is_refused_at_once)
         li_status status;
     } rows[] = {
         { "", "t", NULL, NULL, "servers must have the form", LI_E_VALIDATION },
-        { "h:1", "a b", NULL, NULL, "not \"a b\"", LI_E_VALIDATION },
-        { "h:1", "t", "KERBEROS", "{}", "not KERBEROS", LI_E_NOTSUP },
+        { "h:1", "a b", NULL, NULL, "but is \"a b\"", LI_E_VALIDATION },
+        { "h:1", "t", "KERBEROS", "{}", "but is KERBEROS", LI_E_NOTSUP },
         { "h:1", "t", "BASIC_AUTH", "user", "not valid JSON", LI_E_INVALID },
         { "h:1", "t", "BASIC_AUTH", "{\"username\":\"u\"}", "\"password\"", LI_E_INVALID },
         { "h:1", "t", "SASL_SCRAM_512_AUTH", "{\"username\":\"u\",\"password\":\"p\"}", NULL, LI_OK },

@@ -743,7 +743,7 @@ START_TEST(test_rel_25_a_quota_refuses_accepts_and_lets_the_rest_go_on)
     for (k = 900; put(&q, k) == LI_OK; k++)
         ck_assert_int_lt(k, 5000);
     ck_assert_int_eq(last_told, LI_E_NOSPC);
-    ck_assert(strstr(last_state, "no space") != NULL);
+    ck_assert(strstr(last_state, "no disk space") != NULL);
     ck_assert_int_gt(k, 1200);
     full = k;
     for (k = 0; k < 200; k++) {
