@@ -135,7 +135,10 @@ static li_status go_live(li_mapping *m, li_mapping **there, li_error *err)
     m->locked.is_open = 1;
     if ((pair && pair != old) || (old && !old->locked.is_restored && !m->is_replacing))
         *there = pair ? pair : old;
-    status = *there ? exists(*there, err) : lii_mapping_hold_locked(m, err);
+    if (old)                           /* it may have been enabled, disabled or removed meanwhile, too */
+        m->locked.is_enabled = old->locked.is_enabled;
+    status = *there ? exists(*there, err)
+             : !old && m->is_replacing ? lii_mapping_none(lii_slice(m->info.uuid, LI_Z), err) : lii_mapping_hold_locked(m, err);
     if (status == LI_OK && lii_mappings_reserve_locked(r) != LI_OK)
         status = lii_no_memory(err, "a mapping");
     if (m->sequence == 0)

@@ -466,6 +466,44 @@ START_TEST(test_esm_25_a_removed_mapping_leaves_no_checkpoint_and_takes_none_of_
 }
 END_TEST
 
+/* ---- concurrent changes. An update opens its source without a lock, so another thread's change can take effect meanwhile. */
+
+static li_status open_and_remove(void *uuid, const li_source_host *host, li_error *e)
+{
+    (void)host;
+    return li_mapping_remove(w.engine, uuid, LI_Z, e);
+}
+
+static li_status open_and_disable(void *uuid, const li_source_host *host, li_error *e)
+{
+    (void)host;
+    return li_mapping_set_enabled(w.engine, uuid, LI_Z, 0, e);
+}
+
+START_TEST(test_an_update_does_not_undo_a_concurrent_removal_or_disabling)
+{
+    li_mapping_spec spec = spec_of("arn:own:queue", 1);
+    li_mapping_info info = { .size = sizeof info };
+    li_source_ops ops = old_ops;
+    char uuid[40];
+
+    memset(&old, 0, sizeof old);
+    spec.source.ops = &old_ops;
+    snprintf(uuid, sizeof uuid, "%s", create(&spec));
+    ops.open = _i ? open_and_disable : open_and_remove;
+    spec.source = (li_source){ .ops = &ops, .self = uuid };
+    spec.replaces = li_z(uuid);
+    ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), _i ? LI_OK : LI_E_NOT_FOUND);
+    ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
+    if (_i)
+        ck_assert_str_eq(info_of(uuid).state, "Disabled");
+    else
+        ck_assert_int_eq(li_mapping_describe(w.engine, uuid, LI_Z, &info), LI_E_NOT_FOUND);
+    tear_down();                       /* while ops is alive */
+    set_up();
+}
+END_TEST
+
 Suite *suite_mapping_poller(void);
 Suite *suite_mapping_poller(void)
 {
@@ -483,6 +521,7 @@ Suite *suite_mapping_poller(void)
     tcase_add_test(t, test_a_call_on_one_engine_does_not_change_what_another_accepts);
     tcase_add_loop_test(t, test_rel_20_the_rows_of_all_releases_load_and_are_written_as_they_were, 0, (int)(sizeof rows / sizeof rows[0]));
     tcase_add_test(t, test_esm_25_a_removed_mapping_leaves_no_checkpoint_and_takes_none_of_another);
+    tcase_add_loop_test(t, test_an_update_does_not_undo_a_concurrent_removal_or_disabling, 0, 2);
     suite_add_tcase(suite, t);
     return suite;
 }
