@@ -131,6 +131,12 @@ LI_API li_status li_local_queue_change_visibility(li_local_queue *queue, const l
  * Errors: LI_E_NOT_FOUND no so many. Threads: any, but the pointers live only until somebody deletes it. Since 0.1. */
 LI_API li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message);
 
+/* Call each() with up to max messages, oldest first and hidden ones included, without receiving them. Unlike li_local_queue_peek, this
+ * is safe while other threads delete messages. The queue is locked meanwhile, so each() must not call the queue or its engine.
+ * A message is valid only during its call. Errors: LI_E_FORKED. Threads: any. Since 0.3. */
+LI_API li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*each)(void *user, const li_local_message *message),
+                                          void *user);
+
 /* The number of visible messages, including those of blocked groups, and the number of all messages. Threads: any. Since 0.1. */
 LI_API uint64_t li_local_queue_visible(li_local_queue *queue);
 LI_API uint64_t li_local_queue_count(li_local_queue *queue);

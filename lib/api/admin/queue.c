@@ -92,8 +92,15 @@ static li_local_queue *find_queue(lii_request *request)
     return queue;
 }
 
-static void write_message(lii_json_writer *w, const li_local_message *m, int is_fifo)
+typedef struct listing {
+    lii_json_writer *w;
+    int is_fifo;
+} listing;
+
+static void write_message(void *user, const li_local_message *m)
 {
+    const listing *l = user;
+    lii_json_writer *w = l->w;
     char id[LI_ID_TEXT_SIZE], number[24];
     size_t i;
 
@@ -101,7 +108,7 @@ static void write_message(lii_json_writer *w, const li_local_message *m, int is_
     lii_json_open(w, '{');
     lii_json_member_string(w, "MessageId", id, LI_Z);
     lii_json_member_string(w, "Body", m->body, m->body_len);
-    for (i = m->n_attributes + m->n_system; is_fifo && i-- > m->n_attributes;)       /* since 0.2, these two are also outside Attributes */
+    for (i = m->n_attributes + m->n_system; l->is_fifo && i-- > m->n_attributes;)       /* since 0.2, these two are also outside Attributes */
         if (lii_slice_is(m->attributes[i].name, "MessageGroupId")) {
             lii_json_member_string(w, "MessageGroupId", m->attributes[i].value.ptr, m->attributes[i].value.len);
             lii_json_member_u64(w, "ApproximateReceiveCount", m->receive_count);
@@ -136,20 +143,14 @@ enum { MESSAGES_SHOWN = 1000 };
 static void get_messages(lii_request *request)
 {
     li_local_queue *queue = find_queue(request);
-    li_local_message m;
     lii_json_writer w;
-    size_t i;
+    listing l = { &w, 0 };
 
     if (!queue)
         return;
+    l.is_fifo = li_local_queue_is_fifo(queue);
     lii_reply_list(request, &w, "Messages");
-    for (i = 0; i < MESSAGES_SHOWN; i++) {
-        memset(&m, 0, sizeof m);
-        m.size = sizeof m;
-        if (li_local_queue_peek(queue, i, &m) != LI_OK)
-            break;
-        write_message(&w, &m, li_local_queue_is_fifo(queue));
-    }
+    li_local_queue_peek_each(queue, MESSAGES_SHOWN, write_message, &l);
     lii_json_close(&w, ']');
     lii_json_close(&w, '}');
     lii_reply(request, 200);

@@ -256,6 +256,23 @@ li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_mess
     return status == LI_OK ? lii_options_write(message_out, &found, sizeof found) : status;
 }
 
+li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*each)(void *user, const li_local_message *message), void *user)
+{
+    const message *m;
+
+    if (*queue->host.mark == 0)
+        return LI_E_FORKED;
+    pthread_mutex_lock(&queue->lock);
+    for (m = queue->locked.first; m && max > 0; m = m->next, max--) {
+        li_local_message shown = m->shown;
+
+        memset(&shown.receipt, 0, sizeof shown.receipt);
+        each(user, &shown);
+    }
+    pthread_mutex_unlock(&queue->lock);
+    return LI_OK;
+}
+
 static uint64_t count_in(li_local_queue *q, int state)
 {
     uint64_t now_ms = lii_local_now(q), n;
