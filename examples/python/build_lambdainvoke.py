@@ -20,6 +20,7 @@ extern "Python" int32_t lambdainvoke_run(li_invocation *invocation, void *user, 
 extern "Python" void lambdainvoke_release(void *user);
 extern "Python" void lambdainvoke_done(void *user, li_status status, const li_invoke_result *result, const li_error *err);
 extern "Python" void lambdainvoke_answered(void *user, const li_trigger_answer *answer);
+extern "Python" void lambdainvoke_peeked(void *user, const li_local_message *message);
 int32_t lambdainvoke_handler(li_invocation *invocation, void *environment, void *user);
 """
 HANDLER = """

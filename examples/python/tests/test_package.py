@@ -130,5 +130,17 @@ def test_workers_run_at_once_and_a_time_out_ends_the_wait():
         assert call.error["errorType"] == "Sandbox.Timedout" and time.monotonic() - start < 0.5
 
 
+def test_messages_are_listed_completely_while_workers_delete_them():
+    with Engine(workers=2) as engine:
+        queue = engine.queue("busy")
+        queue.send(*range(1000))
+        earlier = set(queue.messages)
+        engine.function("consumer", lambda event, context: None).on_queue(queue, batch=1)
+        while earlier:
+            later = set(queue.messages)
+            assert later <= earlier, "the earlier list has left out messages"
+            earlier = later
+
+
 def test_the_c_api_is_there():
     assert lib.LI_SECOND_NS == 10**9 and lib.LI_E_NOT_FOUND == -5 and lib.li_version_number() == lib.LI_VERSION_NUMBER

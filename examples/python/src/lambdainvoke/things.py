@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._lambdainvoke import ffi, lib
@@ -86,6 +87,11 @@ class Event:
         return f"<Event {self.request_id}>"
 
 
+@ffi.def_extern()   # type: ignore[untyped-decorator]
+def lambdainvoke_peeked(bodies: Any, message: Any) -> None:
+    ffi.from_handle(bodies).append(ffi.unpack(message.body, message.body_len))
+
+
 class Queue:
     """A queue like one of SQS: a destination, a dead-letter queue, or what a function gets its batches from."""
 
@@ -106,12 +112,9 @@ class Queue:
     def messages(self) -> list[Any]:
         """All bodies, the oldest first, also those that a function works on."""
         self._engine._open()
-        message = ffi.new("li_local_message *")
-        bodies: list[Any] = []
-        message.size = ffi.sizeof("li_local_message")
-        while lib.li_local_queue_peek(self._handle, len(bodies), message) == 0:
-            bodies.append(read_or_text(ffi.unpack(message.body, message.body_len)))
-        return bodies
+        bodies: list[bytes] = []
+        lib.li_local_queue_peek_each(self._handle, sys.maxsize, lib.lambdainvoke_peeked, ffi.new_handle(bodies))
+        return [read_or_text(body) for body in bodies]
 
     def __repr__(self) -> str:
         return f"<Queue {self.name}>"
