@@ -148,7 +148,7 @@ def test_a_number_out_of_range_is_named(lambda_engine):
         (lambda: lambda_engine.function("orders", echo, timeout=-1), "timeout .* not -1"),
         (lambda: lambda_engine.function("orders", echo, timeout="3"), "timeout .* not '3'"),
         (lambda: lambda_engine.function("orders", echo, timeout=float("nan")), "timeout .* not nan"),
-        (lambda: lambda_engine.function("orders", echo, memory=128.5), "memory must be a whole number"),
+        (lambda: lambda_engine.function("orders", echo, memory=128.5), "memory is a whole number"),
         (lambda: lambda_engine.function("orders", echo, retries=-1), "retries .* not -1"),
         (lambda: lambda_engine.function("orders", echo, max_age=-1), "max_age .* not -1"),
         (lambda: lambda_engine.queue("other", max_receives=-1), "max_receives .* not -1"),
