@@ -142,9 +142,9 @@ static void look_at_source(li_template *t, const lii_node *at, const lii_node *i
         lii_say(t, !source->is_given, source,
                 "\"%.200s\" is not an event source ARN; use !GetAtt NAME.Arn, because !Ref returns a queue's URL or a stream's name",
                 arn);
-    else if (lii_arn_is_of(arn, LI_Z, "dynamodb") && !strstr(arn, "/stream/"))
+    else if (arn && lii_arn_is_of(arn, LI_Z, "dynamodb") && !strstr(arn, "/stream/"))
         lii_say(t, !source->is_given, source, "this is the ARN of a table; use !GetAtt NAME.StreamArn for its stream");
-    else if (lii_arn_is_of(arn, LI_Z, "sqs") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 && !has_unknown(input) &&
+    else if (arn && lii_arn_is_of(arn, LI_Z, "sqs") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 && !has_unknown(input) &&
              number_at(input, "MaximumBatchingWindowInSeconds") == 0)
         lii_say(t, !size->is_given, size, "a BatchSize over 10 requires a MaximumBatchingWindowInSeconds of at least 1");
     if (lii_tree_is_scalar(time) && time->kind == LII_NUMBER && number_at(input, "StartingPositionTimestamp") > MOST_SECONDS)
