@@ -1,12 +1,12 @@
-/* lambdainvoke.hpp - the engine for C++17: an owner that can be moved, any callable as a handler, exceptions instead of statuses.
+/* lambdainvoke.hpp - a header-only C++17 wrapper. It has a movable engine, takes any callable as a handler, and throws exceptions.
  *
  *     lambdainvoke::engine engine;
  *     engine.function("double", [](std::string_view n) { return std::to_string(2 * std::stol(std::string(n))); });
  *     engine.invoke("double", "21");                  // "42"
- *     auto event = engine.send("double", "21");       // queued; its attempts are made as time passes
+ *     auto event = engine.send("double", "21");       // asynchronous; it runs when the clock advances
  *     engine.advance(std::chrono::minutes(3));
  *
- * Headers only. engine.get() is the li_engine, for all that is not here. */
+ * engine.get() returns the li_engine, for the rest of the C API. */
 #ifndef LAMBDAINVOKE_LAMBDAINVOKE_HPP
 #define LAMBDAINVOKE_LAMBDAINVOKE_HPP
 
@@ -27,7 +27,7 @@
 
 namespace lambdainvoke {
 
-/* A call was refused: status() is a LI_E_…, what() says why. */
+/* A call to the library failed. status() is an LI_E_* code, and what() is the message. */
 class error : public std::runtime_error {
 public:
     explicit error(li_status status, const li_error *detail = nullptr)
@@ -43,7 +43,7 @@ private:
     int32_t detail_;
 };
 
-/* The handler failed: what() is the error document that its caller gets. */
+/* The handler failed. what() is the error document that the caller receives. */
 class function_error : public std::runtime_error {
 public:
     using std::runtime_error::runtime_error;
@@ -55,7 +55,7 @@ inline void check(li_status status, const li_error *detail = nullptr)
         throw error(status, detail);
 }
 
-/* What a handler may ask for as its second parameter. It lives as long as the handler runs. */
+/* The optional second parameter of a handler. It is valid while the handler runs. */
 class context {
 public:
     explicit context(li_invocation *invocation) noexcept : invocation_(invocation) {}
@@ -63,7 +63,7 @@ public:
     uint32_t attempt() const { return li_invocation_get_attempt(invocation_); }
     std::chrono::milliseconds remaining() const { return std::chrono::milliseconds(li_invocation_remaining_ms(invocation_)); }
     void log(std::string_view line) const { check(li_invocation_log(invocation_, line.data(), line.size())); }
-    /* On a virtual clock the invocation takes so much longer. */
+    /* On a virtual clock, adds this time to the duration of the invocation. */
     void simulate(std::chrono::nanoseconds time) const { li_invocation_simulate(invocation_, static_cast<uint64_t>(time.count())); }
     li_invocation *get() const noexcept { return invocation_; }
 
@@ -128,7 +128,7 @@ template <class Handler> int32_t run(li_invocation *invocation, void *, void *us
 
 class engine {
 public:
-    /* On a virtual clock, which stands still until advance(). */
+    /* Creates an engine on a virtual clock, which moves only in advance(). */
     engine()
     {
         li_clock *clock = nullptr;
@@ -136,7 +136,7 @@ public:
         make(clock);
     }
 
-    /* In real time: so many handlers run at once, on threads of the engine. */
+    /* Creates an engine on the system clock, with this number of worker threads. */
     explicit engine(uint32_t workers)
     {
         li_error detail = LI_ERROR_INIT;
@@ -149,13 +149,13 @@ public:
     engine(engine &&) = default;
     engine &operator=(engine &&other) noexcept
     {
-        engine_.swap(other.engine_);   /* an engine ends before its clock */
+        engine_.swap(other.engine_);   /* the engine must be freed before its clock */
         clock_.swap(other.clock_);
         return *this;
     }
 
-    /* Have a function run by a callable: of the payload, or of the payload and a context &. What it returns is the answer, JSON; what it
-     * throws is a function error. spec has further settings. */
+    /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an exception that it
+     * throws becomes a function error. spec has the function's other settings. */
     template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec = LI_FUNCTION_SPEC_INIT)
     {
         static_assert(std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
@@ -168,7 +168,7 @@ public:
         check(li_function_register(get(), &spec, nullptr, &detail), &detail);
     }
 
-    /* The answer; throws function_error when the handler fails. */
+    /* Invokes synchronously and returns the response. Throws function_error if the handler fails. */
     std::string invoke(std::string_view name, std::string_view payload = "{}")
     {
         struct result : li_invoke_result {
@@ -185,7 +185,7 @@ public:
         return text;
     }
 
-    /* Queue an event. */
+    /* Invokes asynchronously. */
     li_id send(std::string_view name, std::string_view payload = "{}")
     {
         li_error detail = LI_ERROR_INIT;
@@ -194,7 +194,7 @@ public:
         return id;
     }
 
-    /* What has become of an event, without its record. */
+    /* Returns the outcome of an event, without its invocation record. */
     li_outcome outcome(const li_id &id) const
     {
         li_outcome outcome = LI_OUTCOME_INIT;
@@ -203,7 +203,7 @@ public:
         return outcome;
     }
 
-    /* Let virtual time pass: what is due on the way happens, at its time. */
+    /* Advances the virtual clock, and runs everything that becomes due on the way. */
     void advance(std::chrono::nanoseconds time) { check(li_clock_advance(clock_.get(), static_cast<uint64_t>(time.count()), nullptr)); }
 
     li_engine *get() const noexcept { return engine_.get(); }
@@ -221,7 +221,7 @@ private:
         engine_.reset(made);
     }
 
-    std::unique_ptr<li_clock, internal::clock_end> clock_;     /* ends after the engine */
+    std::unique_ptr<li_clock, internal::clock_end> clock_;     /* destroyed after the engine */
     std::unique_ptr<li_engine, internal::engine_end> engine_;
 };
 
