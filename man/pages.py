@@ -385,6 +385,7 @@ def limits_page():
         numbers = [n.strip().replace("INT32_MAX", "2147483647").replace("INT64_MAX", "9223372036854775807")
                    for n in (standard, lowest, highest)]
         numbers = [re.sub(r"INT64_C\((\d+)\)", r"\1", n) for n in numbers]
+        text = re.sub(r"^1: ", "if set to 1, ", text).replace("; 0: ", "; the value 0 means ")
         page += [".It Va " + name, escape(text[0].upper() + text[1:]) + ".",
                  "The default is %s, and the range is %s to %s." % tuple(numbers)]
         if name in counted:

@@ -91,7 +91,7 @@ li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t c
 
     if (!r || what < LI_DURABLE_SUCCEED || what > LI_DURABLE_HEARTBEAT)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s", r ?
-                        "invalid type of callback response" : "li_durable_add was not called for this engine");
+                        "invalid type of callback response" : "durable functions are not enabled; call li_durable_add for this engine");
     if (given.len > LII_PAYLOAD_MOST)
         return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "a callback result must have at most %d bytes", LII_PAYLOAD_MOST);
     if (what == LI_DURABLE_FAIL && !given.ptr)

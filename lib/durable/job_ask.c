@@ -101,7 +101,8 @@ li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, l
     li_id id;
 
     if (status == LI_OK && !r)
-        status = lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "li_durable_add was not called for this engine");
+        status = lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
     if (status == LI_OK)
         status = check(r, &job, &info, err);
     if (status != LI_OK)
@@ -146,13 +147,15 @@ li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t jo
     li_id id;
 
     if (!r)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "li_durable_add was not called for this engine");
+        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
     lii_buf_init(&row, r->allocator);
     pthread_mutex_lock(&r->jobs_lock);
     if (li_id_parse(name.ptr, name.len, &id) == LI_OK)
         status = lii_job_find(r, &id, text, &row, &job);
     if (status != LI_OK) {
-        lii_fail(err, status, LI_DETAIL_NONE, name.ptr, name.len, status == LI_E_NOT_FOUND ? "there is no such job" : "%s", li_strerror(status));
+        lii_fail(err, status, LI_DETAIL_NONE, name.ptr, name.len, status == LI_E_NOT_FOUND ?
+                 "no job for stopping executions has this ID" : "%s", li_strerror(status));
     } else if (job.status == LI_DURABLE_JOB_IN_PROGRESS) {
         job.status = LI_DURABLE_JOB_CANCELLING;
         status = lii_job_write(r, &id, &job, err);
@@ -186,7 +189,8 @@ li_status li_durable_job_each(li_engine *engine, const char *function, size_t fu
     size_t at;
 
     if (!r)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "li_durable_add was not called for this engine");
+        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
     lii_buf_init(&all, r->allocator);
     lii_buf_init(&row, r->allocator);
     status = lii_jobs_list(r, lii_slice(function, function_len), 0, &all);

@@ -143,7 +143,7 @@ struct lii_durables {
 enum { LII_YOUNG_MS = 30000 };
 
 /* ---- registry.c */
-lii_durables *lii_durables_get(li_engine *engine);   /* NULL: li_durable_add was not called for this engine */
+lii_durables *lii_durables_get(li_engine *engine);   /* NULL: durable functions are not enabled; call li_durable_add for this engine */
 
 /* One by its id, with a reference and locked. NULL: *status says why. */
 lii_live *lii_live_open(lii_durables *r, const li_id *id, li_status *status);

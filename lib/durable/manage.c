@@ -130,7 +130,8 @@ li_status li_durable_each(li_engine *engine, const char *function, size_t functi
     list l;
 
     if (!r)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "li_durable_add was not called for this engine");
+        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
     lii_buf_init(&l.entries, r->allocator);
     l.function = lii_slice(function, function_len);
     l.now_ms = li_engine_now_ms(engine);

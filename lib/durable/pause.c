@@ -105,7 +105,7 @@ li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, c
         if (is_repeated(e.tenant, l->x.pause.token, l->x.pause.asked_ms, e.time_ms))
             return close_with(l, LI_OK);
         if (l->x.status != LI_DURABLE_RUNNING || l->x.pause.state)
-            return close_with(l, lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "The execution is not running: only one that is RUNNING can be paused."));
+            return close_with(l, lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "Only a RUNNING execution can be paused."));
         e.kind = l->has_turn ? LII_EVENT_PAUSE_ASKED : LI_DURABLE_EXECUTION_PAUSED;
         /* another host may have a turn for it, which ends at its next checkpoint */
         e.flags = flags | (!l->has_turn && (l->x.n_news_of_others > 0 || l->registry->host[0]) ? LII_PAUSE_OWES_TURN : 0);

@@ -319,7 +319,8 @@ li_status lii_live_read_arn(lii_durables *r, li_slice arn, li_id *id, li_error *
 
     arn = lii_measured(arn);
     if (!r)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "li_durable_add was not called for this engine");
+        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
     if (arn.len > ID + 1 && arn.ptr[arn.len - ID - 1] == '/' && li_id_parse(arn.ptr + arn.len - ID, ID, id) == LI_OK)
         return LI_OK;
     return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, arn.ptr, arn.len, "Durable Execution does not exist");

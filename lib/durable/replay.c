@@ -83,7 +83,8 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
     lii_events_fini(&events);
     lii_buf_fini(&text);
     if (status == LI_E_CORRUPT)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "event %u: %s is of no operation", (unsigned)e->number, li_durable_event_name(e->kind));
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "event %u: %s does not belong to any operation of the history", (unsigned)e->number, li_durable_event_name(e->kind));
     return status == LI_OK ? LI_OK : lii_no_memory(err, "a history");
 }
 
@@ -397,7 +398,8 @@ static li_status replay_by(li_engine *engine, li_slice function, li_slice histor
     li_id id;
 
     if (!r)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "li_durable_add was not called for this engine");
+        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
     status = check_function(engine, function, p, &head, err);
     if (status != LI_OK)
         return status;

@@ -279,7 +279,8 @@ li_status li_durable_start(li_engine *engine, const char *name, size_t name_len,
     if (status != LI_OK)
         return status;
     if (!r)
-        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0, "li_durable_add was not called for this engine");
+        return lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
+                        "durable functions are not enabled; call li_durable_add for this engine");
     if (given.len == 0)
         given = LII_S("{}");
     if (lii_measured(o.tenant).len >= LI_DURABLE_TENANT_SIZE)

@@ -259,7 +259,8 @@ static li_status set(li_engine *engine, const struct row *row, int64_t value, li
     int64_t used = limit_used(engine, name, &refusal);
 
     if (refusal != LI_OK && value < used)
-        return lii_error(err, LI_E_BUSY, LI_DETAIL_LIMIT_IN_USE, name, "%s cannot be set to %lld while %lld are in use", name,
+        return lii_error(err, LI_E_BUSY, LI_DETAIL_LIMIT_IN_USE, name,
+                        "%s cannot be lowered to %lld, because the current usage is %lld", name,
                          (long long)value, (long long)used);
     pthread_mutex_lock(&engine->lock);
     status = pool_check_locked(engine, row, value, err);

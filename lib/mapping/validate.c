@@ -79,11 +79,12 @@ li_status lii_mapping_check_source(li_mapping *m, li_error *err)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "source",
                          "an event source must implement open, lanes, start, fetch, encoded_size, encode, settle, release and close");
     if (!ops->traits && ops->caps & (LI_SOURCE_SHARDED | LI_SOURCE_REVOKES | LI_SOURCE_GROUPS))
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name, "a source with shards, partitions or message groups must implement traits");
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name,
+                        "a custom source with shards, partitions or message groups must implement li_source_ops.traits");
     if (ops->traits && (ops->traits->size < sizeof *ops->traits ||
                         (!(ops->traits->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED)) && !(ops->caps & LI_SOURCE_GROUPS))))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name,
-                         "a source with traits must set their size, and have LI_TRAIT_KEEPS, LI_TRAIT_ORDERED or LI_SOURCE_GROUPS");
+                         "a custom source's traits() must set size, and one of LI_TRAIT_KEEPS, LI_TRAIT_ORDERED or LI_SOURCE_GROUPS");
     return LI_OK;
 }
 

@@ -84,7 +84,7 @@ li_status lii_walk_attributes(lii_scratch *s, const li_pattern_attribute *attrib
         li_slice value = lii_measured(attributes[i].value);
 
         if (value.len >= UINT32_MAX - total)
-            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "the attributes must be smaller than 4 GiB");
+            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "the message attributes must be smaller than 4 GiB");
         total += value.len;
     }
     if (lii_scratch_room(s, &s->text, &s->cap_text, total + 1) != 0)

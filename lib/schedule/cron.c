@@ -197,7 +197,7 @@ static li_status read_days(reader *r, lii_cron_days *days)
             return wrong(r, first, r->f->right);
         days->rule = LII_NEAREST_WEEKDAY;
         days->day = n;
-        return i + 1 == r->end ? LI_OK : wrong(r, i + 1, "nW cannot be combined with other values");
+        return i + 1 == r->end ? LI_OK : wrong(r, i + 1, "a day with W, such as 15W, cannot be combined with other values");
     }
     return read_list(r);
 }
@@ -222,15 +222,15 @@ static li_status read_weekdays(reader *r, lii_cron_days *days)
         if (peek(r) == 'L' && !(is_name && r->is_strict)) {
             days->rule = LII_LAST_DAY_OF_WEEK;
             r->at++;
-            return r->at == r->end ? LI_OK : wrong(r, r->at, "nL cannot be combined with other values");
+            return r->at == r->end ? LI_OK : wrong(r, r->at, "a weekday with L, such as 6L, cannot be combined with other values");
         }
         if (peek(r) == '#') {
             days->rule = LII_NTH_DAY_OF_WEEK;
             first = ++r->at;
             days->nth = is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 1) : 0;
             if (days->nth < 1 || days->nth > 5)
-                return wrong(r, first, "the k of n#k must be between 1 and 5");
-            return r->at == r->end ? LI_OK : wrong(r, r->at, "n#k cannot be combined with other values");
+                return wrong(r, first, "the week number after # must be between 1 and 5");
+            return r->at == r->end ? LI_OK : wrong(r, r->at, "a weekday with #, such as 3#2, cannot be combined with other values");
         }
         r->at = first;
     }

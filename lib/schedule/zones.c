@@ -68,7 +68,7 @@ static li_status load(const li_zone_source_ops *ops, void *self, loading *l, li_
         return LI_OK;
     lii_zone_release(l->zone);
     if (status == LI_E_NOMEM)
-        return lii_error(err, status, LI_DETAIL_NONE, NULL, "out of memory for the zone %s", l->name);
+        return lii_error(err, status, LI_DETAIL_NONE, NULL, "out of memory for the time zone %s", l->name);
     if (status == LI_E_CORRUPT && l->reason)
         return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name, "the time zone file for %s is damaged: %s", l->name,
                          l->reason);

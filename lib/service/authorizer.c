@@ -436,7 +436,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
         lii_trigger_release(t);
     if (o)
         lii_occasion_free(o);
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory to ask an authorizer") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory while invoking an authorizer") : status;
 }
 
 static const lii_kind_code code = { .prepare = prepare, .finish = finish, .build = build, .answer = answer, .begin = begin };

@@ -367,5 +367,5 @@ li_status lii_custom_resource_begin(li_engine *engine, lii_json_value object, li
             lii_later_release(&r->later);
         }
     }
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for an operation") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a custom resource request") : status;
 }

@@ -169,7 +169,7 @@ li_status li_role_remove(li_engine *engine, const char *arn, size_t arn_len, li_
     gone = name.ptr ? lii_table_remove(&r->locked.by_arn, name.ptr, name.len) : NULL;
     pthread_mutex_unlock(&r->locked.lock);
     if (!gone)
-        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_ROLE, name.ptr, name.len, "no such role");
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_ROLE, name.ptr, name.len, "no IAM role with this ARN has been registered");
     lii_free(r->allocator, gone);
     return LI_OK;
 }

@@ -85,7 +85,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
     }
     r = lii_calloc(lii_engine_allocator(engine), 1, sizeof *r);
     if (!r)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a rotation");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory while rotating a secret");
     r->engine = engine;
     r->done = done;
     r->user = user;
@@ -98,7 +98,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
         lii_buf_fini(&r->text);
         lii_free(lii_engine_allocator(engine), r);
     }
-    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory for a rotation") : status;
+    return status == LI_E_NOMEM ? lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "out of memory while rotating a secret") : status;
 }
 
 /* ---- by the clock */

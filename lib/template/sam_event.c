@@ -227,7 +227,7 @@ void lii_sam_events(li_template *t, lii_resource *r)
     if (lii_tree_is_map(config))
         lii_sam_event_config(t, r, config);
     if (events && events->kind != LII_MAP && events->kind != LII_NULL)
-        lii_wrong_at(t, events, "Events must be a map of names");
+        lii_wrong_at(t, events, "Events must be a map from event names to their definitions");
     for (each = lii_tree_is_map(events) ? events->first : NULL; each; each = each->next) {
         t->where = lii_tree_format(&t->tree, "%s: event %s", r->id, each->key);
         make_event(t, r, each);

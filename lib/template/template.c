@@ -72,7 +72,7 @@ static lii_node *section(li_template *t, const char *name)
 
     if (!node || node->kind == LII_NULL || lii_tree_is_map(node))
         return lii_tree_is_map(node) ? node : NULL;
-    lii_wrong_at(t, node, "%s must be a map of names", name);
+    lii_wrong_at(t, node, "%s must be a map with names as its keys", name);
     return NULL;
 }
 

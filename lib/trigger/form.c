@@ -169,9 +169,9 @@ static li_status read_list(const lii_field *f, lii_value *v, lii_arena *arena, l
         n++;
     }
     if (n < f->min || (f->max && n > f->max))
-        return f->max ? out_of_range(f, "the number of entries must be", err) : wrong(f, err, "at least one entry is required");
+        return f->max ? out_of_range(f, "the number of entries must be", err) : wrong(f, err, "the list must have at least one entry");
     if (n == 0 && (f->flags & LII_FIELD_REQUIRED))
-        return wrong(f, err, "at least one entry is required");
+        return wrong(f, err, "the list must have at least one entry");
     return LI_OK;
 }
 

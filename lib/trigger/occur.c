@@ -129,7 +129,7 @@ li_status li_trigger_respond(li_engine *engine, const char *kind, size_t kind_le
         return status;
     if (!k->code || !k->code->respond)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_KIND, k->name,
-                         "functions invoked by triggers of kind %s respond only with their return value", k->name);
+                         "a trigger of kind %s takes no separate response; the function must return it", k->name);
     return k->code->respond(engine, lii_slice(token, token_len), lii_slice(answer, answer_len), err);
 }
 

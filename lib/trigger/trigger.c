@@ -35,7 +35,7 @@ static li_status check_others_locked(lii_triggers *r, const li_trigger *t, const
             return status;
         if (t->kind->same && lii_are_rivals(t, other) && ++rivals == t->kind->same_max)
             return lii_error(err, t->kind->same_max == 1 ? LI_E_CONFLICT : LI_E_FULL, LI_DETAIL_TRIGGER_RIVALS, other->id,
-                             "%s: at most %u are allowed per %s, and trigger %s already exists",
+                             "%s: at most %u triggers are allowed per %s, and trigger %s already exists",
                              t->kind->label, (unsigned)t->kind->same_max,
                              t->kind->same, other->id);
     }

@@ -170,7 +170,7 @@ static void get_metrics(lii_request *request)
     li_status status;
 
     if (lii_request_query(request, "functions", functions, sizeof functions) < 0 || (strcmp(functions, "all") != 0 && strcmp(functions, "invoked") != 0)) {
-        lii_reply_invalid(request, "The parameter functions must be all or invoked.");
+        lii_reply_invalid(request, "The query parameter \"functions\" must be \"all\" or \"invoked\".");
         return;
     }
     w.with_idle = strcmp(functions, "all") == 0;

@@ -222,7 +222,8 @@ li_status lii_configuration_may_change(li_engine *engine, const cJSON *body, con
         return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, f->arn, LI_Z,
                         "The operation cannot be performed at this time. An update is in progress for resource: %s", f->arn);
     if (revision.ptr && !lii_slice_is(revision, f->revision_id))
-        return lii_fail(err, LI_E_PRECONDITION, LI_DETAIL_REVISION, revision.ptr, revision.len, "not the newest revision");
+        return lii_fail(err, LI_E_PRECONDITION, LI_DETAIL_REVISION, revision.ptr, revision.len,
+                        "RevisionId is not the function's latest revision");
     return LI_OK;
 }
 

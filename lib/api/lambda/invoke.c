@@ -77,7 +77,7 @@ static int read_context(lii_request *request, li_slice *context)
     if (len == SIZE_MAX || lii_json_check(request->texts.data, len, 128, NULL) != 0) {
         li_error err = LI_ERROR_INIT;
 
-        lii_fail(&err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, NULL, 0, "not base64 of JSON");
+        lii_fail(&err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, NULL, 0, "the client context must be base64-encoded JSON");
         lii_reply_status(request, LI_E_INVALID, &err);
         return -1;
     }

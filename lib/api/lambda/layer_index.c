@@ -31,7 +31,8 @@ li_status lii_layers_save(li_api *api, li_error *err)
     char *text = cJSON_PrintUnformatted(api->layers);
     size_t len = text ? strlen(text) : 0;
     li_status status = !text              ? lii_no_memory(err, "layers")
-                       : len > DOCUMENT_MAX ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, file, LI_Z, "there are too many layers")
+                       : len > DOCUMENT_MAX ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, file, LI_Z,
+                                       "the descriptions of the layer versions exceed their storage limit")
                                           : lii_shelf_replace(&api->shelf, file, text, len, err);
 
     cJSON_free(text);

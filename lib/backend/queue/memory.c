@@ -75,7 +75,7 @@ static LII_COLD li_status queue_lane(void *self, const char *name, size_t name_l
     uintptr_t found;
 
     if (len > UINT32_MAX)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "the lane name is too long (%zu bytes)", len);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "the function's name is too long for the event queue (%zu bytes)", len);
     pthread_mutex_lock(&q->lock);
     found = (uintptr_t)lii_table_get(&q->locked.names, name, len);
     if (found != 0)
@@ -83,7 +83,8 @@ static LII_COLD li_status queue_lane(void *self, const char *name, size_t name_l
     else
         status = lane_new_locked(q, name, len, number);
     pthread_mutex_unlock(&q->lock);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len, "out of memory for another lane");
+    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len,
+                    "out of memory for the event queue of another function");
 }
 
 static LII_COLD void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len),

@@ -224,7 +224,8 @@ static li_status check_lanes_locked(const lii_memory_in *in, const li_queue_even
 
     for (i = 0; i < n; i++) {
         if (events[i].header.lane >= in->n_lanes)
-            return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "lane %u does not exist in the queue",
+            return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL,
+                            "invalid lane number %u: pass a number that the queue's lane() returned",
                              (unsigned)events[i].header.lane);
         *bytes += (uint64_t)events[i].header.payload_len + events[i].header.tail_len;
     }

@@ -31,7 +31,7 @@ static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, co
                         member);
     value = lii_alloc(o->allocator, text.len);
     if (!value)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a source");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for an event source");
     len = lii_json_text(text, value, text.len);
     value[len < text.len ? len : text.len - 1] = '\0';
     status = lii_kafka_set(conf, name, value, err);

@@ -166,7 +166,7 @@ static li_status wait_for(li_engine *engine, waiter *w, li_error *err)
     lii_worker_come_back();
     if (failed)
         return lii_error(err, LI_E_WOULD_BLOCK, LI_DETAIL_NONE, NULL,
-                         "the handler has not completed, and no timer on the virtual clock can complete it");
+                         "the handler returned LI_PENDING and has not responded, and no timer is left on the virtual clock to wait for");
     return w->status == LI_OK ? LI_OK : lii_failed(err, w->status);
 }
 

@@ -578,7 +578,7 @@ LII_COLD li_status lii_fault_accepts(lii_lane *const *lanes, size_t n, li_error 
     for (i = 0; i < n; i++)
         if (lii_fault_ask(lanes[i]->engine, LII_FAULTS_ACCEPT, lanes[i]->function->name, NULL, NULL, 0, &fault))
             return lii_error(err, fault.status, fault.status == LI_E_FULL ? LI_DETAIL_QUEUE_FULL : LI_DETAIL_NONE,
-                             lanes[i]->function->name, "%s: injected by the fault plan", li_strerror(fault.status));
+                             lanes[i]->function->name, "%s (a failure that the test's fault plan injected)", li_strerror(fault.status));
     return LI_OK;
 }
 

@@ -439,7 +439,8 @@ static LII_COLD li_status why_not(const li_id *id, const lii_outcome_entry *entr
     if (entry->outcome.state < LI_EVENT_SUCCEEDED)
         return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_RUNS, text, "the event is still queued or running");
     if (entry->outcome.state == LI_EVENT_SUCCEEDED)
-        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_SUCCEEDED, text, "the event has succeeded");
+        return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_SUCCEEDED, text,
+                        "the event has succeeded, and only a failed event can be redriven");
     if (entry->outcome.drop_reason == LI_DROP_CANCELLED || entry->outcome.drop_reason == LI_DROP_PURGED)
         return lii_error(err, LI_E_STATE, LI_DETAIL_EVENT_SUCCEEDED, text, "only a failed event can be redriven, but this one was %s",
                          li_drop_name(entry->outcome.drop_reason));

@@ -75,7 +75,8 @@ li_status li_destination_add(li_engine *engine, const char *target, size_t targe
     if (!engine || !destination || !destination->ops)
         return lii_is_null(err, "engine or destination");
     if (text.len == 0 || text.len > TARGET_MAX)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_DESTINATION_ARN, text.ptr, text.len, "a target must have 1 to %d bytes",
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_DESTINATION_ARN, text.ptr, text.len,
+                        "a destination's ARN or name must have 1 to %d bytes",
                           (int)TARGET_MAX);
     else
         status = entry_new(engine, text, destination, &entry, err);

@@ -134,7 +134,8 @@ li_status lii_destination_check(li_engine *engine, const char *target, const li_
     if (lii_destination_exists(engine, target, len))
         return LI_OK;
     return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_SERVICE, target,
-                     "%s: the service %.*s is not supported for this destination", member, LII_TEXT(arn.service));
+                     "%s: a destination must be a queue, topic, function, event bus or S3 bucket (on failure only), not a resource of %.*s",
+                     member, LII_TEXT(arn.service));
 }
 
 li_status lii_dead_letter_check(li_engine *engine, const char *target, li_error *err)

@@ -177,7 +177,7 @@ li_status li_version_remove(li_engine *engine, const char *name, size_t name_len
     found = lii_version_number_locked(function, lii_version_number(number));
     alias = found ? alias_of_locked(function, found->number) : NULL;
     if (alias)
-        status = lii_error(err, LI_E_CONFLICT, LI_DETAIL_VERSION_IN_USE, alias->name, "alias %s points to version %llu",
+        status = lii_error(err, LI_E_CONFLICT, LI_DETAIL_VERSION_IN_USE, alias->name, "the alias %s still points to version %llu",
                            alias->name, (unsigned long long)found->number);
     else if (found)
         status = lii_settings_version_locked(function, NULL, found->number, NULL, 0, err);

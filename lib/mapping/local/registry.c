@@ -94,7 +94,8 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
     if (all->n_finders < FINDERS_MAX)
         all->finders[all->n_finders++] = f;
     else
-        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "cannot add a source finder: the engine already has the maximum of %d", FINDERS_MAX);
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0,
+                        "cannot add another event source connector: the engine already has the maximum of %d", FINDERS_MAX);
     pthread_mutex_unlock(&all->lock);
     if (status == LI_OK)
         lii_wake_waiting_mappings(engine);

@@ -180,7 +180,8 @@ li_status lii_stream_store_open(li_local_stream *s, li_error *err)
     if (status != LI_OK)
         return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot open the stored records of %s: %s", s->name, li_strerror(status));
     if (l.n_original > 0 && l.n_original != l.n_wanted)
-        lii_log(lii_engine_logger(s->engine), LI_LOG_WARN, "%s was created with %zu shards or partitions, and keeps them instead of getting %zu",
+        lii_log(lii_engine_logger(s->engine), LI_LOG_WARN,
+                "%s is already stored with %zu shards or partitions, so the requested number, %zu, is ignored",
                 s->name, l.n_original, l.n_wanted);
     return LI_OK;
 }

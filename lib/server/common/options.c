@@ -260,7 +260,7 @@ static int take(server_options *o, int option, const char *value)
     static const char *const levels[] = { "", "error", "warning", "info", "debug", NULL }; /* by LI_LOG_* */
 
     if (is_misplaced_uri(option, value))
-        return refuse("only --queue and --endpoint take a URI, but another option was given one", value);
+        return refuse("a URI was given to an option that does not take one; only --queue and --endpoint do", value);
     switch (option) {
     case LISTEN:
         return read_listen(o->address, &o->port, value) == 0 ? 0 : refuse("--listen must be ADDRESS:PORT, but is", value);

@@ -310,7 +310,7 @@ static void give_sign(lii_pg *q)
     lii_buf_fini(&running);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
         lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL,
-                    "the other servers considered this server dead, so the events it was running may run twice");
+                    "this server missed its heartbeats and was considered dead, so the events it was running may run twice");
 }
 
 /* Autovacuum looks once a minute, when a million rows may have ended. This is sent, and looked after in the next rounds. */

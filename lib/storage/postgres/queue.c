@@ -56,7 +56,8 @@ static li_status check_room_locked(lii_pg *q, const li_queue_event *events, size
 
     for (i = 0; i < n; i++)
         if (events[i].header.lane >= q->locked.n_lanes)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "lane %u does not exist in the queue", events[i].header.lane);
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                            "invalid lane number %u: pass a number that the queue's lane() returned", events[i].header.lane);
     return lii_room_for(q->host, q->locked.events, q->locked.bytes, n, bytes, err);
 }
 
@@ -333,7 +334,7 @@ static void tell_safety(lii_pg *q)
         if (lii_slice_is(lii_pg_bytes(result, 0, 0), "off"))
             lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, "the database has fsync=off: a crash of its machine may lose or damage everything");
         if (lii_slice_is(lii_pg_bytes(result, 0, 1), "off"))
-            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, "the database has synchronous_commit=off: its crash may lose accepted events");
+            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, "the database has synchronous_commit=off: if it crashes, it may lose accepted events");
         else if (lii_pg_bytes(result, 0, 2).len == 0 || lii_slice_is(lii_pg_bytes(result, 0, 1), "local"))
             lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, "the database has no synchronous standby: a failover may lose accepted events");
     }

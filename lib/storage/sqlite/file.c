@@ -222,7 +222,8 @@ static li_status set_up_writer(lii_sq *q, int has_log, li_error *err)
         return lii_sq_error(q, q->db.writer, "opening it", err);
     if (strcmp(mode, "wal") != 0)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
-                        "%s: a write-ahead log is not possible there (journal mode \"%s\"); use a local file system", q->path, mode);
+                        "%s: SQLite cannot use a write-ahead log in this location (journal mode \"%s\"); use a local file system",
+                        q->path, mode);
     snprintf(sql, sizeof sql, "PRAGMA synchronous = %s; PRAGMA wal_autocheckpoint = 0", modes[q->options.sync]);
     if (lii_sq_run(q->db.writer, sql) != LI_OK)
         return lii_sq_error(q, q->db.writer, "opening it", err);

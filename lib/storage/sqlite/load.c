@@ -232,7 +232,7 @@ static li_status each_row(lii_sq *q, const char *sql, li_status (*take)(loader *
             lii_sq_error(q, q->db.writer, "opening it", err);
         else if (status != LI_OK)
             lii_fail(err, status, LI_DETAIL_SQLITE_DAMAGED, q->path, LI_Z,
-                     "%s: the name of a lane is damaged; nothing was changed. See: lambdainvoke queue check FILE", q->path);
+                     "%s: a stored function name is damaged; nothing was changed. See: lambdainvoke queue check FILE", q->path);
     }
     sqlite3_finalize(st);
     return status;

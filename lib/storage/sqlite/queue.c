@@ -132,11 +132,12 @@ static li_status queue_lane(void *self, const char *name, size_t name_len, uint3
     li_status status;
 
     if (len > 100000)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the lane name is too long (%zu bytes)", len);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the function's name is too long for the event queue (%zu bytes)", len);
     pthread_mutex_lock(&q->lock);
     status = lii_sq_lane_locked(q, name, len, number);
     pthread_mutex_unlock(&q->lock);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len, "out of memory for another lane");
+    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len,
+                    "out of memory for the event queue of another function");
 }
 
 static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len), void *user)
@@ -166,7 +167,8 @@ static li_status check_room_locked(lii_sq *q, const li_queue_event *events, size
 
     for (i = 0; i < n; i++)
         if (events[i].header.lane >= q->locked.n_lanes)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "lane %u does not exist in the queue", events[i].header.lane);
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                            "invalid lane number %u: pass a number that the queue's lane() returned", events[i].header.lane);
     return lii_room_for(q->host, q->locked.events, q->locked.bytes, n, bytes, err);
 }
 

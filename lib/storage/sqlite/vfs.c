@@ -302,7 +302,7 @@ li_status lii_sq_vfs_begin(lii_sq *q, const char *below, li_error *err)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "vfs", LI_Z, "SQLite has no VFS of this name");
     v = lii_calloc(&q->allocator, 1, sizeof *v);
     if (!v)
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a VFS");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory while setting up SQLite's file access");
     v->below = under;
     v->io = &q->io;
     v->methods = methods;
@@ -323,7 +323,7 @@ li_status lii_sq_vfs_begin(lii_sq *q, const char *below, li_error *err)
     v->vfs.xGetLastError = vfs_last_error;
     if (sqlite3_vfs_register(&v->vfs, 0) != SQLITE_OK) {
         lii_free(&q->allocator, v);
-        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for a VFS");
+        return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory while setting up SQLite's file access");
     }
     q->vfs = v;
     return LI_OK;

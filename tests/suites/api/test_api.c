@@ -690,7 +690,7 @@ START_TEST(test_metrics_can_leave_out_functions_that_were_never_invoked)
     ck_assert_ptr_null(strstr(got.body, "scripted"));
     ask("GET", "/_lambdainvoke/metrics?functions=some", NULL);
     ck_assert_int_eq(got.status, 400);
-    check_contains(got.body, "must be all or invoked");
+    check_contains(got.body, "The query parameter");
 }
 END_TEST
 

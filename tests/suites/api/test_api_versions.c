@@ -439,7 +439,7 @@ START_TEST(test_rel_60_limits_are_read_and_changed)
     ASK("GET", "/_lambdainvoke/limits", NULL, 200, "{\"Name\":\"limits.functions\",");
     check_contains(got.body, "\"Used\":3,\"Beyond\":\"LI_E_FULL\"}");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":8}", 200, "\"Value\":8");
-    ASK("POST", "/_lambdainvoke/limits", "{\"limits.functions\":2}", 409, "limits.functions cannot be set to 2 while 3 are in use");
+    ASK("POST", "/_lambdainvoke/limits", "{\"limits.functions\":2}", 409, "limits.functions cannot be lowered to 2, because the current usage is 3");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":0}", 400, "limits.depth must be between 1 and 1000, but is 0");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.nope\":0}", 404, "unknown setting");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":\"x\"}", 400, "limits.depth must be a whole number");
@@ -453,7 +453,7 @@ START_TEST(test_rel_60_of_several_limits_all_are_set_or_none)
     int64_t depth = 0, rate = 0;
 
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":8,\"scaling.rate\":5}", 200, "");
-    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"limits.depth\":10,\"scaling.rate\":6,\"limits.functions\":2}", 409, "in use");
+    ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"limits.depth\":10,\"scaling.rate\":6,\"limits.functions\":2}", 409, "the current usage is 3");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"limits.nope\":1}", 404, "limits.nope");
     ASK("POST", "/_lambdainvoke/limits", "{\"limits.depth\":9,\"scaling.rate\":\"x\"}", 400, "scaling.rate must be a whole number");
     ck_assert_int_eq(li_config_get(w.engine, "limits.depth", &depth), LI_OK);

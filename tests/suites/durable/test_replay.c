@@ -214,7 +214,7 @@ static const struct { const char *history, *said; } documents[] = {
     { "{\"Events\":[7]}", "event 1 expected, got 0: the history must be complete, with the oldest event first" },
     { "{\"Events\":[{\"EventId\":4,\"EventType\":\"StepStarted\"}]}", "event 1 expected, got 4: the history must be complete, with the oldest event first" },
     { "{\"Events\":[{\"EventId\":1,\"EventType\":\"StepStarted\"}]}", "event 1: ExecutionStarted must be the first event of a history, and must occur only once" },
-    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"},{\"EventId\":2,\"EventType\":\"StepStarted\"}]}", "event 2: StepStarted is of no operation" },
+    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"},{\"EventId\":2,\"EventType\":\"StepStarted\"}]}", "event 2: StepStarted does not belong to any operation of the history" },
     { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"}],\"NextMarker\":\"2\"}", "the history goes on after event 1: all of its pages are needed" }
 };
 

@@ -437,8 +437,7 @@ START_TEST(test_pat_122_an_error_has_kind_place_path_and_text)
     ck_assert_int_eq(error.kind, LI_PATTERN_NUMERIC_OPERATOR);
     ck_assert_uint_eq(error.offset, 27);
     ck_assert_str_eq(error.path, "a.b");
-    ck_assert_str_eq(error.text, "numeric-operator: a comparison must be =, <, <=, > or >=, and a range must go from > or >= to < or <= "
-                                 "(at byte 27, a.b)");
+    ck_assert_str_eq(error.text, "numeric-operator: expected =, <, <=, > or >=; a range must give its lower bound first (at byte 27, a.b)");
     ck_assert_ptr_null(pattern);
     ck_assert_str_eq(li_pattern_error_name(LI_PATTERN_TOO_DEEP), "too-deep");
     ck_assert_str_eq(li_pattern_error_name(0), "");
