@@ -410,6 +410,13 @@ def option_type(field):
     return name + (" of %s characters" % size if size and name == "A string" else "") + "."
 
 
+def option_help(text: str) -> str:
+    """Turns the hint of a form field into a sentence. Some hints are only an example or a unit."""
+    if re.match(r"[{$]|\d{4}-|rate\(|SELECT |header\.", text):
+        return f"Example: {text}."
+    return f"The unit is {text}." if text in ("seconds", "minutes") else text[0].upper() + text[1:] + "."
+
+
 def option(field):
     text = ["Required."] if field["required"] and field["type"] != "bool" and "default" not in field else []
     text += [option_type(field)]
@@ -418,7 +425,7 @@ def option(field):
     if "showIf" in field:
         text += ["Applies only with " + field["showIf"] + "."]
     return [".It Va " + field["name"], escape(field["label"]) + "."] + [escape(t) for t in text] + \
-        ([escape(field["help"][0].upper() + field["help"][1:]) + "."] if "help" in field else [])
+        ([escape(option_help(field["help"]))] if "help" in field else [])
 
 
 def trigger_kind(kind):
@@ -431,7 +438,7 @@ def trigger_kind(kind):
         page += ["This is an event source mapping (see", ".Xr li_mapping_create 3 ) .", "Its form in the web console has these fields."]
     page += [".Bl -tag -width Ds", *sum((option(f) for f in kind["fields"] if f["name"] not in common), []), ".El"]
     if kind.get("occurrence"):
-        page += [".Pp", "The source event that fires this trigger has these fields: " + escape(", ".join(
+        page += [".Pp", "To fire triggers of this kind, pass a JSON object with these fields to POST /_lambdainvoke/occur/%s: " % kind["kind"] + escape(", ".join(
             o["name"] + (" (required)" if o["required"] else "") for o in kind["occurrence"])) + "."]
     return page
 
@@ -445,6 +452,9 @@ def triggers_page(tool):
             ".Xr li_trigger_put 3 ,", "or use", ".Ql lambdainvoke trigger add KIND FUNCTION --options JSON .",
             *fill("An unknown or invalid option is an error. The web console and the command line accept two more options: "
                   "qualifier (a version or alias of the function) and enabled (true or false)."),
+            ".Pp", *fill("There are no real AWS services here, so you fire a trigger by describing what happened at its source, such as an upload. "
+                         "Send that description to the route that is given for each kind below, or pass it to li_trigger_occur(3). "
+                         "The library turns it into the service's event."),
             ".Pp", ".Ic lambdainvoke trigger kinds", "prints this list as JSON."]
     for kind in kinds:
         page += trigger_kind(kind)
