@@ -210,7 +210,7 @@ static li_status try(li_engine *engine, const lii_trigger_kind *kind, const li_t
 
     unanswered = status == LI_OK && (spec->flags & LI_TRIGGER_BY_FORM) ? lii_form_unanswered(*made) : NULL;
     if (unanswered)
-        return lii_option_wrong(unanswered->name, err, "it must be set to true to acknowledge the warning");
+        return lii_option_wrong(unanswered->name, err, "set it to true to confirm: %s", unanswered->label);
     memset(&info, 0, sizeof info);
     info.size = sizeof info;
     return status == LI_OK ? li_function_describe(engine, spec->function.ptr, spec->function.len, NULL, 0, &info, err) : status;

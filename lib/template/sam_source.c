@@ -130,7 +130,7 @@ void lii_sam_http_event(li_template *t, const lii_sam_event *e)
     if (settings && settings->kind == LII_NULL)
         lii_wrong_at(t, settings, "RouteSettings must be a map");
     if (!method != !path) {
-        lii_wrong_at(t, e->at, "it has a %s and needs a %s, too", path ? "Path" : "Method", path ? "Method" : "Path");
+        lii_wrong_at(t, e->at, "an event with a %s also needs a %s", path ? "Path" : "Method", path ? "Method" : "Path");
         return;
     }
     if (!find_api(t, e, "ApiId", "AWS::Serverless::HttpApi", &api, &id))

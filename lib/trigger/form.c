@@ -127,7 +127,7 @@ static li_status read_bool(const lii_field *f, lii_value *v, li_error *err)
         return wrong(f, err, "it must be true or false");
     v->number = v->json.type == LII_JSON_TRUE;
     if ((f->flags & LII_FIELD_MUST_BE_TRUE) && !v->number)
-        return wrong(f, err, "it must be set to true to acknowledge the warning");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, f->name, "%s: set it to true to confirm: %s", f->name, f->label);
     return LI_OK;
 }
 

@@ -94,7 +94,7 @@ static li_status admit(lii_triggers *r, li_trigger *t, const li_trigger_spec *s,
     lii_grant grant;
 
     if (unanswered)
-        return lii_option_wrong(unanswered->name, err, "it must be set to true to acknowledge the warning");
+        return lii_option_wrong(unanswered->name, err, "set it to true to confirm: %s", unanswered->label);
     memset(&grant, 0, sizeof grant);
     grant.is_again = 1;
     has_grant = has_grant && lii_trigger_permission(t, &permission);

@@ -19,7 +19,7 @@ static const struct refused {
     /* TRG-168 */
     { EVENT "Schedule, Properties: {Schedule: rate(1 day), State: ENABLED, Enabled: true}}}\n", "State and Enabled cannot both be" },
     { EVENT "S3, Properties: {Bucket: elsewhere, Events: 's3:ObjectCreated:*'}}}\n", "Bucket must be a !Ref to an AWS::S3::Bucket in this template" },
-    { EVENT "HttpApi, Properties: {Path: /a}}}\n", "it has a Path and needs a Method, too" },
+    { EVENT "HttpApi, Properties: {Path: /a}}}\n", "an event with a Path also needs a Method" },
     { EVENT "Schedule, Properties: {Schedule: rate(1 day), DeadLetterConfig: {}}}}\n", "DeadLetterConfig must have either Arn or Type" },
     { EVENT "Schedule, Properties: {Schedule: rate(1 day), DeadLetterConfig: {Type: SNS}}}}\n", "the Type of DeadLetterConfig must be SQS" },
     { EVENT "ScheduleV2, Properties: {ScheduleExpression: rate(1 day), Name: a, OmitName: true}}}\n", "Name cannot be set together with OmitName" },
