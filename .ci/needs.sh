@@ -145,7 +145,7 @@ node_packages() # folder, packages …: tests are skipped without them
     prefix=$VENV/$1 missing=
     shift
     for pin in "$@"; do
-        grep -qsF "\"version\": \"${pin##*@}\"" "$prefix/node_modules/${pin%@*}/package.json" || missing="$missing $pin"
+        grep -qs "\"version\" *: \"${pin##*@}\"" "$prefix/node_modules/${pin%@*}/package.json" || missing="$missing $pin"
     done
     [ -n "$missing" ] || return 0
     echo "adding to $VENV:$missing"
