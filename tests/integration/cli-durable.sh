@@ -58,7 +58,7 @@ has paused 'paused since 2026-01-01 00:00:0' "$cli" durable show "$arn"
 has still 'till 2026-01-15 00:00:00' "$cli" durable show "$arn"
 "$cli" durable export "$arn" >"$tmp/paused.json" || exit 1
 has replay-paused '' "$cli" durable replay "$tmp/paused.json" order
-fails twice 1 'not running' "$cli" durable pause "$arn"
+fails twice 1 'Only a RUNNING execution' "$cli" durable pause "$arn"
 has resume '' "$cli" durable resume "$arn"
 fails renamed 1 'event 2: StepStarted "charge" expected, got "bill"' "$cli" durable replay "$tmp/sleeps.json" order-new
 "${PYTHON:-python3}" - "$LAMBDAINVOKE_ENDPOINT" <<'END' || exit 1

@@ -196,7 +196,8 @@ def limits_are_those_of_aws(url):
     with connect(url) as client:
         client.send(("x" * 32768 for _ in range(4)))             # 128 KB in four frames
         assert who(client)
-        client.send(["x" * 32768] * 4 + ["x"])
+        with contextlib.suppress(exceptions.ConnectionClosed):  # the server may close before the client has sent its empty last frame
+            client.send(["x" * 32768] * 4 + ["x"])
         closes(client, 1009)
     with connect(url) as client:
         client.send("x" * 32769)
