@@ -28,7 +28,7 @@ static void judge(const char *event, size_t len, li_status status, const li_erro
 {
     lii_json_error error;
     int is_right = lii_json_check_bytewise(event, len, max_depth, &error) == 0 ||
-                   strcmp(error.reason, "nothing may follow the value") == 0;
+                   strcmp(error.reason, "unexpected text after the end of the JSON value") == 0;
 
     if (err->detail == LI_DETAIL_EVENT_OBJECT || status == LI_E_FULL)
         return;
