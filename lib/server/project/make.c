@@ -59,7 +59,7 @@ void note_changed(work *w, const cJSON *input)
     const char *function = member_text(input, "FunctionName");
     char name[100];
 
-    if (w->is_start)             /* all of it is new, and all is told */
+    if (w->is_start)             /* at start-up everything is new, and the summary lists it */
         return;
     snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ":"), function);
     if (name[0] && !map_get(w->g->changed, name))

@@ -31,7 +31,7 @@ struct runtime_connection {
 
     /* Responses come from any thread, so runtimes.lock guards the rest. */
     int is_asked;                /* the response has not been written yet */
-    int is_full;                 /* the library accepts no more of the body for now */
+    int is_full;                 /* backpressure: the library cannot take more of the body yet */
     int is_due;                  /* it is in runtimes.again */
     int has_more;                /* the client has sent more before it got its response */
     int is_gone;                 /* the client has disconnected; the connection is freed after its response */
@@ -71,7 +71,7 @@ void connection_new(runtimes *all, li_runtime *runtime, int fd)
     watch(c, EPOLLIN);
 }
 
-/* Another block for what came; 0: there is none, and all is as it was. */
+/* Grows the receive buffer. Returns 0, and changes nothing, if memory runs out. */
 static int move(runtime_connection *c, size_t size)
 {
     int is_scratch = c->in == c->all->scratch;
@@ -86,7 +86,7 @@ static int move(runtime_connection *c, size_t size)
     return 1;
 }
 
-/* Who waits for work takes no memory for it. */
+/* A runtime that waits for an invocation holds no buffer. */
 static void forget_input(runtime_connection *c)
 {
     if (c->in != c->all->scratch)
