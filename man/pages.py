@@ -305,7 +305,7 @@ READING = [
      "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),
     ("Versions, aliases and provisioned concurrency", "", "version"),
     ("Testing", "", "clock testing"),
-    ("Errors, metrics and logs", "", "status journal metrics log"),
+    ("Errors, metrics and logs", "", "status journal history metrics log"),
     ("Persistent storage", "", "sqlite postgres part"),
     ("Serving the Lambda API", "", "api runtime template stack project"),
     ("Running functions in child processes", "", "process"),

@@ -13,6 +13,7 @@
 #include <lambdainvoke/executor.h>
 #include <lambdainvoke/ffi.h>
 #include <lambdainvoke/function.h>
+#include <lambdainvoke/history.h>
 #include <lambdainvoke/invocation.h>
 #include <lambdainvoke/invoke.h>
 #include <lambdainvoke/io.h>

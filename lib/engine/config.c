@@ -1,4 +1,5 @@
 /* config.c - read and change settings by name. */
+#include "engine/base/history.h"
 #include "engine/base/journal.h"
 #include "engine/settings/rows.h"
 
@@ -153,6 +154,7 @@ static const struct limit {
     { "limits.mappings", LI_E_FULL, LII_REGISTRY_MAPPINGS, NULL },
     { "outcomes.events", LI_OK, 0, outcomes },
     { "outcomes.payload_bytes", LI_OK, 0, kept_bytes },
+    { "history.bytes", LI_OK, 0, lii_history_trim },
     { "journal.lines", LI_OK, 0, lines },
 };
 
@@ -269,6 +271,8 @@ static li_status set(li_engine *engine, const struct row *row, int64_t value, li
         lii_detour_set(engine, LII_DETOUR_STEPS, LII_CONFIG(engine, journal_steps) != 0);
         lii_detour_set(engine, LII_DETOUR_RATE, LII_CONFIG(engine, request_rate) != 0);
         lii_detour_set(engine, LII_DETOUR_RECORDS, LII_CONFIG(engine, outcome_records) != 0);
+        lii_detour_set(engine, LII_DETOUR_HISTORY, lii_history_is_on(engine));
+        lii_history_trim(engine);
         /* the queue reads its limits from its host table */
         engine->queue_host.max_events = (uint64_t)LII_CONFIG(engine, queued_events);
         engine->queue_host.max_bytes = (uint64_t)LII_CONFIG(engine, queued_bytes);

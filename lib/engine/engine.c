@@ -1,6 +1,7 @@
 /* engine.c - an engine is made from its backends, and ended with all it owns. */
 #include "base/lock.h"
 #include "engine/base/faults.h"
+#include "engine/base/history.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/function/index.h"
@@ -229,6 +230,7 @@ static void destroy(li_engine *engine)
     lii_heap_fini(&engine->locked.timers.deadlines);
     lii_outcomes_free(engine);
     lii_journal_free(engine);
+    lii_history_free(engine);
     lii_faults_free(engine);
     lii_loop_free(engine);
     lii_follower_free(engine);
@@ -365,7 +367,7 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
     engine->slot_users = &lii_lane_slot_users;
     init_tables(engine);
     if (init_conditions(engine) != LI_OK || lii_faults_new(engine) != LI_OK || lii_outcomes_new(engine) != LI_OK || lii_journal_new(engine) != LI_OK ||
-        lii_loop_new(engine) != LI_OK || lii_postponed_init(engine) != LI_OK)
+        lii_history_new(engine) != LI_OK || lii_loop_new(engine) != LI_OK || lii_postponed_init(engine) != LI_OK)
         status = LI_E_NOMEM;
     if (status == LI_OK)
         status = start_parts(engine, &o, err);

@@ -3,9 +3,12 @@
  * next turn reports it to the plan. The turn in poller.c calls it. */
 #include "mapping/poller.h"
 
-#include "base/log.h"
+#include <stdio.h>
 
-enum { TRIES_MOST = 3, BACKOFF_MS = 1000 };
+#include "base/log.h"
+#include "base/table.h"
+
+enum { TRIES_MOST = 3, BACKOFF_MS = 1000, CAUSES_MAX = 100 };
 
 /* ---- on the batch's timer */
 
@@ -32,18 +35,58 @@ static void answered(void *user, li_status status, const li_invoke_result *resul
     lii_batch_post(user);
 }
 
+/* A message without a trace gets a root from its ID, so that the history finds all of its receives as one request. */
+static li_slice trace_of_item(const lii_polled_batch *b, const li_item *item, char root[48])
+{
+    li_slice id = item->identifier;
+
+    if (item->trace.len > 0 || !b->poller->options.is_queue || id.len == 0)
+        return item->trace;
+    return lii_piece(root, (size_t)snprintf(root, 48, "Root=1-%08x-%016llx%08x", (unsigned)(item->arrival_ms / 1000),
+                                            (unsigned long long)lii_hash(id.ptr, id.len), (unsigned)lii_hash(id.ptr + 1, id.len - 1)));
+}
+
+/* A batch belongs to the request of each of its records, although the invocation can continue only one trace. */
+static void record_causes(const lii_polled_batch *b)
+{
+    const li_mapping *m = b->poller->mapping;
+    li_history_entry cause = { .size = sizeof cause, .kind = LI_HISTORY_CAUSE, .id = b->id, .what = m->info.kind, .resource = m->info.source_arn };
+    char root[48], last[200] = "";
+    size_t i, n = 0;
+
+    cause.parent_trace = last;
+    for (i = 0; i < b->n && n < CAUSES_MAX; i++) {
+        li_slice trace = trace_of_item(b, b->items[i], root);
+
+        trace.len = trace.len < sizeof last ? trace.len : sizeof last - 1;
+        if (trace.len == 0 || lii_slice_is(trace, last))
+            continue;
+        snprintf(last, sizeof last, "%.*s", (int)trace.len, trace.ptr);
+        li_history_add(m->engine, &cause);
+        n++;
+    }
+    if (n == 0)
+        li_history_add(m->engine, &cause);
+}
+
 /* The invocation continues the trace of the first record that has one (INV-261). A batch may have waited for a worker for so long that its
  * receipt handles have expired (ESM-79). */
 static void invoke(lii_polled_batch *b)
 {
     const li_mapping *m = b->poller->mapping;
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+    char root[48];
     size_t i;
 
     options.flags = LI_INVOKE_TRUSTED | LI_INVOKE_WITH_ID;
     options.request_id = b->id;
     for (i = 0; i < b->n && options.trace.len == 0; i++)
         options.trace = b->items[i]->trace;
+    if (lii_engine_has_history(m->engine)) {
+        record_causes(b);
+        if (options.trace.len == 0 && b->n > 0)
+            options.trace = trace_of_item(b, b->items[0], root);
+    }
     b->started_ms = b->poller->options.is_scaled ? li_engine_now_ms(m->engine) : 0;
     if (b->poller->options.is_scaled && b->until_ms <= b->started_ms)
         answered(b, LI_E_TIMEOUT, NULL, NULL);

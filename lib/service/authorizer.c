@@ -379,8 +379,8 @@ static void write_identity(const li_trigger *t, const lii_occurrence *o, const l
     lii_buf_add_byte(text, '}');
 }
 
-static li_status ask(li_trigger *t, li_slice key, li_slice text, li_trigger_answered done, void *user, uint64_t *n_matched,
-                     li_error *err)
+static li_status ask(li_trigger *t, li_slice key, li_slice text, const lii_occurrence *request, li_trigger_answered done, void *user,
+                     uint64_t *n_matched, li_error *err)
 {
     const li_allocator *allocator = lii_engine_allocator(t->engine);
     asking *me = lii_calloc(allocator, 1, sizeof *me + key.len + 1);
@@ -388,6 +388,8 @@ static li_status ask(li_trigger *t, li_slice key, li_slice text, li_trigger_answ
     li_status status = me ? lii_occasion_new(t->engine, t->kind, text.ptr, text.len, &o, err) : LI_E_NOMEM;
 
     if (status == LI_OK) {
+        if (request)
+            lii_occurrence_root(request, lii_occasion_occurrence(o)->root);
         me->trigger = t;
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
         me->done = done;
@@ -405,9 +407,10 @@ static li_status ask(li_trigger *t, li_slice key, li_slice text, li_trigger_answ
     return status;
 }
 
-li_status lii_authorizer_invoke(li_trigger *t, li_slice identity, li_slice occurrence, li_trigger_answered done, void *user)
+li_status lii_authorizer_invoke(li_trigger *t, li_slice identity, li_slice occurrence, const lii_occurrence *request, li_trigger_answered done,
+                                void *user)
 {
-    return ask(t, identity, occurrence, done, user, NULL, NULL);
+    return ask(t, identity, occurrence, request, done, user, NULL, NULL);
 }
 
 li_trigger *lii_authorizer_find(li_engine *engine, li_slice api, li_slice id)
@@ -462,7 +465,7 @@ static li_status begin_for(li_trigger *t, const lii_occurrence *o, li_trigger_an
         lii_buf_fini(&answered);
     }
     if (status == LI_OK && !verdict)
-        status = ask(t, lii_slice(key.data, key.len), lii_slice(text.data, text.len), done, user, n_matched, err);
+        status = ask(t, lii_slice(key.data, key.len), lii_slice(text.data, text.len), NULL, done, user, n_matched, err);
     lii_buf_fini(&key);
     lii_buf_fini(&text);
     return status;

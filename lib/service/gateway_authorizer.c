@@ -230,7 +230,7 @@ static li_status invoke(li_trigger *authorizer, const li_trigger *t, lii_occasio
     lii_buf_add_z(&text, "}}");
     status = arn.status != LI_OK ? arn.status : text.status;
     if (status == LI_OK)
-        status = lii_authorizer_invoke(authorizer, identity, lii_buf_slice(&text), answered, occasion);
+        status = lii_authorizer_invoke(authorizer, identity, lii_buf_slice(&text), &occasion->occurrence, answered, occasion);
     lii_buf_fini(&arn);
     lii_buf_fini(&text);
     return status;

@@ -436,6 +436,20 @@ int lii_log_pattern_takes(li_slice pattern, li_slice message, li_slice *names, l
     return takes(&r, message, 0, names, values, n) && !r.wrong;
 }
 
+li_status li_log_filter_check(const char *pattern, size_t pattern_len, li_error *err)
+{
+    return lii_log_pattern_check(lii_slice(pattern ? pattern : "", pattern ? pattern_len : 0), err);
+}
+
+int32_t li_log_filter_matches(const char *pattern, size_t pattern_len, const char *message, size_t message_len)
+{
+    li_slice names[LII_LOG_FIELDS], values[LII_LOG_FIELDS];
+    size_t n;
+
+    return lii_log_pattern_takes(lii_slice(pattern ? pattern : "", pattern ? pattern_len : 0),
+                                 lii_slice(message ? message : "", message ? message_len : 0), names, values, &n);
+}
+
 /* ---- gzip */
 
 static void add_le(lii_buf *out, uint32_t number, int bytes)

@@ -61,6 +61,9 @@ static void told(lii_trigger_delivery *d)
 
 static void journal(const lii_trigger_delivery *d, const li_id *id, const char *why)
 {
+    if (id)
+        li_history_add(d->trigger->engine, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_CAUSE, .id = *id,
+                                                                .what = d->trigger->kind->name, .resource = d->trigger->source_arn });
     lii_engine_journal(d->trigger->engine, LI_STEP_TRIGGER, id, d->trigger->journal_name, d->attempts > 1 ? d->attempts : 0,
                        why);
 }
@@ -475,10 +478,51 @@ static void start(lii_trigger_delivery *d)
         answered(d, status, NULL);
 }
 
+void lii_occurrence_root(const lii_occurrence *o, char out[48])
+{
+    char hex[24];
+
+    lii_id_hex(o->ids[1].bytes, 12, hex);
+    if (o->root[0])
+        memcpy(out, o->root, sizeof o->root);
+    else
+        snprintf(out, sizeof o->root, "Root=1-%08x-%.24s", (unsigned)(o->time_ms / 1000), hex);
+}
+
+/* A trace becomes an HTTP header of the Runtime API. */
+static int is_printable(const char *text, size_t len)
+{
+    while (len > 0 && text[len - 1] >= ' ' && text[len - 1] <= '~')
+        len--;
+    return len == 0;
+}
+
+/* The trace that the invocation continues: that of the running handler, or that of an SNS message or a PutEvents entry. For the history, the
+ * invocations of any other source event get a common root, so that they are found as one request. */
+static li_slice trace_of(const lii_occurrence *o, char *room, size_t size)
+{
+    const char *name = strcmp(o->kind->name, "sns") == 0 ? "traceHeader" : strcmp(o->kind->name, "events") == 0 ? "TraceHeader" : NULL;
+    li_slice trace = lii_engine_trace(o->engine);
+    size_t len;
+
+    if (trace.len > 0)
+        return trace;
+    if (name && lii_occurrence_get(o, name).type == LII_JSON_STRING) {
+        len = lii_json_text(lii_occurrence_get(o, name), room, size);
+        if (len > 0 && len < size && is_printable(room, len))
+            return lii_piece(room, len);
+    }
+    if (!lii_engine_has_history(o->engine))
+        return trace;
+    lii_occurrence_root(o, room);
+    return lii_slice(room, LI_Z);
+}
+
 li_status lii_deliver(li_trigger *t, lii_occasion *o, int is_first)
 {
     lii_trigger_delivery *d = lii_zalloc(lii_engine_allocator(t->engine), sizeof *d);
-    li_slice trace = lii_engine_trace(t->engine);
+    char room[512];
+    li_slice trace = trace_of(&o->occurrence, room, sizeof room);
     int64_t limit = 0;
 
     if (d && trace.len > 0)

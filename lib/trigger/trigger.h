@@ -148,9 +148,12 @@ struct lii_occurrence {
     li_id ids[4];
     void *state;                 /* of kind->code */
     uint32_t attempt;            /* of kinds that count, which have one delivery an occurrence; 0: the first */
+    char root[48];               /* of the request that this source event is a part of, as for an authorizer; "": it is a request of its own */
     int32_t caller_retries;      /* of li_trigger_publish: an event that the queue cannot take now is reported, not retried */
 };
 
+/* Write the "Root=..." of a trace header that all invocations of a source event can share. */
+void lii_occurrence_root(const lii_occurrence *o, char out[48]);
 /* Members by name; dots go down. */
 lii_json_value lii_occurrence_get(const lii_occurrence *o, const char *path);
 /* A member's text in the buffer's own memory; {NULL, 0} when it is no text. */

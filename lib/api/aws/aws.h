@@ -27,7 +27,9 @@ typedef struct lii_aws_operation {
     lii_aws_run *run;
 } lii_aws_operation;
 /* Each table ends in a row without a name. */
-extern const lii_aws_operation lii_sqs_operations[], lii_sns_operations[], lii_events_operations[], lii_kinesis_operations[];
+extern const lii_aws_operation lii_sqs_operations[], lii_sns_operations[], lii_events_operations[], lii_kinesis_operations[], lii_logs_operations[];
+/* Whether a request to CloudWatch Logs names the log group of a function, which an emulator knows nothing about. */
+int lii_logs_is_local(const lii_aws_call *call);
 
 /* The route of what functions ask of a client of a WebSocket API; NULL: this target is none of these. */
 const lii_route *lii_connections_route(li_slice target);
@@ -74,6 +76,8 @@ void lii_aws_form_reply(const lii_aws_call *call);
 /* ---- response.c */
 #define LII_AWS_REQUEST_ID "00000000-0000-0000-0000-000000000000"
 const char *lii_aws_new_id(const lii_aws_call *call, char id[LI_ID_TEXT_SIZE]);
+/* Add a message that a function has sent to the history. Nothing happens if the trace is empty, since the sender is then unknown. */
+void lii_aws_record_send(const lii_aws_call *call, const char *trace, const char *arn, li_slice message);
 /* Respond with the JSON in out, or with a document, which is deleted. The query protocol converts it. */
 void lii_aws_reply(const lii_aws_call *call);
 void lii_aws_reply_document(const lii_aws_call *call, struct cJSON *document);

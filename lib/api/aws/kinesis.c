@@ -122,6 +122,15 @@ static void write_result(lii_json_writer *w, const li_local_record *r)
     lii_json_close(w, '}');
 }
 
+static void note_sent_record(const lii_aws_call *call, li_local_stream *stream, const li_local_record *record)
+{
+    li_local_stream_info info = { .size = sizeof info };
+    char trace[LII_AWS_TRACE];
+
+    if (lii_aws_trace(call, trace)[0] && li_local_stream_describe(stream, &info) == LI_OK)
+        lii_aws_record_send(call, trace, info.arn, record->data);
+}
+
 static void put_record(const lii_aws_call *call, const cJSON *body)
 {
     li_local_stream *stream = find(call, body);
@@ -139,6 +148,7 @@ static void put_record(const lii_aws_call *call, const cJSON *body)
         refuse(call, status, &error);
         return;
     }
+    note_sent_record(call, stream, &record);
     lii_json_begin(&w, &call->request->out);
     write_result(&w, &record);
     lii_aws_reply(call);
@@ -152,7 +162,7 @@ static li_status put_all(const lii_aws_call *call, li_local_stream *stream, li_l
     lii_json_writer w;
 
     while (n_put < n && (status = li_local_stream_put_record(stream, &records[n_put])) == LI_OK)
-        n_put++;
+        note_sent_record(call, stream, &records[n_put++]);
     if (n_put == 0)
         return status;
     lii_buf_addf(&call->request->out, "{\"FailedRecordCount\":%zu,\"Records\":[", n - n_put);

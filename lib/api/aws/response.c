@@ -93,6 +93,16 @@ void lii_aws_reply_document(const lii_aws_call *call, cJSON *document)
     }
 }
 
+void lii_aws_record_send(const lii_aws_call *call, const char *trace, const char *arn, li_slice message)
+{
+    li_history_entry entry = { .size = sizeof entry, .kind = LI_HISTORY_SEND, .parent_trace = trace, .resource = arn, .text = message };
+
+    if (!trace[0])
+        return;
+    entry.what = call->operation;
+    li_history_add(call->request->engine, &entry);
+}
+
 const char *lii_aws_new_id(const lii_aws_call *call, char text[LI_ID_TEXT_SIZE])
 {
     li_api *api = call->request->api;

@@ -81,7 +81,8 @@ static int read_call(lii_request *request, lii_aws_call *call)
 /* name NULL: any operation of the service. */
 static const lii_aws_operation *find(const lii_aws_call *call, const char *name)
 {
-    static const lii_aws_operation *const tables[] = { lii_sqs_operations, lii_sns_operations, lii_events_operations, lii_kinesis_operations };
+    static const lii_aws_operation *const tables[] = { lii_sqs_operations, lii_sns_operations, lii_events_operations, lii_kinesis_operations,
+                                                       lii_logs_operations };
     const lii_aws_operation *o;
     size_t i;
 
@@ -133,7 +134,7 @@ static void run(lii_request *request)
         lii_aws_refuse(&call, 403, code, "%s", why);
         return;
     }
-    if (lii_aws_is_forwarded(&call)) {
+    if (lii_aws_is_forwarded(&call) && !(operation && strcmp(call.service, "logs") == 0 && lii_logs_is_local(&call))) {
         lii_aws_forward(&call);
         return;
     }
@@ -144,7 +145,7 @@ static void run(lii_request *request)
     lii_aws_refuse(&call, 501, "NotImplemented",
                    "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start lambdainvoked with "
                    "%s--endpoint %s=URL", call.service, call.operation[0] ? " " : "", call.operation,
-                   find(&call, NULL) ? "" : "--emulator URL or ", call.service);
+                   find(&call, NULL) && strcmp(call.service, "logs") != 0 ? "" : "--emulator URL or ", call.service);
 }
 
 const lii_route *lii_aws_route(lii_request *request)

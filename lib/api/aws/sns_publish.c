@@ -149,6 +149,7 @@ static void published(void *user, const li_trigger_answer *answer)
     if (answer->refusal != LI_OK) {
         note_failure(p, answer->refusal);
     } else {
+        lii_aws_record_send(&p->call, p->trace, p->topic, li_z(lii_aws_text(p->entry, "Message")));
         lii_json_open(w, '{');
         if (p->is_batch)
             lii_json_member_string(w, "Id", lii_aws_text(p->entry, "Id"), LI_Z);

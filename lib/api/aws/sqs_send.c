@@ -167,7 +167,7 @@ li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, 
     li_record_attribute attributes[ATTRIBUTES_MAX], trace = { LII_S("AWSTraceHeader"), LII_S("String"), { NULL, 0 } };
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
     li_local_send send = LI_LOCAL_SEND_INIT;
-    char text[LI_ID_TEXT_SIZE], header[LII_AWS_TRACE];
+    char text[LI_ID_TEXT_SIZE], header[LII_AWS_TRACE], arn[LII_SQS_ARN_SIZE];
     li_status status;
     size_t size = 0;
 
@@ -183,6 +183,8 @@ li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, 
     status = li_local_queue_send_message(queue, &send);
     if (status != LI_OK)
         return status == LI_E_VALIDATION ? LI_E_INVALID : status;        /* *error is not filled */
+    if (call)
+        lii_aws_record_send(call, lii_aws_trace(call, header), lii_sqs_arn(call->request->engine, li_z(li_local_queue_get_name(queue)), arn), send.body);
     li_id_format(&send.id, text);
     lii_json_member_string(w, "MessageId", text, LI_Z);
     lii_sqs_write_md5(w, "MD5OfMessageBody", send.body);

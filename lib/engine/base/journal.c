@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "engine/base/history.h"
 #include "engine/base/journal.h"
 
 static const struct {
@@ -86,6 +87,8 @@ void lii_journal_add_locked(li_engine *engine, int32_t step, const li_id *id, co
     line->why = why ? why : "";
     line->step = step;
     line->attempt = attempt;
+    if (step == LI_STEP_ACCEPTED && id)
+        lii_history_step(engine, step, id, function, why, NULL);
     if (engine->journal.callback) {
         uint64_t outer = lii_entered.telling;
         lii_frame frame;
@@ -98,11 +101,20 @@ void lii_journal_add_locked(li_engine *engine, int32_t step, const li_id *id, co
     }
 }
 
+/* The history gets ACCEPTED from lii_journal_add_locked, and DELIVERING with its target from event/delivery.c. */
+static int is_for_history(int32_t step)
+{
+    return (step > LI_STEP_ACCEPTED && step < LI_STEP_INIT) || step == LI_STEP_THROTTLED || step == LI_STEP_RETRY || step == LI_STEP_EXPIRED ||
+           step == LI_STEP_DELIVERY_FAILED || step == LI_STEP_RECURSION;
+}
+
 void lii_journal(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt, const char *why)
 {
     char text[LI_ID_TEXT_SIZE] = "";
     uint64_t now;
 
+    if (id && lii_history_is_on(engine) && is_for_history(step))
+        lii_history_step(engine, step, id, function, why, NULL);
     if (step < LI_STEP_INIT ? !lii_journal_has_lines(engine) : !lii_journal_has_steps(engine))
         return;
     now = lii_now_ns(engine);

@@ -84,6 +84,10 @@
     X(outcome_payload_bytes, "outcomes.payload_bytes", 4194304, 0, INT64_MAX,                                                             \
       "maximum total size of the failed events' payloads that are stored for redrive")                                                    \
     X(outcome_records, "outcomes.records", 0, 0, 1, "1: create an invocation record for every event, even without a destination")         \
+    X(history_bytes, "history.bytes", 0, 0, INT64_C(17179869184),                                                                         \
+      "memory for the history of invocations and their logs; the oldest entries are deleted first; 0: no history (lambdainvoked: 16 MB)") \
+    X(history_payload_bytes, "history.payload_bytes", 1048576, 0, INT32_MAX,                                                              \
+      "size at which the history truncates an event, response or message (lambdainvoked without --admin: 0)")                             \
     X(journal_lines, "journal.lines", 1024, 0, 10000000, "number of journal lines kept in memory; 0: none")                               \
     X(journal_steps, "journal.steps", 0, 0, 1, "1: the in-memory journal also keeps step lines")
 

@@ -4,7 +4,7 @@
  * asks the owner by a function.
  *
  * Lock order: the follower's locks, then settings_lock, then engine.lock, then a queue's or another backend's own lock, then journal.lock, then random.lock,
- * then faults.lock. outcomes.lock is a leaf. No handler, no callback and no backend method that may block is called with
+ * then faults.lock. outcomes.lock is a leaf; history.lock comes just before faults.lock. No handler, no callback and no backend method that may block is called with
  * engine.lock held. A function that expects engine.lock ends in _locked. A call on the fast path takes no lock at all.
  *
  * A forked child may hold copies of locks that nobody ever opens. Every public function therefore asks lii_is_forked first. */
@@ -53,7 +53,8 @@ enum { LII_DETOUR_SAMPLES = 1,   /* there is a metrics sink */
        LII_DETOUR_STEPS = 4,     /* journal.steps */
        LII_DETOUR_FAULTS = 8,    /* one can throttle or run */
        LII_DETOUR_RATE = 16,     /* throttle.request_rate */
-       LII_DETOUR_CALLS = 31,    /* any of these */
+       LII_DETOUR_HISTORY = 128, /* history.bytes */
+       LII_DETOUR_CALLS = 159,   /* any of these */
        LII_DETOUR_RECORDS = 32,  /* outcomes.records: of events alone, as the next */
        LII_DETOUR_ENDS = 64 };   /* a fault can strike what comes after a success */
 
@@ -239,6 +240,13 @@ struct li_engine {
         li_journal_callback callback;
         void *user;
     } journal;
+
+    struct {                         /* base/history.c */
+        pthread_mutex_t lock;
+        struct lii_history_block *first, *last;
+        uint64_t bytes;
+        uint64_t sequence, time_ms;  /* of the newest entry */
+    } history;
 
     int fd_epoll;                    /* base/timers.c, to the end; -1: not asked for */
     int fd_event;

@@ -43,6 +43,7 @@ struct lii_env {
     int32_t is_initialised;
     int32_t is_abandoned;        /* engine.lock: state is LII_ENV_ABANDONED. The fast paths write state without the lock */
     int32_t is_provisioned;      /* paid for by its version's provisioned concurrency instead of a credit */
+    char log_stream[136];        /* "" until lii_env_log_stream is called */
 };
 
 /* ---- pool.c, credits.c, idle.c, life.c: environments and admission */
@@ -114,6 +115,7 @@ void lii_invocation_attach(li_invocation *invocation, lii_env *env); /* for all 
 int lii_invocation_run(li_invocation *invocation);
 int lii_invocation_returned(li_invocation *invocation, int32_t verdict); /* the same, from where the handler has returned */
 void lii_turn_left(li_invocation *invocation);            /* after a time-out nobody has it any more: a durable function is told */
+const char *lii_env_log_stream(lii_env *env);             /* by the thread that has the environment */
 void lii_invocation_settle(li_invocation *invocation);    /* make the answer and count it; before on_settled */
 void lii_invocation_finish(li_invocation *invocation);    /* after on_settled: the environment goes back */
 void lii_job_run(li_invocation *invocation);              /* all of these in order */

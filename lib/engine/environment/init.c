@@ -1,5 +1,8 @@
 /* init.c - an environment is initialised: by a handler's init or an executor's, at once or pending. */
+#include <stdio.h>
+
 #include "base/cold.h"
+#include "engine/base/history.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
@@ -94,6 +97,31 @@ const char *li_init_get_attributes(const li_init *init, size_t *len)
 const char *li_init_get_initialization_type(const li_init *init)
 {
     return li_invocation_get_initialization_type(init->invocation);
+}
+
+/* AWS puts the function's name into the stream's only in a custom log group, which several functions may share. */
+const char *lii_env_log_stream(lii_env *env)
+{
+    li_engine *engine = env->function->engine;
+    lii_buf group;
+    lii_date date;
+    int is_custom;
+
+    if (env->log_stream[0])
+        return env->log_stream;
+    lii_buf_init(&group, &engine->allocator);
+    is_custom = lii_log_group_add(env->code, env->function->name, &group);
+    lii_buf_fini(&group);
+    lii_date_read(li_engine_now_ms(engine), &date);
+    snprintf(env->log_stream, sizeof env->log_stream, "%04u/%02u/%02u/%.64s[%.15s]%016llx%016llx", (unsigned)date.year % 10000,
+             (unsigned)date.month % 100, (unsigned)date.day % 100, is_custom ? env->function->name : "", env->code->version,
+             (unsigned long long)lii_scramble(env->ids[0]), (unsigned long long)lii_scramble(env->ids[1]));
+    return env->log_stream;
+}
+
+const char *li_init_get_log_stream(li_init *init)
+{
+    return lii_env_log_stream(init->invocation->env);
 }
 
 /* ---- a try */
@@ -246,6 +274,8 @@ LII_COLD int32_t lii_env_renew(li_invocation *inv)
 LII_COLD int32_t lii_env_initialise_ahead(lii_env *env)
 {
     env->invocation->init.simulated_ns = 0;
+    if (lii_history_is_on(env->function->engine))
+        lii_recording_open(env->invocation, lii_env_log_stream(env));
     return begin(env->invocation, AHEAD);
 }
 

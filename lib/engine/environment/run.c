@@ -4,6 +4,7 @@
 #include "base/cold.h"
 #include "base/list.h"
 #include "engine/base/faults.h"
+#include "engine/base/history.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
@@ -303,6 +304,8 @@ static int hand_over(li_invocation *inv)
 
     inv->start_ns = lii_now_ns(engine) + inv->lead_ns;
     inv->deadline_ns = inv->start_ns + inv->code->timeout_ns;
+    if (lii_recording_is_open(inv))
+        lii_recording_start(inv);
     is_faulted = lii_fault_armed(engine, LII_FAULTS_RUN) && lii_fault_runs(inv, &verdict);
     if (inv->code->binding == LII_BIND_POLL && !is_faulted)
         return go_polling(inv);
@@ -319,6 +322,8 @@ static LII_COLD int end_at_once(li_invocation *inv)
 
     inv->start_ns = inv->end_ns = lii_now_ns(inv->engine) + inv->lead_ns;
     inv->deadline_ns = inv->start_ns + inv->code->timeout_ns;
+    if (lii_recording_is_open(inv))
+        lii_recording_start(inv);
     if (inv->lane && inv->header.function_failures == LII_TURNS)
         begin_turn(inv, &verdict);       /* this is a turn that failed, and not one that never was */
     return 1;
@@ -330,18 +335,26 @@ static int go_on(li_invocation *inv, int32_t verdict)
     return verdict == LI_DONE ? hand_over(inv) : verdict == LI_FAILED && end_at_once(inv);
 }
 
+static void record(li_invocation *inv)
+{
+    if (lii_history_is_on(inv->engine))
+        lii_recording_begin(inv, lii_env_log_stream(inv->env));
+}
+
 int lii_invocation_run(li_invocation *inv)
 {
     int32_t verdict;
 
     if (inv->wants_tail)
-        lii_log_start(inv);
+        lii_log_start(inv, &inv->log);
     if (inv->code->binding == LII_BIND_C && !inv->code->handler.handler) {
+        record(inv);
         invalid_entrypoint(inv);
         return end_at_once(inv);
     }
     if ((inv->code->flags & LI_FUNCTION_DURABLE) && begin_turn(inv, &verdict))
         return lii_invocation_returned(inv, verdict);
+    record(inv);
     verdict = inv->env->is_initialised ? LI_DONE : lii_env_initialise(inv);
     return go_on(inv, verdict);
 }
@@ -371,7 +384,9 @@ void lii_invocation_settle(li_invocation *inv)
         atomic_store_explicit(&inv->state, LII_INV_SETTLED, memory_order_relaxed);
     lii_answer_make(inv);
     if (inv->wants_tail)
-        lii_log_report(inv);
+        lii_log_report(inv, &inv->log);
+    if (lii_recording_is_open(inv))
+        lii_recording_end(inv);
     if (inv->attempt == 0)       /* its execution had a timer to run, and no turn: that is no invocation */
         return;
     if (inv->answer.function_error != LI_FUNCTION_ERROR_NONE)

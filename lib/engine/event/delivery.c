@@ -4,6 +4,7 @@
 
 #include "base/backoff.h"
 #include "engine/base/faults.h"
+#include "engine/base/history.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -221,6 +222,8 @@ static int put_once(lii_delivery *d, li_status *status)
     d->was_slow = 0;
     lii_journal(engine, LI_STEP_DELIVERING, &d->ending.header.id, d->ending.lane->name, d->ending.header.starts,
                 d->stage == STAGE_DEAD_LETTER ? "dead-letter" : "destination");
+    lii_history_step(engine, LI_STEP_DELIVERING, &d->ending.header.id, d->ending.lane->name,
+                     d->stage == STAGE_DEAD_LETTER ? "dead-letter" : "destination", d->targets[d->stage]);
     d->entry = lii_destination_find(engine, d->targets[d->stage], status);
     if (!d->entry)
         return 1;

@@ -140,7 +140,8 @@ static void handed_over(void *user, li_status status, const li_id *id)
 {
     handover *h = user;
 
-    (void)id;
+    if (status == LI_OK)
+        li_history_add(h->engine, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_CAUSE, .id = *id, .what = "destination" });
     h->done(h->user, status);
     lii_free(&h->engine->allocator, h);
 }

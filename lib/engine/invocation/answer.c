@@ -83,7 +83,13 @@ static LII_COLD void ended_document(li_invocation *inv, const char *type, const 
     lii_buf *log = &inv->log;
 
     own_document(inv, type, message, 0);
-    if (!inv->wants_tail || inv->code->log_format == LI_LOG_FORMAT_JSON)
+    if (inv->code->log_format == LI_LOG_FORMAT_JSON)
+        return;
+    if (lii_recording_is_open(inv)) {
+        lii_recording_log(inv, message, strlen(message));
+        lii_recording_log(inv, type, strlen(type));
+    }
+    if (!inv->wants_tail)
         return;
     if (log->len > 0 && log->data[log->len - 1] != '\n')
         lii_buf_add_byte(log, '\n');

@@ -17,6 +17,8 @@ li_invocation *lii_invocation_new(li_engine *engine)
     lii_buf_init(&inv->log, &engine->allocator);
     lii_buf_init(&inv->input, &engine->allocator);
     lii_buf_init(&inv->document, &engine->allocator);
+    lii_buf_init(&inv->recording.names, &engine->allocator);
+    lii_buf_init(&inv->recording.lines, &engine->allocator);
     return inv;
 }
 
@@ -60,6 +62,8 @@ static void drop_share(li_invocation *inv, unsigned share)
     lii_buf_fini(&inv->log);
     lii_buf_fini(&inv->input);
     lii_buf_fini(&inv->document);
+    lii_buf_fini(&inv->recording.names);
+    lii_buf_fini(&inv->recording.lines);
     lii_free(&inv->engine->allocator, inv);
 }
 

@@ -127,6 +127,13 @@ struct li_invocation {
     lii_buf log;
     lii_buf document;            /* an error document that we write */
     lii_buf input;               /* copies of what must outlive the call: payload, context, trace, qualifier */
+    struct {                     /* recording.c */
+        atomic_int is_open;      /* its log goes to the history. A timeout closes it while the handler may still write */
+        int32_t has_started;     /* the START line is there */
+        uint64_t invocation;     /* the sequence of its first entry; 0: it has none */
+        lii_buf names;           /* the log group and the log stream, each with a NUL */
+        lii_buf lines;           /* for composing the START and REPORT lines */
+    } recording;
     lii_timer deadline;          /* time-out, simulated end, or completion */
     uint64_t lease_token;
     const char *lease_payload;
@@ -274,10 +281,25 @@ li_status lii_result_keep(void **block, void **cap, const char *data, size_t len
 
 /* ---- log.c */
 
-void lii_log_start(li_invocation *invocation);
-void lii_log_report(li_invocation *invocation);
+void lii_log_start(li_invocation *invocation, lii_buf *log);
+void lii_log_report(li_invocation *invocation, lii_buf *log);
+const char *lii_log_status(const li_invocation *invocation);         /* "success", "error" or "timeout" */
 void lii_log_failure(li_invocation *invocation, const char *what);   /* after lii_answer_make; what: "invocation" or the like */
 li_status lii_logging_read(lii_code *code, const li_function_spec *spec, li_error *err); /* the checked settings of a function */
+
+/* ---- recording.c: the invocation in the history. Call the last three only while it is open */
+
+static inline int lii_recording_is_open(const li_invocation *invocation)
+{
+    return atomic_load_explicit(&invocation->recording.is_open, memory_order_relaxed);
+}
+
+int lii_log_group_add(const lii_code *code, const char *function, lii_buf *out);   /* returns 1 if it is a custom log group */
+void lii_recording_open(li_invocation *invocation, const char *log_stream);        /* for a log without an invocation */
+void lii_recording_begin(li_invocation *invocation, const char *log_stream);
+void lii_recording_start(li_invocation *invocation);                               /* the init phase is over */
+void lii_recording_log(li_invocation *invocation, const char *text, size_t len);
+void lii_recording_end(li_invocation *invocation);
 
 /* ---- trace.c: chains of invocations */
 

@@ -1,5 +1,5 @@
 /* log.c - the log of an invocation: the lines that the service writes around those of the handler, as text or as JSON, and
- * which of both are kept. It is made for a caller who wants its tail. */
+ * which of both are kept. It is made for a caller who wants its tail, and for the history. */
 #include <stdio.h>
 #include <strings.h>
 #include <sys/resource.h>
@@ -89,6 +89,8 @@ li_status li_invocation_log(li_invocation *inv, const char *text, size_t text_le
         return LI_OK;
     if (text_len > 0 && inv->engine->logger)
         lii_log_output(inv->engine->logger, inv->function->name, li_invocation_get_request_id(inv), text, text_len);
+    if (lii_recording_is_open(inv))
+        lii_recording_log(inv, text, text_len);
     if (!inv->wants_tail || text_len == 0)
         return LI_OK;
     lii_guard_lock(inv);
@@ -141,12 +143,12 @@ void lii_log_failure(li_invocation *inv, const char *what)
 
 /* ---- lines of the service, as JSON */
 
-static void record_open(li_invocation *inv, lii_json_writer *w, const char *type, uint64_t time_ns)
+static void record_open(li_invocation *inv, lii_buf *log, lii_json_writer *w, const char *type, uint64_t time_ns)
 {
     char at[LII_TIME_SIZE];
 
     lii_time_ms(lii_ms_of_ns(inv->engine, time_ns), at);
-    lii_json_begin(w, &inv->log);
+    lii_json_begin(w, log);
     lii_json_open(w, '{');
     lii_json_member_string(w, "time", at, LI_Z);
     lii_json_member_string(w, "type", type, LI_Z);
@@ -172,7 +174,7 @@ static void member_ms(lii_json_writer *w, const char *name, uint64_t ns)
     lii_json_raw(w, text, (size_t)snprintf(text, sizeof text, "%llu.%03llu", us / 1000, us % 1000));
 }
 
-static const char *status_of(const li_invocation *inv)
+const char *lii_log_status(const li_invocation *inv)
 {
     return inv->answer_kind == LII_ANSWER_TIMEOUT                       ? "timeout"
            : inv->answer.function_error == LI_FUNCTION_ERROR_NONE ? "success"
@@ -218,18 +220,18 @@ static void add_status(const li_invocation *inv, lii_json_writer *w)
     char name[128];
     const char *type = error_type(inv, name);
 
-    lii_json_member_string(w, "status", status_of(inv), LI_Z);
+    lii_json_member_string(w, "status", lii_log_status(inv), LI_Z);
     if (type)
         lii_json_member_string(w, "errorType", type, LI_Z);
 }
 
-static void report_as_json(li_invocation *inv)
+static void report_as_json(li_invocation *inv, lii_buf *log)
 {
     int32_t level = inv->code->system_level, is_good = inv->answer.function_error == LI_FUNCTION_ERROR_NONE;
     lii_json_writer w;
 
     if (level <= (is_good ? LI_LEVEL_DEBUG : LI_LEVEL_WARN)) {
-        record_open(inv, &w, "platform.runtimeDone", inv->end_ns);
+        record_open(inv, log, &w, "platform.runtimeDone", inv->end_ns);
         add_status(inv, &w);
         lii_json_key(&w, "metrics");
         lii_json_open(&w, '{');
@@ -239,7 +241,7 @@ static void report_as_json(li_invocation *inv)
         record_close(&w);
     }
     if (level <= (is_good ? LI_LEVEL_INFO : LI_LEVEL_WARN)) {
-        record_open(inv, &w, "platform.report", inv->end_ns);
+        record_open(inv, log, &w, "platform.report", inv->end_ns);
         lii_json_key(&w, "metrics");
         lii_json_open(&w, '{');
         member_ms(&w, "durationMs", inv->answer.duration_ns);
@@ -256,14 +258,14 @@ static void report_as_json(li_invocation *inv)
 
 /* ---- lines of the service */
 
-void lii_log_start(li_invocation *inv)
+void lii_log_start(li_invocation *inv, lii_buf *log)
 {
     lii_json_writer w;
 
     if (inv->code->log_format != LI_LOG_FORMAT_JSON) {
-        lii_buf_addf(&inv->log, "START RequestId: %s Version: %s\n", li_invocation_get_request_id(inv), inv->code->version);
+        lii_buf_addf(log, "START RequestId: %s Version: %s\n", li_invocation_get_request_id(inv), inv->code->version);
     } else if (inv->code->system_level <= LI_LEVEL_INFO) {
-        record_open(inv, &w, "platform.start", lii_now_ns(inv->engine));
+        record_open(inv, log, &w, "platform.start", lii_now_ns(inv->engine));
         lii_json_member_string(&w, "version", inv->code->version, LI_Z);
         record_close(&w);
     }
@@ -277,9 +279,8 @@ static void add_ms(lii_buf *log, const char *name, uint64_t ns)
     lii_buf_addf(log, "%s: %llu.%02llu ms", name, hundredths / 100, hundredths % 100);
 }
 
-static void report_as_text(li_invocation *inv)
+static void report_as_text(li_invocation *inv, lii_buf *log)
 {
-    lii_buf *log = &inv->log;
     const char *id = li_invocation_get_request_id(inv), *type;
     char name[128];
 
@@ -306,10 +307,10 @@ static void report_as_text(li_invocation *inv)
         lii_buf_add_z(log, "\t\n");
 }
 
-void lii_log_report(li_invocation *inv)
+void lii_log_report(li_invocation *inv, lii_buf *log)
 {
     if (inv->code->log_format == LI_LOG_FORMAT_JSON)
-        report_as_json(inv);
+        report_as_json(inv, log);
     else
-        report_as_text(inv);
+        report_as_text(inv, log);
 }
