@@ -1,5 +1,5 @@
 # parts.mk - what the libraries are made of. All code that needs only libc is in the core; a part is an optional library that exists
-# because of a third-party dependency.
+# because of a third-party dependency. examples/single-file/amalgamate.py reads CORE_SRC, LOW_SRC, MERGED and the table too.
 
 # The core, liblambdainvoke, exports what lib/symbols.txt lists.
 sources_in = $(sort $(wildcard $(foreach d,$(1),lib/$(d)/*.c lib/$(d)/*/*.c)))

@@ -1,15 +1,14 @@
 #!/usr/bin/env python3
-"""amalgamate.py FOLDER ROW... - the library as one source file for the core and one for each part, one header, and what builds them.
+"""amalgamate.py FOLDER - the library as one source file for the core and one for each part, one header, and what builds them.
 
-A row is `NAME | parts that it uses | packages that it needs | sources of the core that it has a copy of | its sources`, NAME `core` or a
-part's: `make amalgamation` takes it from the Makefile.
+It reads the libraries and their folders from lib/parts.mk, and needs nothing but Python.
 
-A file of C has names of its own that another file may have too. In one file they would meet: there, each that stands twice gets
-the name of its source behind it. What files share inside the library becomes static, so that a compiler sees all uses of it, and
-so that a program can be linked of several of these files although each has a copy of what is lowest.
+A file of C has names of its own that another file or a system header may have too. In one file they would meet, so these get the name of their
+source behind them: each that two files declare, and each that is a single word, such as `tell` or `WORD`. What files share inside the library
+becomes static, so that a compiler sees all uses of it, and so that a program can be linked of several of these files although each has a copy of
+what is lowest.
 """
 
-import ctypes
 import re
 import shutil
 import sys
@@ -26,7 +25,7 @@ INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]+([<"])([^>"]+)[>"].*$', re.M)
 GUARD = re.compile(r"\s*(?:/\*.*?\*/\s*)?#ifndef (\w+)\n#define \1\n.*\n#endif\s*\Z", re.S)
 OPENS = re.compile(r"^[ \t]*#[ \t]*(if|ifdef|ifndef|endif)\b", re.M)
 KEYWORDS = {"__attribute__", "LII_FAST_TLS", "struct", "union", "enum", "inline", "const", "static", "extern", "_Thread_local", "_Atomic"}
-C_LIBRARY = ctypes.CDLL(None)   # a file may have a name of its that it does not include; another file does
+LAST = "lib/base/os_windows.c"   # windows.h defines many common words as macros
 
 
 class Source:
@@ -142,6 +141,8 @@ def changed(source, names, before, left_out):
             out += [source.text[last:place], before[i]]
             last = place
         if kind == "name" and text in names and i not in source.members and (i == 0 or source.word(i - 1) not in (".", "->")):
+            if in_directive and INCLUDE.match(source.text, source.text.rfind("\n", 0, place) + 1):
+                continue
             if not in_directive and source.word(i - 4) == "offsetof":   # there it is a macro's parameter
                 continue
             out += [source.text[last:place], names[text]]
@@ -153,7 +154,7 @@ class Amalgam:
     """One source file: of some sources with all headers that they include."""
 
     def __init__(self, root, lowest, files):
-        self.root, self.lowest, self.files, self.sources = root, lowest, lowest + files, {}
+        self.root, self.lowest, self.files, self.sources = root, lowest, sorted(lowest + files, key=lambda file: file == LAST), {}
         self.done, self.system = set(), []
         for file in self.files:
             self.read(file)
@@ -163,11 +164,12 @@ class Amalgam:
         self.shared = self.find_shared()
         self.rivals = self.find_rivals()
         self.counts = self.count_names()
+        self.tags = {tag for file, s in self.sources.items() if self.is_header(file) for tag in re.findall(r"\bstruct (\w+) \*", s.text)}
 
     def read(self, file):
         if file in self.sources:
             return
-        text = (self.root / file).read_text()
+        text = (self.root / file).read_text("utf-8")
         self.sources[file] = Source(file, text)
         for kind, name in INCLUDE.findall(text):
             if kind == '"':
@@ -239,7 +241,7 @@ class Amalgam:
             if "static" in words or "typedef" in words or "{" in words and words & {"struct", "union", "enum"} or words & self.static_macros:
                 own.update(names)
         room, stem = Path(file).parent.name, Path(file).stem
-        met = {name for name in own if (self.counts[name] > 1 or hasattr(C_LIBRARY, name)) and not name.startswith("lii_")}
+        met = {name for name in own if (self.counts[name] > 1 or "_" not in name and name not in self.tags) and not name.startswith("lii_")}
         is_alone = sum(Path(f).stem == stem for f in self.files) == 1
         return {name: f"{name}_{stem}" if is_alone and f"{name}_{stem}" not in self.counts else f"{name}_{room}_{stem}" for name in met}
 
@@ -261,8 +263,8 @@ class Amalgam:
                 if is_function and source.word(statement[-1][0]) == "}" and names[0].startswith("li_"):
                     yield statement
 
-    def write(self, file):
-        """A file with what it includes in the places where that is included first."""
+    def write(self, file, is_always=True):
+        """A file with what it includes in the places where that is included first. is_always: no #if surrounds the file itself."""
         source = self.sources[file]
         names = self.own_names(file)
         text = changed(source, names, self.made_static(file), self.public(file))
@@ -275,7 +277,7 @@ class Amalgam:
                 continue
             out.append(text[last : m.start()])
             last = m.end()
-            is_certain = depth == (1 if is_guarded else 0)
+            is_certain = is_always and depth == (1 if is_guarded else 0)
             if m[1] == "<":
                 if m[2].startswith("lambdainvoke/"):
                     continue
@@ -287,7 +289,7 @@ class Amalgam:
                 header = "lib/" + m[2]
                 if is_certain and GUARD.match(self.sources[header].text):
                     self.done.add(header)
-                out.append(self.write(header))
+                out.append(self.write(header, is_certain))
         out.append(text[last:])
         text = "".join(out)
         if not self.is_header(file):
@@ -300,7 +302,12 @@ class Amalgam:
 
     def headers(self, file):
         """Those that a source includes in any case, each once."""
-        found = ["lib/" + name for kind, name in INCLUDE.findall(self.sources[file].text) if kind == '"']
+        depth, found = 0, []
+        for m in re.finditer(f"{INCLUDE.pattern}|{OPENS.pattern}", self.sources[file].text, re.M):
+            if m[3]:
+                depth += -1 if m[3] == "endif" else 1
+            elif m[1] == '"' and depth == 0:
+                found.append("lib/" + m[2])
         return [h for h in found if GUARD.match(self.sources[h].text)]
 
     def all(self):
@@ -327,10 +334,12 @@ def joined_headers(root, names):
         def included(m):
             if m[2].startswith("lambdainvoke/"):
                 return write(m[2])
+            if m[2] == "pthread.h":   # which is conditional
+                return m[0]
             system.add(m[2])
             return ""
 
-        return INCLUDE.sub(included, (root / "include" / name).read_text()).strip() + "\n\n"
+        return INCLUDE.sub(included, (root / "include" / name).read_text("utf-8")).strip() + "\n\n"
 
     body = "".join(write(name) for name in names)
     return "".join(f"#include <{name}>\n" for name in sorted(system)), body
@@ -340,6 +349,14 @@ QUIET = """#if defined __GNUC__
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wunused-function"
 #pragma GCC diagnostic ignored "-Wunused-const-variable"
+"""
+PROLOGUE = """#ifndef _FILE_OFFSET_BITS
+#define _FILE_OFFSET_BITS 64
+#endif
+#if defined __MINGW32__ && !defined __clang__ /* gcc checks formats against Microsoft's printf, but MinGW's own is used */
+#pragma GCC diagnostic ignored "-Wformat"
+#pragma GCC diagnostic ignored "-Wformat-extra-args"
+#endif
 """
 PLAIN = """#if defined __GNUC__
 #pragma GCC diagnostic pop
@@ -353,10 +370,15 @@ def headers(root):
     return sorted((p.stem for p in folder.glob("*.h") if p.stem != "contract"), key=lambda name: (name != "lambdainvoke", name))
 
 
+def save(path: Path, text: str) -> None:
+    path.write_bytes(text.encode())
+
+
 def write_header(root, path, said):
     system, body = joined_headers(root, [f"lambdainvoke/{name}.h" for name in headers(root)])
-    api = re.search(r"#define LI_API .*\n", body)[0]
-    path.write_text(
+    api = re.search(r"#ifdef __GNUC__\n#define LI_API .*?#endif\n", body, re.S)[0]
+    save(
+        path,
         f"/* lambdainvoke.h - all public headers of {said}#ifndef LAMBDAINVOKE_SINGLE_H\n#define LAMBDAINVOKE_SINGLE_H\n\n{system}\n"
         f"#ifndef LI_API\n{api}#elif defined __GNUC__ /* -DLI_API=static, for one file that includes lambdainvoke.c: it does not use all of it */\n"
         f'#pragma GCC diagnostic ignored "-Wunused-function"\n#endif\n{QUIET}#endif\n\n{body.replace(api, "")}{PLAIN}#endif\n'
@@ -365,41 +387,59 @@ def write_header(root, path, said):
 
 def write_source(root, path, what, lowest, files, said):
     system, body = Amalgam(root, lowest, files).all()
-    path.write_text(
-        f"/* {path.name} - {what} of {said}#ifndef _GNU_SOURCE\n#define _GNU_SOURCE 1\n#endif\n{system}\n"
+    save(
+        path,
+        f"/* {path.name} - {what} of {said}#ifndef _GNU_SOURCE\n#define _GNU_SOURCE 1\n#endif\n{PROLOGUE}{system}\n"
         f'#include "lambdainvoke.h"\n\n{QUIET}#pragma GCC visibility push(hidden)\n#endif\n'
         f"{body}\n#if defined __GNUC__ /* gcc warns of what is static by what holds at a file's end, so that stays */\n#pragma GCC visibility pop\n#endif\n"
     )
 
 
 def write_build(template, path, values):
-    text = template.read_text()
+    text = template.read_text("utf-8")
     for name, value in values.items():
         text = text.replace(f"@{name}@", value)
-    path.write_text(text)
+    save(path, text)
+
+
+def libraries(root: Path) -> list[tuple[str, list[str], list[str], list[str], list[str]]]:
+    """For the core and each part: its name, the parts that it uses, its packages, the core's sources that it has a copy of, and its sources."""
+    text = (root / "lib/parts.mk").read_text("utf-8")
+
+    def sources(folders: list[str]) -> list[str]:
+        return sorted(p.relative_to(root).as_posix() for f in folders for pattern in ("*.c", "*/*.c") for p in (root / f).glob(pattern))
+
+    def listed(variable: str) -> list[str]:
+        folders, files = re.findall(rf"^{variable} := \$\(call sources_in,(.*)\)(.*)", text, re.M)[0]
+        return sources([f"lib/{folder}" for folder in folders.split()]) + files.split()
+
+    found = [("core", [], [], [], listed("CORE_SRC"))] + [(name, [], [], [], []) for name in re.findall(r"^MERGED := (.*)", text, re.M)[0].split()]
+    for row in re.findall(r"^define PARTS_TABLE\n(.*?)^endef", text, re.M | re.S)[0].replace("$(MONGOC)", "libmongoc-1.0").splitlines():
+        name, folder, uses, needs, may = (cell.split() for cell in row.split("|")[:5])
+        found.append((name[0], uses, needs + may, listed("LOW_SRC"), sources(folder)))
+    return found
 
 
 def main():
     folder, here, root = Path(sys.argv[1]), Path(__file__).parent, Path(__file__).resolve().parents[2]
-    version = re.search(r'LI_VERSION_TEXT "(.*)"', (root / "include/lambdainvoke/types.h").read_text())[1]
+    version = re.search(r'LI_VERSION_TEXT "(.*)"', (root / "include/lambdainvoke/types.h").read_text("utf-8"))[1]
     said = f"liblambdainvoke {version}, made by `make amalgamation` from its sources. MIT license: see LICENSE. */\n"
     folder.mkdir(parents=True, exist_ok=True)
     write_header(root, folder / "lambdainvoke.h", said)
-    wrapper = (root / "include/lambdainvoke/lambdainvoke.hpp").read_text()
-    (folder / "lambdainvoke.hpp").write_text(wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
+    wrapper = (root / "include/lambdainvoke/lambdainvoke.hpp").read_text("utf-8")
+    save(folder / "lambdainvoke.hpp", wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
     cmake, meson = [], []
-    for row in sys.argv[2:]:
-        part, uses, packages, lowest, files = (cell.split() for cell in row.split("|"))
-        if part == ["core"]:
+    for part, uses, packages, lowest, files in libraries(root):
+        if part == "core":
             write_source(root, folder / "lambdainvoke.c", "the core", lowest, files, said)
             continue
-        path = folder / f"lambdainvoke-{part[0]}.c"
+        path = folder / f"lambdainvoke-{part}.c"
         if files:
-            write_source(root, path, f"the part `{part[0]}`", lowest, files, said)
+            write_source(root, path, f"the part `{part}`", lowest, files, said)
         else:   # ISO C forbids a file without a declaration
-            path.write_text(f'/* {path.name} - kept for builds that list it. Its code is in lambdainvoke.c. */\n#include "lambdainvoke.h"\n')
-        cmake.append(f'lambdainvoke_part({part[0]} "{";".join(uses)}" "{";".join(packages)}")')
-        meson.append(f"  {[part[0], uses, packages]},")
+            save(path, f'/* {path.name} - kept for builds that list it. Its code is in lambdainvoke.c. */\n#include "lambdainvoke.h"\n')
+        cmake.append(f'lambdainvoke_part({part} "{";".join(uses)}" "{";".join(packages)}")')
+        meson.append(f"  {[part, uses, packages]},")
     write_build(here / "CMakeLists.txt.in", folder / "CMakeLists.txt", {"VERSION": version, "HEADERS": " ".join(headers(root)), "PARTS": "\n".join(cmake)})
     write_build(here / "meson.build.in", folder / "meson.build", {"VERSION": version, "PARTS": "\n".join(meson)})
     shutil.copy(root / "LICENSE", folder)

@@ -7,7 +7,12 @@
 #ifndef LAMBDAINVOKE_CLOCK_H
 #define LAMBDAINVOKE_CLOCK_H
 
+#ifdef _MSC_VER /* which has no pthreads: leave li_clock_ops.wait NULL */
+typedef struct li_no_condition pthread_cond_t;
+typedef struct li_no_mutex pthread_mutex_t;
+#else
 #include <pthread.h>
+#endif
 
 #include <lambdainvoke/allocator.h>
 
@@ -25,7 +30,8 @@ typedef struct li_clock_ops {
     uint64_t (*monotonic_ns)(void *self); /* required; any thread; never goes back */
     uint64_t (*wall_ms)(void *self);      /* required; any thread; Unix milliseconds */
     /* Sleep on a condition until it is signalled or the deadline (monotonic_ns of this clock; LI_NEVER: none); the
-     * mutex is held on entry and on return. May wake early: callers loop. NULL: the engine cannot be threaded. */
+     * mutex is held on entry and on return. May wake early: callers loop. NULL: the engine cannot be threaded.
+     * The condition measures CLOCK_MONOTONIC, except on macOS and Windows, where it measures CLOCK_REALTIME. */
     void (*wait)(void *self, pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
     void (*free)(void *self);             /* NULL: the caller keeps self */
 } li_clock_ops;

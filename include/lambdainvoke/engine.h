@@ -76,7 +76,7 @@ LI_API li_status li_engine_discard(li_engine *engine);
 /* In a child of fork: close the engine's descriptors there. What it stores, its sockets and its threads stay the parent's; the
  * memory stays until the child ends or execs. Every other call on an engine, its functions and invocations gives LI_E_FORKED (or
  * nothing, where it returns a count) in such a child, before it takes any lock. NULL, and a call in the process that made the engine, do
- * nothing. A kernel before Linux 4.14 does not tell: there a child must not call at all.
+ * nothing. A child of _Fork or of a raw clone is detected only on Linux 4.14 or later.
  * Threads: the child's one. Spec: REL-48. Since 0.1. */
 LI_API void li_engine_abandon(li_engine *engine);
 
@@ -85,7 +85,7 @@ LI_API void li_engine_abandon(li_engine *engine);
  * handler of these runs for a crash in a function. A process that a function starts there inherits that: call pthread_sigmask or
  * posix_spawnattr_setsigmask first, or SIGTERM does not end it.
  * Errors: LI_E_INVALID n, or the clock is virtual or cannot wait; LI_E_STATE started already; LI_E_NOMEM threads cannot be
- *         made: none is left. Threads: any. Spec: REL-49. Since 0.1. */
+ *         made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. Since 0.1. */
 LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
 
 /* Stop gracefully: refuse new work, wait for running work, and end the threads. Running work is every invocation that has started,
@@ -124,7 +124,9 @@ LI_API li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done);
 LI_API uint64_t li_engine_next_deadline(li_engine *engine);
 
 /* One descriptor for poll(): readable when something was put, completed or came due (real clock) since the last step.
- * It belongs to the engine; do not read it. Linux. Errors: a negative li_status instead of a descriptor.
+ * It belongs to the engine; do not read it. On POSIX systems other than Linux, the first call starts a helper thread.
+ * Errors: a negative li_status instead of a descriptor; LI_E_NOTSUP on Windows and WebAssembly, where li_engine_next_deadline
+ *         tells when to step.
  * Threads: any. Since 0.1. */
 LI_API int32_t li_engine_fd(li_engine *engine);
 

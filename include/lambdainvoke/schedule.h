@@ -34,7 +34,8 @@ typedef struct li_zone_source_ops {
 } li_zone_source_ops;
 
 typedef struct li_zone_source {
-    const li_zone_source_ops *ops; /* static; NULL: the files of the system, /usr/share/zoneinfo and its like */
+    const li_zone_source_ops *ops; /* static; NULL: the files of the system, /usr/share/zoneinfo and its like. Windows has none,
+                                      so every zone but UTC gives LI_E_NOTSUP there */
     void *self;
 } li_zone_source;
 

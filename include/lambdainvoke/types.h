@@ -8,7 +8,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#ifdef __GNUC__
 #define LI_API __attribute__((visibility("default")))
+#else
+#define LI_API
+#endif
 
 #ifdef __cplusplus
 extern "C" {

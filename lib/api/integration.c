@@ -1,6 +1,7 @@
 /* integration.c - takes the request of a direct integration of API Gateway to the service that it is for. It goes through the same code as
  * a request of an SDK (aws/service.c), and cannot reach any other route of this API. front.c gives lii_integration_send to the gateway. */
 #include "api/integration.h"
+#include "base/os.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -161,7 +162,7 @@ static void write_form(const lii_request *client, const li_http_occurrence *requ
         lii_buf_add(form, "&", form->len > 0);
         lii_buf_add(form, body.ptr, body.len);
     }
-    if (mark - request->target.ptr > 1 && form->len > 0 && !memmem(form->data, form->len, "&QueueUrl=", 10)) {
+    if (mark - request->target.ptr > 1 && form->len > 0 && !lii_memmem(form->data, form->len, "&QueueUrl=", 10)) {
         lii_buf_addf(form, "&QueueUrl=https%%3A%%2F%%2Fsqs.%s.amazonaws.com", li_engine_get_region(client->engine));
         lii_percent_encode(form, lii_piece(request->target.ptr, (size_t)(mark - request->target.ptr) - (mark[-1] == '/')), LII_UNRESERVED);
     }

@@ -1,14 +1,12 @@
 /* shelf.c - files of the API, in a directory, in memory or in the database of a cluster. */
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "api/packages.h"
 #include "api/shelf.h"
 #include "base/error.h"
+#include "base/os.h"
 #include "base/slice.h"
 
 /* What an account may have on the disk (GetAccountSettings says so too), and what a process keeps in memory. */
@@ -56,32 +54,36 @@ static int is_ours(const char *name, size_t len)
     return (len == 47 && strspn(name, signs) == 43 && memcmp(name + 43, ".zip", 4) == 0) || (len == 11 && memcmp(name, "layers.json", 11) == 0);
 }
 
-/* Files of an earlier life; what was being written then goes. */
+typedef struct takeover {
+    lii_shelf *shelf;
+    li_status status;
+} takeover;
+
+static void take_over_file(void *user, const char *name)
+{
+    takeover *t = user;
+    size_t len = strlen(name);
+    int is_part = len > 5 && strcmp(name + len - 5, ".part") == 0;
+    char path[PATH_SIZE];
+    lii_os_info info;
+
+    if (t->status != LI_OK || !is_ours(name, is_part ? len - 5 : len))
+        return;
+    if (!path_of(t->shelf, name, "", path) || lii_os_stat(path, &info) != 0 || info.type != LII_OS_FILE)
+        return;
+    if (is_part)
+        lii_io_unlink(&t->shelf->io, path);
+    else
+        t->status = add_entry(t->shelf, name, NULL, (size_t)info.size);
+}
+
+/* Keeps the files of a previous run, and deletes those that it was still writing. */
 static li_status take_over(lii_shelf *shelf)
 {
-    DIR *directory = opendir(shelf->directory);
-    li_status status = LI_OK;
-    char path[PATH_SIZE];
-    struct dirent *file;
-    struct stat info;
+    takeover t = { shelf, LI_OK };
+    int got = lii_os_list(shelf->directory, take_over_file, &t);
 
-    if (!directory)
-        return lii_io_status(errno);
-    while (status == LI_OK && (file = readdir(directory)) != NULL) {
-        size_t len = strlen(file->d_name);
-        int is_part = len > 5 && strcmp(file->d_name + len - 5, ".part") == 0;
-
-        if (!is_ours(file->d_name, is_part ? len - 5 : len))
-            continue;
-        if (!path_of(shelf, file->d_name, "", path) || stat(path, &info) != 0 || !S_ISREG(info.st_mode))
-            continue;
-        if (is_part)
-            lii_io_unlink(&shelf->io, path);
-        else
-            status = add_entry(shelf, file->d_name, NULL, (size_t)info.st_size);
-    }
-    closedir(directory);
-    return status;
+    return got < 0 ? lii_io_status(got) : t.status;
 }
 
 li_status lii_shelf_open(lii_shelf *shelf, li_slice directory, const li_store *shared, li_error *err)

@@ -1,11 +1,13 @@
 /* signature.c - Signature Version 4: what a client says of its signature, and what has to be true before its sum is looked at. */
 #include "api/signature.h"
 
+#include "base/os.h"
+#include "base/time.h"
+
 #ifdef LII_HAVE_CODE
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
-#include <time.h>
 
 enum { SKEW_S = 300, LONGEST_S = 604800 };
 
@@ -62,18 +64,15 @@ static int read_query(const lii_request *request, lii_signature *s)
 
 /* ---- what has to be true before the sum is looked at */
 
-static int is_now(const lii_signature *s, time_t skew)
+static int is_now(const lii_signature *s, int64_t skew)
 {
-    struct tm at;
-    time_t now = time(NULL), then;
+    int64_t now = (int64_t)(lii_os_wall_ms() / 1000), then;
+    lii_date at = { 0 };
 
-    memset(&at, 0, sizeof at);
-    if (sscanf(s->time, "%4d%2d%2dT%2d%2d%2dZ", &at.tm_year, &at.tm_mon, &at.tm_mday, &at.tm_hour, &at.tm_min, &at.tm_sec) != 6)
+    if (sscanf(s->time, "%4d%2d%2dT%2d%2d%2dZ", &at.year, &at.month, &at.day, &at.hour, &at.minute, &at.second) != 6 ||
+        lii_date_seconds(&at, &then) != 0)
         return 0;
-    at.tm_year -= 1900;
-    at.tm_mon--;
-    then = timegm(&at);
-    return then <= now + skew && now <= then + (s->is_query ? (time_t)s->expires_s : skew);
+    return then <= now + skew && now <= then + (s->is_query ? (int64_t)s->expires_s : skew);
 }
 
 static int is_signed(const lii_signature *s, li_slice name)
@@ -126,14 +125,14 @@ const char *lii_signature_refusal(lii_request *request, const char *service, con
     snprintf(scope, sizeof scope, "/%.8s/%s/%.40s/aws4_request", s.time, li_engine_get_region(request->engine), service);
     if (strcmp(slash, scope) != 0)
         return refuse(code, "InvalidSignatureException", "Credential should be scoped to the date of the request, to this region and to the service.");
-    if (!is_now(&s, o->signature_skew_s ? (time_t)o->signature_skew_s : SKEW_S))
+    if (!is_now(&s, o->signature_skew_s ? (int64_t)o->signature_skew_s : SKEW_S))
         return refuse(code, "InvalidSignatureException", "Signature expired, or the client's clock differs from the server's by more than "
                       "the allowed skew (default: 5 minutes).");
     if (!covers(request, &s))
         return refuse(code, "InvalidSignatureException", "SignedHeaders must include host and all x-amz-* headers.");
     is_known = o->secret(o->user, lii_slice(s.credential, (size_t)(slash - s.credential)), secret, sizeof secret);
     is_good = lii_signature_matches(request, &s, secret);     /* of an unknown key, too: so that it takes as long */
-    explicit_bzero(secret, sizeof secret);
+    lii_explicit_bzero(secret, sizeof secret);
     if (!is_known)
         return refuse(code, "UnrecognizedClientException", "The security token included in the request is invalid.");
     return is_good ? NULL

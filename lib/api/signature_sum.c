@@ -1,5 +1,6 @@
 /* signature_sum.c - the sum of Signature Version 4: what a client has signed is written down again, signed with its secret, and compared. */
 #include "api/signature.h"
+#include "base/os.h"
 
 #ifdef LII_HAVE_CODE
 #include <nettle/hmac.h>
@@ -191,7 +192,7 @@ static void hmac(const void *key, size_t key_len, const char *text, size_t len, 
     hmac_sha256_set_key(&sum, key_len, key);
     hmac_sha256_update(&sum, len, (const uint8_t *)text);
     LII_DIGEST(hmac_sha256_digest, &sum, HASH, out);
-    explicit_bzero(&sum, sizeof sum);
+    lii_explicit_bzero(&sum, sizeof sum);
 }
 
 /* The parts of a scope, DATE/REGION/SERVICE/aws4_request, sign each other. */
@@ -214,9 +215,9 @@ static void sign(const char *secret, const char *scope, const lii_buf *text, cha
     add_hex(&out, next);
     snprintf(hex, HEX + 1, "%.*s", (int)out.len, out.data ? out.data : "");
     lii_buf_fini(&out);
-    explicit_bzero(first, sizeof first);
-    explicit_bzero(key, sizeof key);
-    explicit_bzero(next, sizeof next);
+    lii_explicit_bzero(first, sizeof first);
+    lii_explicit_bzero(key, sizeof key);
+    lii_explicit_bzero(next, sizeof next);
 }
 
 int lii_signature_matches(const lii_request *request, const lii_signature *s, const char *secret)

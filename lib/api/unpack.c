@@ -1,64 +1,69 @@
 /* unpack.c - a package of code becomes a folder of files. */
 #include <errno.h>
-#include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "api/lambda/package.h"
 #include "api/unpack.h"
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/io.h"
+#include "base/os.h"
 
 enum { PATH = 4096 };
 
-static int remove_one(const char *path, const struct stat *info, int type, struct FTW *at)
-{
-    (void)info, (void)type, (void)at;
-    remove(path);
-    return 0;
-}
-
 void lii_unpack_remove(const char *path)
 {
-    nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    lii_os_remove_tree(path);
 }
 
 typedef struct writer {
-    int root, file;
+    const char *root;
+    char path[PATH];             /* of the entry that is being written */
+    int file;
     int failed;                  /* a number of errno.h: the package is not to blame */
     lii_buf links;               /* path and target, each ending in NUL: they are made when all files are there */
 } writer;
 
-static int make_folders(int root, const char *path)
+static int set_path(writer *w, const char *name)
 {
-    char part[PATH];
-    const char *slash = path;
-
-    while ((slash = strchr(slash, '/')) != NULL) {
-        snprintf(part, sizeof part, "%.*s", (int)(slash++ - path), path);
-        if (mkdirat(root, part, 0755) != 0 && errno != EEXIST)
-            return errno;
-    }
-    return 0;
+    return snprintf(w->path, sizeof w->path, "%s/%s", w->root, name) < (int)sizeof w->path ? 0 : ENAMETOOLONG;
 }
 
-static int open_file(writer *w, const char *path, mode_t mode)
+static int make_folder(const char *path)
 {
-    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC;
+    int got = lii_os_mkdir(path, 0755);
 
-    w->file = openat(w->root, path, flags, 0600);
-    if (w->file < 0 && errno == ENOENT && make_folders(w->root, path) == 0)
-        w->file = openat(w->root, path, flags, 0600);
-    return w->file < 0 || fchmod(w->file, mode & 0777) != 0 ? errno : 0;
+    return got == -EEXIST ? 0 : -got;
+}
+
+static int make_parents(writer *w)
+{
+    char *slash = w->path + strlen(w->root);
+    int failed = 0;
+
+    while (!failed && (slash = strchr(slash + 1, '/')) != NULL) {
+        *slash = '\0';
+        failed = make_folder(w->path);
+        *slash = '/';
+    }
+    return failed;
+}
+
+/* With O_EXCL, a symbolic link is not followed. */
+static int open_file(writer *w, mode_t mode)
+{
+    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+
+    w->file = lii_os_open(w->path, flags, 0600);
+    if (w->file == -ENOENT && make_parents(w) == 0)
+        w->file = lii_os_open(w->path, flags, 0600);
+    return w->file < 0 ? -w->file : -lii_os_chmod(w->path, mode & 0777);
 }
 
 static int close_file(writer *w)
 {
-    int failed = w->file >= 0 && close(w->file) != 0 ? errno : 0;
+    int failed = w->file >= 0 ? -lii_os_close(w->file) : 0;
 
     w->file = -1;
     return failed;
@@ -67,12 +72,13 @@ static int close_file(writer *w)
 static int put_piece(writer *w, const char *path, mode_t mode, const char *data, size_t len, uint64_t at)
 {
     int failed = at == 0 ? close_file(w) : 0;
+    lii_io io;
 
-    if (failed)
+    if (failed || (at == 0 && (failed = set_path(w, path)) != 0))
         return failed;
     if (S_ISDIR(mode)) {
-        failed = make_folders(w->root, path);
-        return failed ? failed : mkdirat(w->root, path, 0755) != 0 && errno != EEXIST ? errno : 0;
+        failed = make_parents(w);
+        return failed ? failed : make_folder(w->path);
     }
     if (S_ISLNK(mode)) {
         lii_buf_add(&w->links, path, strlen(path) + 1);
@@ -80,16 +86,9 @@ static int put_piece(writer *w, const char *path, mode_t mode, const char *data,
         return lii_buf_add_byte(&w->links, '\0') == LI_OK ? 0 : ENOMEM;
     }
     if (at == 0)
-        failed = open_file(w, path, mode);
-    while (!failed && len > 0) {
-        ssize_t n = write(w->file, data, len);
-
-        if (n < 0 && errno != EINTR)
-            failed = errno;
-        data += n > 0 ? n : 0;
-        len -= n > 0 ? (size_t)n : 0;
-    }
-    return failed;
+        failed = open_file(w, mode);
+    lii_io_read(&io, NULL, NULL);
+    return failed ? failed : -lii_io_pwrite(&io, w->file, data, len, at);
 }
 
 static int put(void *user, const char *path, mode_t mode, const char *data, size_t len, uint64_t at)
@@ -101,7 +100,7 @@ static int put(void *user, const char *path, mode_t mode, const char *data, size
     return failed;
 }
 
-static int make_links(const writer *w)
+static int make_links(writer *w)
 {
     const char *path, *target;
     size_t at;
@@ -110,17 +109,17 @@ static int make_links(const writer *w)
     for (at = 0; at < w->links.len && !failed; at = (size_t)(target + strlen(target) + 1 - w->links.data)) {
         path = w->links.data + at;
         target = path + strlen(path) + 1;
-        failed = make_folders(w->root, path);
-        if (!failed && symlinkat(target, w->root, path) != 0)
-            failed = errno;
+        failed = set_path(w, path);
+        if (!failed && (failed = make_parents(w)) == 0)
+            failed = -lii_os_symlink(target, w->path);
     }
     return failed;
 }
 
 /* The files of a package, into an empty folder. */
-static li_status fill(int root, const char *zip, size_t len, li_error *err)
+static li_status fill(const char *root, const char *zip, size_t len, li_error *err)
 {
-    writer w = { root, -1, 0, { 0 } };
+    writer w = { .root = root, .file = -1 };
     lii_package_sink sink = { put, &w };
     li_status status;
     int failed;
@@ -145,17 +144,14 @@ li_status lii_unpack(const char *path, const char *zip, size_t len, li_error *er
 {
     char beside[PATH + 8];
     li_status status;
-    int root;
+    int got;
 
     snprintf(beside, sizeof beside, "%s.part", path);
-    if (mkdir(beside, 0755) != 0)
-        return lii_unpack_failed(errno, err);
-    root = open(beside, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    status = root < 0 ? lii_unpack_failed(errno, err) : fill(root, zip, len, err);
-    if (root >= 0)
-        close(root);
-    if (status == LI_OK && rename(beside, path) != 0)
-        status = lii_unpack_failed(errno, err);
+    if ((got = lii_os_mkdir(beside, 0755)) < 0)
+        return lii_unpack_failed(-got, err);
+    status = fill(beside, zip, len, err);
+    if (status == LI_OK && (got = lii_os_rename(beside, path)) < 0)
+        status = lii_unpack_failed(-got, err);
     if (status != LI_OK)
         lii_unpack_remove(beside);
     return status;

@@ -1,22 +1,18 @@
 /* unpacked.c - packages of code as folders, one for all programs that run it: made for the first, removed when nobody needs it. */
 #include "api/unpack.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "api/lambda/function.h"
 #include "api/request.h"
 #include "base/error.h"
 #include "base/format/names.h"
 #include "base/io.h"
+#include "base/os.h"
 
 enum { PLACE = 3000, PATH = 4096 };
 static const char prefix[] = "lambdainvoke-code-";
@@ -46,60 +42,42 @@ struct li_api_code {
 
 /* ---- folders */
 
-/* Lock a folder, which says that its process lives. -1: another has it, or it is not there any more. */
-static int lock_folder(const char *path)
+/* A process holds the lock of its folder, so one that can be locked was left by a process that was killed. */
+static void remove_if_left(void *directory, const char *name)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    struct stat here, there;
-
-    if (fd < 0)
-        return -1;
-    if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &here) == 0 && stat(path, &there) == 0 && here.st_ino == there.st_ino)
-        return fd;
-    close(fd);
-    return -1;
-}
-
-/* Remove what processes have left that were killed. */
-static void remove_left(const char *directory)
-{
-    DIR *files = opendir(directory);
-    const struct dirent *file;
     char path[PATH];
     int fd;
 
-    while (files && (file = readdir(files)) != NULL) {
-        if (strncmp(file->d_name, prefix, sizeof prefix - 1) != 0 ||
-            snprintf(path, sizeof path, "%s/%s", directory, file->d_name) >= (int)sizeof path)
-            continue;
-        fd = lock_folder(path);
-        if (fd >= 0) {
-            lii_unpack_remove(path);
-            close(fd);
-        }
+    if (strncmp(name, prefix, sizeof prefix - 1) != 0 || snprintf(path, sizeof path, "%s/%s", (const char *)directory, name) >= (int)sizeof path)
+        return;
+    fd = lii_os_lock_folder(path);
+    if (fd >= 0) {
+        lii_unpack_remove(path);
+        lii_os_close(fd);
     }
-    if (files)
-        closedir(files);
 }
 
 /* The folder of this process. Another one that is starting may take it for left over before it is locked: then there is a next one. */
 static li_status make_place_locked(lii_unpacked *all, li_error *err)
 {
-    const char *directory = all->directory[0] ? all->directory : getenv("TMPDIR");
-    char whole[PATH];
-    int i;
+    char *temporary, directory[PLACE - sizeof prefix - 7];
+    int i, got;
 
-    directory = realpath(directory && directory[0] ? directory : "/tmp", whole);
-    if (!directory || strlen(directory) > PLACE - sizeof prefix - 8)
-        return lii_unpack_failed(directory ? ENAMETOOLONG : errno, err);
-    remove_left(directory);
+    if (!LII_OS_CAN_UNPACK)
+        return lii_os_lacks(err, "unpacking a code package", "run the function from its source folder");
+    temporary = lii_os_variable("TMPDIR");
+    got = lii_os_resolve(all->directory[0] ? all->directory : temporary && temporary[0] ? temporary : "/tmp", directory, sizeof directory);
+    free(temporary);
+    if (got < 0)
+        return lii_unpack_failed(-got, err);
+    lii_os_list(directory, remove_if_left, directory);
     for (i = 0; i < 10 && all->locked.fd < 0; i++) {
         snprintf(all->locked.place, PLACE, "%s/%sXXXXXX", directory, prefix);
-        if (!mkdtemp(all->locked.place))
-            return lii_unpack_failed(errno, err);
-        all->locked.fd = lock_folder(all->locked.place);
+        if ((got = lii_os_temporary_folder(all->locked.place)) < 0)
+            return lii_unpack_failed(-got, err);
+        all->locked.fd = lii_os_lock_folder(all->locked.place);
     }
-    return all->locked.fd < 0 ? lii_unpack_failed(errno, err) : LI_OK;
+    return all->locked.fd < 0 ? lii_unpack_failed(-all->locked.fd, err) : LI_OK;
 }
 
 /* ---- who uses what */
@@ -122,7 +100,7 @@ static void release(lii_unpacked *all)
     lii_table_fini(&all->locked.codes);
     if (all->locked.fd >= 0) {
         lii_unpack_remove(all->locked.place);
-        close(all->locked.fd);
+        lii_os_close(all->locked.fd);
     }
     pthread_mutex_destroy(&all->locked.lock);
     lii_free(&lii_malloc_allocator, all->directory);

@@ -3,7 +3,6 @@
 #include "base/clock_private.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "base/cold.h"
 #include "base/options.h"
@@ -12,35 +11,23 @@
 
 static uint64_t real_monotonic_ns(void *self)
 {
-    struct timespec t;
-
     (void)self;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * LI_SECOND_NS + (uint64_t)t.tv_nsec;
+    return lii_os_now_ns();
 }
 
 static LII_COLD uint64_t real_wall_ms(void *self)
 {
-    struct timespec t;
-
     (void)self;
-    clock_gettime(CLOCK_REALTIME, &t);
-    return t.tv_sec < 0 ? 0 : (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / LI_MS_NS;
+    return lii_os_wall_ms();
 }
 
-/* Conditions are made with CLOCK_MONOTONIC, so that a jump of the wall clock neither wakes nor delays anybody. */
 static LII_COLD void real_wait(void *self, pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
 {
-    struct timespec t;
-
     (void)self;
-    if (deadline_ns == LI_NEVER) {
+    if (deadline_ns == LI_NEVER)
         pthread_cond_wait(condition, mutex);
-        return;
-    }
-    t.tv_sec = (time_t)(deadline_ns / LI_SECOND_NS);
-    t.tv_nsec = (long)(deadline_ns % LI_SECOND_NS);
-    pthread_cond_timedwait(condition, mutex, &t);
+    else
+        lii_os_cond_wait(condition, mutex, deadline_ns);
 }
 
 static const li_clock_ops real_ops = {
@@ -95,7 +82,7 @@ static LII_COLD li_status new_clock(const li_allocator *given, const li_clock_op
     clock->self = self ? self : clock;
     atomic_init(&clock->now_ns, 0);
     atomic_init(&clock->wall_start_ms, 0);
-    clock->mark = lii_fork_mark_new();
+    clock->mark = lii_fork_mark();
     if (clock->mark == NULL || pthread_mutex_init(&clock->locked.lock, NULL) != 0)
         goto fail;
     if (pthread_cond_init(&clock->locked.left, NULL) != 0) {
@@ -105,7 +92,6 @@ static LII_COLD li_status new_clock(const li_allocator *given, const li_clock_op
     *out = clock;
     return LI_OK;
 fail:
-    lii_fork_mark_free(clock->mark);
     lii_free(&allocator, clock);
     return LI_E_NOMEM;
 }
@@ -184,7 +170,6 @@ LII_COLD li_status li_clock_free(li_clock *clock)
         clock->ops.free(clock->self);
     pthread_cond_destroy(&clock->locked.left);
     pthread_mutex_destroy(&clock->locked.lock);
-    lii_fork_mark_free(clock->mark);
     lii_free(&clock->allocator, clock);
     return LI_OK;
 }

@@ -6,7 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "base/fork.h"
+#include "base/os.h"
 
 struct li_clock {
     struct {

@@ -1,104 +1,111 @@
-/* file.c - implements file.h with POSIX calls. */
+/* file.c - implements file.h on the platform layer. */
 #include "base/file.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
 
-#ifdef __APPLE__
-#define st_mtim st_mtimespec
-#endif
+#include "base/io.h"
+#include "base/os.h"
 
 enum { FILE_MAX = 16 << 20 };
 
-/* The type is checked first, because opening a FIFO would block. */
-static FILE *open_regular(const char *path, size_t *size, const char **why)
+/* The type is checked first, because opening a FIFO would block. Returns NULL, or why the file cannot be read. */
+static const char *size_of_regular(const char *path, uint64_t *size)
 {
-    struct stat info;
-    FILE *file = NULL;
+    lii_os_info info = { 0 };
+    int got = lii_os_stat(path, &info);
 
-    if (stat(path, &info) != 0 || (S_ISREG(info.st_mode) && (file = fopen(path, "re")) == NULL))
-        *why = strerror(errno);
-    else if (!file)
-        *why = "not a regular file";
-    else
-        *size = info.st_size > FILE_MAX ? FILE_MAX + 1 : (size_t)info.st_size;
-    return file;
+    *size = info.size;
+    return got < 0 ? strerror(-got) : info.type != LII_OS_FILE ? "not a regular file" : NULL;
+}
+
+int64_t lii_file_read_start(const char *path, void *data, size_t len)
+{
+    lii_io io;
+    int64_t n;
+    int file;
+
+    lii_io_read(&io, NULL, NULL);
+    file = lii_io_open(&io, path, O_RDONLY | O_NONBLOCK, 0);
+    if (file < 0)
+        return file;
+    n = lii_io_pread(&io, file, data, len, 0);
+    lii_io_close(&io, file);
+    return n;
 }
 
 char *lii_file_read(const char *path, size_t *len, const char **why)
 {
-    size_t size = 0;
-    FILE *file = open_regular(path, &size, why);
+    uint64_t size;
+    int64_t n;
     char *text;
 
-    if (!file)
+    if ((*why = size_of_regular(path, &size)) != NULL)
         return NULL;
-    text = size > FILE_MAX ? NULL : malloc(size + 1);
-    *len = text ? fread(text, 1, size, file) : 0;
-    *why = size > FILE_MAX ? "the file is larger than the limit of 16 MB" : !text ? "out of memory" : ferror(file) ? "reading the file failed" : NULL;
-    fclose(file);
-    if (*why || !text) {
+    text = size > FILE_MAX ? NULL : malloc((size_t)size + 1);
+    n = text ? lii_file_read_start(path, text, (size_t)size) : 0;
+    *why = size > FILE_MAX ? "the file is larger than the limit of 16 MB" : !text ? "out of memory" : n < 0 ? strerror((int)-n) : NULL;
+    if (!text || n < 0) {
         free(text);
         return NULL;
     }
-    text[*len] = '\0';
+    *len = (size_t)n;
+    text[n] = '\0';
     return text;
 }
 
 int lii_file_begins_with(const char *path, const char *prefix)
 {
-    const char *why;
-    size_t size;
-    FILE *file = open_regular(path, &size, &why);
+    size_t len = strlen(prefix);
+    char start[64];
+    uint64_t size;
 
-    if (!file)
-        return 0;
-    while (*prefix && getc(file) == (unsigned char)*prefix)
-        prefix++;
-    fclose(file);
-    return *prefix == '\0';
+    return len <= sizeof start && !size_of_regular(path, &size) && lii_file_read_start(path, start, len) == (int64_t)len &&
+           memcmp(start, prefix, len) == 0;
 }
 
 int lii_file_exists(const char *path, lii_file_info *info)
 {
-    struct stat found;
+    lii_os_info found;
 
-    if (stat(path, &found) != 0)
+    if (lii_os_stat(path, &found) != 0)
         return 0;
     if (info)
-        *info = (lii_file_info){ S_ISDIR(found.st_mode), (uint64_t)found.st_size, (uint64_t)found.st_mtim.tv_sec * 1000000000u + (uint64_t)found.st_mtim.tv_nsec };
+        *info = (lii_file_info){ found.type == LII_OS_FOLDER, found.size, found.modified_ns };
     return 1;
+}
+
+typedef struct suffix_filter {
+    const char *suffix;
+    void (*each)(void *user, const char *name);
+    void *user;
+} suffix_filter;
+
+static void filter_name(void *user, const char *name)
+{
+    const suffix_filter *filter = user;
+    size_t len = strlen(name), suffix_len = strlen(filter->suffix);
+
+    if (len >= suffix_len && strcmp(name + len - suffix_len, filter->suffix) == 0)
+        filter->each(filter->user, name);
 }
 
 void lii_folder_each(const char *folder, const char *suffix, void (*each)(void *user, const char *name), void *user)
 {
-    DIR *listing = opendir(folder);
-    const struct dirent *entry;
-    size_t len;
+    suffix_filter filter = { suffix, each, user };
 
-    if (!listing)
-        return;
-    while ((entry = readdir(listing)) != NULL)
-        if ((len = strlen(entry->d_name)) >= strlen(suffix) && strcmp(entry->d_name + len - strlen(suffix), suffix) == 0)
-            each(user, entry->d_name);
-    closedir(listing);
+    lii_os_list(folder, filter_name, &filter);
 }
 
 const char *lii_path_resolve(const char *path, char out[LII_PATH_SIZE])
 {
-    char *real = realpath(path, NULL);
-    const char *why = !real ? strerror(errno) : strlen(real) >= LII_PATH_SIZE ? strerror(ENAMETOOLONG) : NULL;
+    int got = lii_os_resolve(path, out, LII_PATH_SIZE);
 
-    snprintf(out, LII_PATH_SIZE, "%s", real && !why ? real : "");
-    free(real);
-    return why;
+    if (got < 0)
+        out[0] = '\0';
+    return got < 0 ? strerror(-got) : NULL;
 }
 
 int lii_path_is_absolute(const char *path)
 {
-    return path[0] == '/';
+    return lii_os_is_absolute(path);
 }

@@ -2,106 +2,81 @@
 #include "base/io.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/error.h"
 #include "base/options.h"
+#include "base/os.h"
 
 enum { PATH_SIZE = 4096 };
 
 /* ---- the system */
 
-static int32_t result(int got)
-{
-    return got < 0 ? -errno : got;
-}
-
 static int32_t system_open(void *self, const char *path, int32_t flags, uint32_t mode)
 {
     (void)self;
-    return result(open(path, flags, (mode_t)mode));
+    return lii_os_open(path, flags, mode);
 }
 
 static int32_t system_close(void *self, int32_t file)
 {
     (void)self;
-    return result(close(file));
+    return lii_os_close(file);
 }
 
 static int64_t system_pread(void *self, int32_t file, void *data, size_t len, uint64_t at)
 {
-    ssize_t n = pread(file, data, len, (off_t)at);
-
     (void)self;
-    return n < 0 ? -errno : n;
+    return lii_os_pread(file, data, len, at);
 }
 
 static int64_t system_pwrite(void *self, int32_t file, const void *data, size_t len, uint64_t at)
 {
-    ssize_t n = pwrite(file, data, len, (off_t)at);
-
     (void)self;
-    return n < 0 ? -errno : n;
+    return lii_os_pwrite(file, data, len, at);
 }
 
 static int32_t system_fdatasync(void *self, int32_t file)
 {
     (void)self;
-    return result(fdatasync(file));
+    return lii_os_sync(file);
 }
 
 static int32_t system_truncate(void *self, int32_t file, uint64_t len)
 {
     (void)self;
-    return result(ftruncate(file, (off_t)len));
+    return lii_os_truncate(file, len);
 }
 
 static int32_t system_lock(void *self, int32_t file)
 {
-    struct flock lock;
-
     (void)self;
-    memset(&lock, 0, sizeof lock);
-    lock.l_type = F_WRLCK;
-    lock.l_whence = SEEK_SET;
-    lock.l_len = 1;
-    if (fcntl(file, F_OFD_SETLK, &lock) == 0)
-        return 0;
-    return errno == EACCES ? -EAGAIN : -errno;
+    return lii_os_lock(file);
 }
 
 static int32_t system_rename(void *self, const char *from, const char *to)
 {
     (void)self;
-    return result(rename(from, to));
+    return lii_os_rename(from, to);
 }
 
 static int32_t system_unlink(void *self, const char *path)
 {
     (void)self;
-    return result(unlink(path));
+    return lii_os_unlink(path);
 }
 
 static int32_t system_make_directory(void *self, const char *path, uint32_t mode)
 {
     (void)self;
-    return result(mkdir(path, (mode_t)mode));
+    return lii_os_mkdir(path, mode);
 }
 
 static int32_t system_sync_directory(void *self, const char *path)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), got;
-
     (void)self;
-    if (fd < 0)
-        return -errno;
-    got = result(fsync(fd));
-    close(fd);
-    return got == -EINVAL ? 0 : got;         /* a file system that has no such call keeps its directories by itself */
+    return lii_os_sync_folder(path);
 }
 
 static const li_io_ops system_ops = {

@@ -1,10 +1,7 @@
 /* random.c - xoshiro256** seeded through splitmix64: good statistics, not for secrets. */
 #include "base/random.h"
 
-#include <errno.h>
-#include <string.h>
-#include <sys/random.h>
-#include <time.h>
+#include "base/os.h"
 
 static uint64_t rotate(uint64_t x, int by)
 {
@@ -26,17 +23,11 @@ void lii_random_seed(lii_random *random, uint64_t seed)
 
 uint64_t lii_random_system_seed(void)
 {
-    struct timespec now = { 0, 0 };
     uint64_t seed = 0;
-    ssize_t n;
 
-    do
-        n = getrandom(&seed, sizeof seed, 0);
-    while (n < 0 && errno == EINTR);
-    if (n == (ssize_t)sizeof seed)
+    if (lii_os_random(&seed, sizeof seed) == 0)
         return seed;
-    clock_gettime(CLOCK_REALTIME, &now); /* no such system call: ids still differ from run to run */
-    return (uint64_t)now.tv_sec * UINT64_C(1000000007) + (uint64_t)now.tv_nsec + (uint64_t)(uintptr_t)&now;
+    return lii_os_wall_ms() * UINT64_C(1000000007) + lii_os_now_ns() + (uint64_t)(uintptr_t)&seed;     /* ids still differ from run to run */
 }
 
 uint64_t lii_random_u64(lii_random *random)

@@ -3,6 +3,7 @@
  * The URIs that end up in messages are mostly malformed, so nothing here parses one. Each rule marks a span that could be a secret, and the
  * spans may overlap. Hiding too much is better than hiding too little. */
 #include "base/redact.h"
+#include "base/os.h"
 
 #include <string.h>
 #include <strings.h>
@@ -110,7 +111,7 @@ static void hide(char *text, size_t size, li_slice uri, size_t from, size_t to)
 /* Returns the index after "SCHEME://", or 0. The scheme may follow "NAME=". */
 static size_t after_scheme(li_slice uri)
 {
-    const char *mark = memmem(uri.ptr, uri.len, "://", 3);
+    const char *mark = lii_memmem(uri.ptr, uri.len, "://", 3);
     size_t end = mark ? (size_t)(mark - uri.ptr) : 0, at = end;
 
     while (at > 0 && is_name_byte(uri.ptr[at - 1]))

@@ -34,6 +34,18 @@ void lii_date_read(uint64_t unix_ms, lii_date *date)
     date->weekday = (int32_t)((days + 4) % 7); /* 1970-01-01 was a Thursday */
 }
 
+int lii_date_seconds(const lii_date *date, int64_t *seconds)
+{
+    int64_t year = (int64_t)date->year + 400 - (date->month <= 2), days;
+
+    if (date->year < 0 || date->year > 9999 || date->month < 1 || date->month > 12 || date->day < 1 || date->day > 31 ||
+        (uint32_t)date->hour > 23 || (uint32_t)date->minute > 59 || (uint32_t)date->second > 60)
+        return -1;
+    days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * ((date->month + 9) % 12) + 2) / 5 + date->day - 1;
+    *seconds = (((days - DAYS_400_YEARS - DAYS_TO_1970) * 24 + date->hour) * 60 + date->minute) * 60 + date->second;
+    return 0;
+}
+
 static char *put_number(char *at, int32_t number, int digits)
 {
     int i;

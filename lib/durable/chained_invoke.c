@@ -1,6 +1,7 @@
 /* chained_invoke.c - invokes another function on behalf of an execution, and records the result in its history (DUR-80 to 84). */
 #include <stdio.h>
 
+#include "base/os.h"
 #include "durable/live.h"
 
 /* A chained invoke that was made, until its end is written. Its execution may leave memory meanwhile, and has other turns: registry->calls knows
@@ -20,7 +21,7 @@ typedef struct call {
 /* Whether a name says which version or alias it means. A function may be called function, and its account can stand before it. */
 static int has_qualifier(li_slice name)
 {
-    const char *colon = name.len > 0 ? memrchr(name.ptr, ':', name.len) : NULL;
+    const char *colon = name.len > 0 ? lii_memrchr(name.ptr, ':', name.len) : NULL;
     size_t before = colon ? (size_t)(colon - name.ptr) : 0;
 
     if (!colon || before + 1 == name.len)

@@ -1,4 +1,5 @@
 /* measure.c - what executions add to the engine's metrics (DUR-115): counters of this life, and how many there are. */
+#include "base/os.h"
 #include "durable/live.h"
 
 li_status li_durable_metrics_init(li_durable_metrics *metrics, size_t size)
@@ -103,7 +104,7 @@ void lii_measure_commit(lii_live *l, const lii_head *before)
     pthread_mutex_unlock(&r->measures.lock);
     if (!lii_engine_is_measured(r->engine))
         return;
-    stpcpy(stpcpy(stpcpy(resource, l->head.function), ":"), l->head.version);
+    lii_stpcpy(lii_stpcpy(lii_stpcpy(resource, l->head.function), ":"), l->head.version);
     if (moved)
         lii_engine_measure(r->engine, names[moved], l->head.function, resource, 1);
     lii_engine_measure(r->engine, "DurableExecutionDuration", l->head.function, resource, duration);

@@ -1,7 +1,7 @@
 /* wire.c - executions as AWS's SDKs read them: the event of a turn, and the answers that a function gets while it runs. */
 #include <stdio.h>
-#include <time.h>
 
+#include "base/os.h"
 #include "base/random.h"
 #include "durable/live.h"
 
@@ -9,14 +9,12 @@
  * A test that gives its handlers the virtual clock turns this off. */
 static int64_t clock_difference_ms(li_engine *engine)
 {
-    struct timespec now;
     int64_t difference, is_shifted = 1;
 
     li_config_get(engine, "durable.shift_times", &is_shifted);
     if (!is_shifted)
         return 0;
-    clock_gettime(CLOCK_REALTIME, &now);
-    difference = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 - (int64_t)li_engine_now_ms(engine);
+    difference = (int64_t)lii_os_wall_ms() - (int64_t)li_engine_now_ms(engine);
     return difference > -1000 && difference < 1000 ? 0 : difference;
 }
 

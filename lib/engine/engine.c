@@ -49,20 +49,13 @@ static int clock_wait_external(void *user, uint64_t real_ms)
 {
     li_engine *engine = user;
     unsigned long long before;
-    struct timespec until;
+    uint64_t until = lii_os_after_ms(real_ms);
     int ended;
 
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += (time_t)(real_ms / 1000);
-    until.tv_nsec += (long)(real_ms % 1000) * 1000000;
-    if (until.tv_nsec >= 1000000000) {
-        until.tv_sec++;
-        until.tv_nsec -= 1000000000;
-    }
     pthread_mutex_lock(&engine->lock);
     before = atomic_load(&engine->external_ends);
     while (atomic_load(&engine->external) > 0 && atomic_load(&engine->external_ends) == before)
-        if (pthread_cond_timedwait(&engine->changed, &engine->lock, &until) != 0)
+        if (lii_os_cond_wait(&engine->changed, &engine->lock, until))
             break;
     ended = atomic_load(&engine->external) == 0 || atomic_load(&engine->external_ends) != before;
     pthread_mutex_unlock(&engine->lock);
@@ -105,15 +98,9 @@ static li_status read_identity(li_engine *engine, const li_engine_options *o, li
 
 static li_status init_conditions(li_engine *engine)
 {
-    pthread_condattr_t attribute;
-    int failed;
+    int failed = lii_os_cond_init(&engine->work) || lii_os_cond_init(&engine->deadline_work) || lii_os_cond_init(&engine->changed) ||
+                 lii_lock_init(&engine->lock) || pthread_mutex_init(&engine->settings_lock, NULL) || pthread_mutex_init(&engine->random.lock, NULL);
 
-    if (pthread_condattr_init(&attribute) != 0)
-        return LI_E_NOMEM;
-    failed = pthread_condattr_setclock(&attribute, CLOCK_MONOTONIC) || pthread_cond_init(&engine->work, &attribute) ||
-             pthread_cond_init(&engine->deadline_work, &attribute) || pthread_cond_init(&engine->changed, &attribute) ||
-             lii_lock_init(&engine->lock) || pthread_mutex_init(&engine->settings_lock, NULL) || pthread_mutex_init(&engine->random.lock, NULL);
-    pthread_condattr_destroy(&attribute);
     return failed ? LI_E_NOMEM : LI_OK;
 }
 
@@ -199,7 +186,7 @@ static void init_tables(li_engine *engine)
     lii_table_init(&engine->locked.keys.table, &engine->allocator);
     lii_heap_init(&engine->locked.timers.heap, &engine->allocator, 0);
     lii_heap_init(&engine->locked.timers.deadlines, &engine->allocator, 0);
-    engine->fd_epoll = engine->fd_event = engine->fd_timer = -1;
+    engine->wakeup.fd = -1;
 }
 
 static void attach(li_engine *engine)
@@ -522,13 +509,11 @@ li_status li_engine_free(li_engine *engine)
 /* li_engine_stop would wait for the interrupted invocation, which never ends. */
 static int end_threads(li_engine *engine)
 {
-    struct timespec deadline;
+    uint64_t deadline = lii_os_after_ms(DISCARD_WAIT_S * 1000);
     int has_ended;
 
-    clock_gettime(CLOCK_MONOTONIC, &deadline);
-    deadline.tv_sec += DISCARD_WAIT_S;
     pthread_mutex_lock(&engine->lock);
-    has_ended = lii_workers_end_locked(engine, &deadline);
+    has_ended = lii_workers_end_locked(engine, deadline);
     pthread_mutex_unlock(&engine->lock);
     if (has_ended && engine->queue_ops.drive)
         engine->queue_ops.drive(engine->queue, 0);

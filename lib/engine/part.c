@@ -1,12 +1,11 @@
 /* part.c - backends by the scheme of a URI. */
 #include <errno.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <lambdainvoke/part.h>
 
 #include "base/log.h"
+#include "base/os.h"
 #include "base/redact.h"
 #include "engine/extend.h"
 
@@ -86,17 +85,17 @@ li_status li_part_open_data(const li_part *const *parts, size_t n_parts, const c
     size_t len = directory ? strlen(directory) : 0;
     char uri[4096];
     li_status status = LI_OK;
-    int n;
+    int n, got;
 
     *queue = no_queue;
     *store = no_store;
     if (directory) {
-        if (len > 0 && (unsigned char)directory[len - 1] <= ' ' && access(directory, F_OK) != 0)
+        if (len > 0 && (unsigned char)directory[len - 1] <= ' ' && !lii_os_name_exists(directory))
             status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, directory, len,
                               "\"%.200s\": the name of a new directory must not end with a space", directory);
-        else if (mkdir(directory, 0700) != 0 && errno != EEXIST)
-            status = lii_error(err, errno == EACCES || errno == EROFS ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, directory,
-                               "cannot create %.300s: %s", directory, strerror(errno));
+        else if ((got = lii_os_mkdir(directory, 0700)) < 0 && got != -EEXIST)
+            status = lii_error(err, got == -EACCES || got == -EROFS ? LI_E_DENIED : LI_E_IO, LI_DETAIL_NONE, directory,
+                               "cannot create %.300s: %s", directory, strerror(-got));
         if (status != LI_OK)           /* --data may have been given a URI that was meant for --queue */
             return lii_redact_error(err, status, lii_slice(directory, len));
         n = snprintf(uri, sizeof uri, "sqlite:%s/lambdainvoke.db", directory);

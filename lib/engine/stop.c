@@ -10,24 +10,6 @@
 /* Not every kind of work signals engine.changed when it ends: a call on the fast path takes no lock. */
 enum { POLL_MS = 5 };
 
-static struct timespec after_ms(uint64_t ms)
-{
-    const uint64_t year_ms = UINT64_C(31536000000);
-    struct timespec t;
-
-    ms = ms < year_ms ? ms : year_ms;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    t.tv_nsec += (long)(ms % 1000) * 1000000;
-    t.tv_sec += (time_t)(ms / 1000) + t.tv_nsec / 1000000000;
-    t.tv_nsec %= 1000000000;
-    return t;
-}
-
-static int is_before(const struct timespec *a, const struct timespec *b)
-{
-    return a->tv_sec != b->tv_sec ? a->tv_sec < b->tv_sec : a->tv_nsec < b->tv_nsec;
-}
-
 /* An invocation that has timed out does not count: its caller has the result, and its handler may never complete. */
 int lii_has_invocations_locked(li_function *function)
 {
@@ -57,14 +39,14 @@ int lii_has_work_locked(li_engine *engine)
 }
 
 /* Returns 0 if there is still work at the deadline. */
-static int wait_until_idle_locked(li_engine *engine, const struct timespec *deadline)
+static int wait_until_idle_locked(li_engine *engine, uint64_t deadline)
 {
     while (lii_phase(engine) == LII_PHASE_STOPPING && lii_has_work_locked(engine)) {
-        struct timespec now = after_ms(0), next = after_ms(POLL_MS);
+        uint64_t now = lii_os_now_ns(), next = now + POLL_MS * LI_MS_NS;
 
-        if (!is_before(&now, deadline))
+        if (now >= deadline)
             return 0;
-        pthread_cond_timedwait(&engine->changed, &engine->lock, is_before(&next, deadline) ? &next : deadline);
+        lii_os_cond_wait(&engine->changed, &engine->lock, next < deadline ? next : deadline);
     }
     return 1;
 }
@@ -157,7 +139,7 @@ li_status li_engine_drain(li_engine *engine)
 li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
                          void (*report)(void *user, const li_id *id, const char *function), void *user)
 {
-    struct timespec deadline = after_ms(deadline_ms);
+    uint64_t deadline = lii_os_after_ms(deadline_ms);
     int is_threaded, is_stopped;
 
     if (!engine)
@@ -174,7 +156,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
         pthread_mutex_unlock(&engine->lock);
         return LI_OK;
     }
-    is_stopped = is_threaded ? wait_until_idle_locked(engine, &deadline) && lii_workers_end_locked(engine, &deadline)
+    is_stopped = is_threaded ? wait_until_idle_locked(engine, deadline) && lii_workers_end_locked(engine, deadline)
                              : !lii_has_work_locked(engine);
     if (is_stopped) {
         atomic_store(&engine->phase, LII_PHASE_RUNNING);

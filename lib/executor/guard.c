@@ -1,6 +1,10 @@
 /* guard.c - a shell at the other end of a socket. When that closes, we have gone, and it ends all that we have started.
  *
  * It is told of each group, and finds what has left its group by the mark in the environment. It has no such mark itself. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -96,3 +100,5 @@ void lii_guard_end(lii_guard *guard)
     while (waitpid(guard->pid, NULL, 0) < 0 && errno == EINTR)
         continue;
 }
+
+#endif

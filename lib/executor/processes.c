@@ -1,4 +1,8 @@
 /* processes.c - the thread that watches programs, and the guard: made and ended. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +14,6 @@
 #include "base/error.h"
 #include "base/io.h"
 #include "base/random.h"
-#include "base/spawn.h"
 #include "executor/process.h"
 
 static li_status no_descriptor(li_error *err)
@@ -85,3 +88,5 @@ void li_processes_free(li_processes *all)
     pthread_join(all->thread, NULL);
     end(all);
 }
+
+#endif

@@ -1,4 +1,8 @@
 /* start.c - posix_spawn as all our processes want it: nothing of ours goes along but what is said here. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +15,7 @@
 #include "executor/process.h"
 
 /* All descriptors above the three standard ones, also those that the application has opened without O_CLOEXEC. */
-#if defined(__GLIBC__) && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 34)
+#ifdef LII_HAVE_SPAWN_CLOSEFROM
 static int close_others(posix_spawn_file_actions_t *actions)
 {
     return posix_spawn_file_actions_addclosefrom_np(actions, 3);
@@ -88,3 +92,5 @@ int lii_start(pid_t *pid, const char *const *arguments, char *const *environment
     posix_spawn_file_actions_destroy(&actions);
     return failed;
 }
+
+#endif

@@ -1,4 +1,8 @@
 /* wire.c - whole messages over a socket. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include "executor/wire.h"
 
 #include <errno.h>
@@ -84,3 +88,5 @@ int lii_wire_read(int fd, lii_wire *head, lii_buf *parts, int64_t wait_ms)
     }
     return got;
 }
+
+#endif

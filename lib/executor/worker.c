@@ -1,4 +1,8 @@
 /* worker.c - the program's side: calls come by the standard input, and a function of this process answers them. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -70,3 +74,5 @@ int32_t li_worker_main(li_engine *engine, const char *function, size_t function_
     li_invoke_result_fini(&result);
     return failed ? 1 : 0;
 }
+
+#endif

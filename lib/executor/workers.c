@@ -1,4 +1,8 @@
 /* workers.c - the engine's side: an executor whose environments are processes with C handlers. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
@@ -250,3 +254,5 @@ void li_workers_free(li_executor *executor)
     if (executor)
         executor->self = NULL;
 }
+
+#endif

@@ -3,6 +3,7 @@
 #define LII_JSON_PLAIN_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -39,6 +40,46 @@ static inline unsigned lii_json_digits16(const unsigned char *p)
     __m128i v = _mm_sub_epi8(_mm_loadu_si128((const __m128i *)(const void *)p), _mm_set1_epi8('0'));
 
     return (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(_mm_min_epu8(v, _mm_set1_epi8(9)), v));
+}
+
+enum { LII_JSON_WIDE = 1 };
+#elif defined __ARM_NEON && defined __AARCH64EL__
+#include <arm_neon.h>
+
+#define LII_JSON_NEON 1
+
+/* One bit for each byte of a comparison's result. NEON has no instruction for it, so each byte keeps its own bit, and neighbours are added. */
+static inline unsigned lii_json_bits16(uint8x16_t is_set)
+{
+    uint8x16_t bits = vandq_u8(is_set, vreinterpretq_u8_u64(vdupq_n_u64(UINT64_C(0x8040201008040201))));
+
+    bits = vpaddq_u8(bits, bits);
+    bits = vpaddq_u8(bits, bits);
+    bits = vpaddq_u8(bits, bits);
+    return vgetq_lane_u16(vreinterpretq_u16_u8(bits), 0);
+}
+
+static inline unsigned lii_json_special16(const unsigned char *p)
+{
+    uint8x16_t v = vld1q_u8(p);
+    uint8x16_t low = vcltq_s8(vreinterpretq_s8_u8(veorq_u8(v, vdupq_n_u8('"' ^ ' '))), vdupq_n_s8(' ' + 1));
+
+    return lii_json_bits16(vorrq_u8(low, vceqq_u8(v, vdupq_n_u8('\\'))));
+}
+
+static inline unsigned lii_json_equal16(const unsigned char *p, char c)
+{
+    return lii_json_bits16(vceqq_u8(vld1q_u8(p), vdupq_n_u8((unsigned char)c)));
+}
+
+static inline unsigned lii_json_ink16(const unsigned char *p)
+{
+    return lii_json_equal16(p, ' ') ^ 0xFFFFu;
+}
+
+static inline unsigned lii_json_digits16(const unsigned char *p)
+{
+    return lii_json_bits16(vcleq_u8(vsubq_u8(vld1q_u8(p), vdupq_n_u8('0')), vdupq_n_u8(9)));
 }
 
 enum { LII_JSON_WIDE = 1 };

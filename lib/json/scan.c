@@ -114,7 +114,7 @@ lii_json_value lii_json_root(const char *text, size_t len)
     bytes begin = (bytes)(text ? text : "");
     bytes end = begin + lii_len(text, len);
 
-    if (end - begin > UINT32_MAX)
+    if ((uint64_t)(end - begin) > UINT32_MAX)
         return none();
     return value_at(skip_space(begin, end), end);
 }

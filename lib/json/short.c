@@ -5,13 +5,15 @@
 #include "json/plain.h"
 #include "json/scan.h"
 
-#ifdef __SSE2__
+#if defined __SSE2__ || defined LII_JSON_NEON
 
 typedef struct masks {
     uint64_t quotes;             /* those not passed yet */
     uint64_t digits;
     uint64_t other;              /* backslashes, control characters, what is not ASCII */
 } masks;
+
+#ifdef __SSE2__
 
 static inline void mask16(masks *m, __m128i v, unsigned at)
 {
@@ -29,6 +31,34 @@ static inline __m128i load16(const char *p)
 {
     return _mm_loadu_si128((const __m128i *)(const void *)p);
 }
+
+static inline __m128i join_halves(const uint64_t half[2])
+{
+    return _mm_set_epi64x((int64_t)half[1], (int64_t)half[0]);
+}
+
+#else
+
+static inline void mask16(masks *m, uint8x16_t v, unsigned at)
+{
+    uint8x16_t low = vcltq_s8(vreinterpretq_s8_u8(v), vdupq_n_s8(0x20));        /* signed: also all from 0x80 on */
+
+    m->quotes |= (uint64_t)lii_json_bits16(vceqq_u8(v, vdupq_n_u8('"'))) << at;
+    m->digits |= (uint64_t)lii_json_bits16(vcleq_u8(vsubq_u8(v, vdupq_n_u8('0')), vdupq_n_u8(9))) << at;
+    m->other |= (uint64_t)lii_json_bits16(vorrq_u8(low, vceqq_u8(v, vdupq_n_u8('\\')))) << at;
+}
+
+static inline uint8x16_t load16(const char *p)
+{
+    return vld1q_u8((const unsigned char *)p);
+}
+
+static inline uint8x16_t join_halves(const uint64_t half[2])
+{
+    return vcombine_u8(vcreate_u8(half[0]), vcreate_u8(half[1]));
+}
+
+#endif
 
 /* One that is passed by a branch, which is guessed: where the next byte is does not wait for this one. */
 static inline size_t pass_rare(const char *text, size_t i, char c)
@@ -49,7 +79,7 @@ static inline void mask_all(masks *m, const char *text, size_t len)
         memcpy(&half[0], text, 8);
         memcpy(&half[1], text + len - 8, 8);
         half[1] = len > 8 ? half[1] >> (8 * (16 - len)) : 0;
-        mask16(m, _mm_set_epi64x((int64_t)half[1], (int64_t)half[0]), 0);
+        mask16(m, join_halves(half), 0);
         m->other &= (UINT64_C(1) << len) - 1;
         return;
     }

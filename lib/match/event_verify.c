@@ -1,4 +1,5 @@
 /* event_verify.c - from the keys that an event has to the rules that hold: each listed sub-rule is looked at once, clause by clause. */
+#include "base/os.h"
 #include "match/address.h"
 #include "match/fold.h"
 #include "match/event.h"
@@ -26,7 +27,7 @@ static int is_wild(const char *p, size_t pattern_len, const char *text, size_t l
 
         star = memchr(p, LII_STAR, (size_t)(last - p));
         n = (size_t)(star - p);
-        found = n ? memmem(text, len, p, n) : text;
+        found = n ? lii_memmem(text, len, p, n) : text;
         if (found == NULL)
             return 0;
         len -= (size_t)(found + n - text);

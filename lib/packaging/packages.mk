@@ -4,7 +4,6 @@
 
 SINGLE := $(BUILD)/single/lambdainvoke-single-$(VERSION)
 SINGLE_SRC := $(CORE_SRC) $(foreach p,$(PARTS),$(call part_src,$(p))) $(wildcard include/lambdainvoke/*.h include/lambdainvoke/*.hpp lib/*/*.h lib/*/*/*.h)
-single_row = '$(1) | $(call part_uses,$(1)) | $(call part_cell,$(1),4) $(call part_cell,$(1),5) | $(LOW_SRC) | $(call part_src,$(1))'
 
 .PHONY: amalgamation single
 amalgamation: $(BUILD)/lambdainvoke-single-$(VERSION).tar.gz ## the library as one source file, in an archive
@@ -14,7 +13,7 @@ single: $(SINGLE)/lambdainvoke.c
 
 $(SINGLE)/lambdainvoke.c: $(wildcard examples/single-file/*) $(SINGLE_SRC) lib/parts.mk
 	$(call say,PY,$@)
-	$(Q)$(PYTHON) examples/single-file/amalgamate.py $(@D) 'core | | | | $(CORE_SRC)' $(foreach m,$(MERGED),'$(m) | | | |') $(foreach p,$(PARTS),$(call single_row,$(p)))
+	$(Q)$(PYTHON) examples/single-file/amalgamate.py $(@D)
 
 $(BUILD)/lambdainvoke-single-$(VERSION).tar.gz: $(SINGLE)/lambdainvoke.c
 	$(Q)tar -C $(SINGLE)/.. --sort=name --owner=0 --group=0 --mtime=@$${SOURCE_DATE_EPOCH:-1767225600} --exclude='*.o' -cf - $(notdir $(SINGLE)) | gzip -9n > $@

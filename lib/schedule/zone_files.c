@@ -1,10 +1,8 @@
 /* zone_files.c - zones from the system's files, read as they are: no TZ, no tzset, no environment (TRG-154). */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
+#include "base/file.h"
+#include "base/os.h"
 #include "schedule/zone.h"
 
 enum { FILE_MAX = 16384, PATH_SIZE = 128 }; /* the largest zone has under 5 KB */
@@ -12,42 +10,25 @@ enum { FILE_MAX = 16384, PATH_SIZE = 128 }; /* the largest zone has under 5 KB *
 static const char *const directories[] = { "/usr/share/zoneinfo", "/usr/lib/zoneinfo", "/usr/share/lib/zoneinfo",
                                            "/etc/zoneinfo" };
 
-/* All of a regular file: how many bytes; -1 with errno. */
-static ssize_t read_file(const char *path, unsigned char *data, size_t size)
+/* All of a regular file: how many bytes, or a negative number of errno.h. */
+static int64_t read_file(const char *path, unsigned char *data, size_t size)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), error = 0;
-    struct stat st;
-    size_t len = 0;
-    ssize_t n;
+    lii_os_info info;
+    int got = lii_os_stat(path, &info);
 
-    if (fd < 0)
-        return -1;
-    if (fstat(fd, &st) != 0)
-        error = errno;
-    else if (!S_ISREG(st.st_mode))
-        error = ENOENT; /* a directory of zones */
-    while (!error && len < size) {
-        n = read(fd, data + len, size - len);
-        if (n > 0)
-            len += (size_t)n;
-        else if (n == 0)
-            break;
-        else if (errno != EINTR)
-            error = errno;
-    }
-    close(fd);
-    errno = error;
-    return error ? -1 : (ssize_t)len;
+    return got < 0 ? got : info.type == LII_OS_FILE ? lii_file_read_start(path, data, size) : -ENOENT;      /* a directory of zones */
 }
 
 static li_status read_zone(void *self, const char *zone, void (*give)(void *user, const void *data, size_t len), void *user)
 {
     unsigned char data[FILE_MAX];
     char path[PATH_SIZE];
-    ssize_t len;
+    int64_t len;
     size_t i;
 
     (void)self;
+    if (!LII_OS_HAS_ZONE_FILES)
+        return LI_E_NOTSUP;
     for (i = 0; i < sizeof directories / sizeof *directories; i++) {
         snprintf(path, sizeof path, "%s/%s", directories[i], zone);
         len = read_file(path, data, sizeof data);
@@ -55,7 +36,7 @@ static li_status read_zone(void *self, const char *zone, void (*give)(void *user
             give(user, data, (size_t)len);
             return LI_OK;
         }
-        if (errno != ENOENT && errno != ENOTDIR)
+        if (len != -ENOENT && len != -ENOTDIR)
             return LI_E_IO;
     }
     return LI_E_NOT_FOUND;

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/options.h"
+#include "base/os.h"
 #include "base/slice.h"
 #include "base/table.h"
 #include "schedule/zone.h"
@@ -72,6 +73,9 @@ static li_status load(const li_zone_source_ops *ops, void *self, loading *l, li_
     if (status == LI_E_CORRUPT && l->reason)
         return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name, "the time zone file for %s is damaged: %s", l->name,
                          l->reason);
+    if (status == LI_E_NOTSUP && ops->read == lii_zone_files.read)
+        return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name,
+                         "the time zone %s cannot be read, because " LII_OS_NAME " has no time zone files; supply them with li_zones_new", l->name);
     if (status == LI_E_NOT_FOUND)
         return lii_error(err, status, LI_DETAIL_ZONE, l->name, "unknown time zone %s", l->name);
     return lii_error(err, status, LI_DETAIL_ZONE_FILE, l->name, "cannot read the time zone file for %s", l->name);

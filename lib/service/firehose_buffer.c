@@ -122,7 +122,6 @@ static void divide(const batch_part *p, cursor *good, cursor *failed, lii_buf *o
     lii_json_writer w;
     lii_buf mine, bad;
     size_t at = 0;
-    int n_good = 0;
 
     lii_buf_init(&mine, out->allocator);
     lii_buf_init(&bad, out->allocator);
@@ -137,7 +136,6 @@ static void divide(const batch_part *p, cursor *good, cursor *failed, lii_buf *o
         id = lii_json_get(record, "recordId", LI_Z);
         if (good->has && is_id(lii_json_get(good->now, "recordId", LI_Z), id)) {
             lii_json_raw(&w, good->now.ptr, good->now.len);
-            n_good++;
             advance(good);
         } else if (failed->has) {
             lii_buf_add(&bad, ",", *n_failed > 0);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/os.h"
 #include "service/gateway.h"
 #include "service/http_write.h"
 #include "service/vtl/vtl.h"
@@ -364,7 +365,7 @@ void lii_custom_respond(const li_trigger *t, const lii_occurrence *o, const li_t
 void lii_custom_mock(const li_trigger *t, const lii_occurrence *o, lii_reaction *a)
 {
     li_slice body = lii_buf_slice(&((const lii_http *)o->state)->mapped_body);
-    const char *p = memmem(body.ptr, body.len, "statusCode", 10), *end = body.ptr + body.len;
+    const char *p = lii_memmem(body.ptr, body.len, "statusCode", 10), *end = body.ptr + body.len;
     li_trigger_answer backend = { .size = sizeof backend };
 
     for (p = p ? p + 10 : end; p < end && *p && strchr("\"': \t\r\n", *p); p++)

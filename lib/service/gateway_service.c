@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/os.h"
 #include "base/percent.h"
 #include "service/gateway.h"
 #include "service/http_write.h"
@@ -101,7 +102,7 @@ static void add_path(const lii_http *h, li_slice path, lii_buf *target, lii_buf 
         lii_buf_add(target, p, (size_t)(open - p));
         value->len = 0;
         lii_custom_parameter(h, "path", lii_piece(open + 1, (size_t)(close - open - 1)), value);
-        lii_percent_encode(target, lii_buf_slice(value), memmem(lii_buf_slice(value).ptr, value->len, "..", 2) ? "-_~" : LII_UNRESERVED "/%");
+        lii_percent_encode(target, lii_buf_slice(value), lii_memmem(lii_buf_slice(value).ptr, value->len, "..", 2) ? "-_~" : LII_UNRESERVED "/%");
         p = close + 1;
     }
     lii_buf_add(target, p, (size_t)(end - p));

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/os.h"
 #include "service/gateway.h"
 #include "service/quotas.h"
 
@@ -324,7 +325,7 @@ static int add_cookies(lii_reaction *a, lii_json_value cookies)
 /* A streamed response that the caller takes in one piece: JSON metadata, eight zero bytes, and the body. Returns as take_rest does. */
 static int32_t take_stream(lii_reaction *a, const li_invoke_result *result)
 {
-    const char *mark = result->payload_len > 0 ? memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8) : NULL;
+    const char *mark = result->payload_len > 0 ? lii_memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8) : NULL;
     size_t len = mark ? (size_t)(mark - result->payload) : 0;
     lii_json_value metadata, status;
     int64_t code = 200;

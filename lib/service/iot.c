@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/os.h"
 #include "service/number.h"
 #include "trigger/services.h"
 
@@ -325,7 +326,7 @@ static int select_list(sql *s, lii_json_writer *w)
                 s->p++;
             name = lii_slice(from, (size_t)(s->p - from));
         } else if (memchr(name.ptr, '.', name.len)) {
-            const char *dot = memrchr(name.ptr, '.', name.len);
+            const char *dot = lii_memrchr(name.ptr, '.', name.len);
 
             name = lii_slice(dot + 1, (size_t)(name.ptr + name.len - dot - 1));
         }

@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/os.h"
 #include "base/percent.h"
 #include "base/regex.h"
 #include "base/table.h"
@@ -213,7 +214,7 @@ static int resolve(validator *v, json ref, json *target)
         return 1;
     text = text_of(v, ref);
     for (i = 0; i < 3 && !name; i++)
-        if ((name = memmem(text.ptr, text.len, prefixes[i], strlen(prefixes[i]))) != NULL)
+        if ((name = lii_memmem(text.ptr, text.len, prefixes[i], strlen(prefixes[i]))) != NULL)
             name += strlen(prefixes[i]);
     if (name) {
         for (pointer = name; pointer < end && *pointer != '/' && *pointer != '#';)

@@ -1,6 +1,7 @@
 /* logs_filter.c - filter patterns: terms, JSON selectors, space-delimited fields (TRG-70). The pattern is read anew for each
  * message; nothing is compiled, nothing is allocated, brackets nest up to a limit. */
 #include "base/crc.h"
+#include "base/os.h"
 #include "service/logs.h"
 #include "service/number.h"
 
@@ -363,7 +364,7 @@ static int contains(li_slice message, const wanted *want)
 
     if (want->is_regex)
         return lii_log_regex_takes(term, message);
-    return term.len == 0 || memmem(message.ptr, message.len, term.ptr, term.len) != NULL;
+    return term.len == 0 || lii_memmem(message.ptr, message.len, term.ptr, term.len) != NULL;
 }
 
 static int terms_take(reader *r, li_slice message)

@@ -1,5 +1,6 @@
 /* rows_edge.c - services in front of others: WebSocket, Lambda@Edge, AppSync, Pipes, IoT authorizers, Kinesis
  * Analytics, Cognito Sync, RDS. Rows, with builders where an option chooses between shapes. */
+#include "base/os.h"
 #include "service/answers.h"
 #include "service/gateway.h"
 #include "service/quotas.h"
@@ -125,7 +126,7 @@ static const lii_field edge_fields[] = {
 
 static li_status edge_prepare(li_trigger *t, li_error *err)
 {
-    const char *colon = t->function.len > 0 ? memrchr(t->function.ptr, ':', t->function.len) : NULL;
+    const char *colon = t->function.len > 0 ? lii_memrchr(t->function.ptr, ':', t->function.len) : NULL;
     const char *p = colon ? colon + 1 : t->function.ptr, *end = t->function.ptr + t->function.len;
 
     for (; p < end && *p >= '0' && *p <= '9'; p++)

@@ -1,12 +1,13 @@
 /* ses.c - receipt rules: by recipient; a function that is waited for says how the rules go on (TRG-82, 83). */
 #include <strings.h>
 
+#include "base/os.h"
 #include "trigger/trigger.h"
 
 /* A recipient of a rule is an address, a domain, or .domain for its subdomains. */
 static int takes(const char *rule, size_t n, const char *address, size_t len)
 {
-    const char *at = memrchr(address, '@', len);
+    const char *at = lii_memrchr(address, '@', len);
     size_t domain = at ? len - (size_t)(at - address) - 1 : len;
 
     if (memchr(rule, '@', n))

@@ -1,5 +1,6 @@
 /* gateway.c - finds the APIs of a template, and collects the settings that all routes of an API share. These are spread over the API's own
  * resource, its OpenAPI body, and resources that refer to it. api.h gives an overview. */
+#include "base/os.h"
 #include "template/api.h"
 
 #include <ctype.h>
@@ -229,7 +230,10 @@ static void substitute_variables(li_template *t, lii_node *node)
     while (*c) {
         for (i = 0; i < 3 && strncmp(c, variables[i][0], strlen(variables[i][0])) != 0;)
             i++;
-        to = i < 3 ? stpcpy(to, variables[i][1]) : mempcpy(to, c, 1);
+        if (i < 3)
+            to = lii_stpcpy(to, variables[i][1]);
+        else
+            *to++ = *c;
         c += i < 3 ? strlen(variables[i][0]) : 1;
     }
 }

@@ -1,6 +1,7 @@
 /* mapping_check.c - the properties of an event source mapping are read as CreateEventSourceMapping reads them, by the same reader; what that
  * would answer is an error of the template, at the property that it names. A value that comes of a parameter is none: another can be given. */
 #include "base/format/names.h"
+#include "base/os.h"
 #include "template/sheet.h"
 
 #include <cjson/cJSON.h>
@@ -45,7 +46,7 @@ static const lii_node *find_named(const lii_node *node, const char *message)
 
     for (each = lii_tree_is_scalar(node) ? NULL : node->first; each; each = each->next) {
         inside = find_named(each, message);
-        if (!inside && each->key && strcasestr(message, each->key))
+        if (!inside && each->key && lii_strcasestr(message, each->key))
             inside = each;
         if (inside && (!found || strlen(inside->key) > strlen(found->key)))
             found = inside;
@@ -123,11 +124,11 @@ static int look_at_patterns(li_template *t, const lii_node *input)
 
 /* ---- the source. The reader of requests leaves to it what only some sources refuse. */
 
-static long number_at(const lii_node *input, const char *key)
+static long long number_at(const lii_node *input, const char *key)
 {
     const char *text = lii_tree_text(input, key);
 
-    return text ? atol(text) : 0;
+    return text ? atoll(text) : 0;
 }
 
 static void look_at_source(li_template *t, const lii_node *at, const lii_node *input)

@@ -1,5 +1,6 @@
 /* read_yaml.c - YAML by libyaml's events, as the SAM CLI reads it: !Ref and its like become their long form, yes and off are booleans,
  * dates stay text, anchors and << work. libyaml's own trees take quadratic time on nested brackets. */
+#include "base/os.h"
 #include "template/tree.h"
 
 #include <string.h>
@@ -95,7 +96,7 @@ static const char no_break[] = "\xc2\xa0", no_break_why[] = "found a no-break sp
 /* Where text stands in a line that begins there, or behind one of these characters; NULL: nowhere. */
 static const char *find(const char *line, size_t len, const char *text, const char *behind)
 {
-    const char *at = memmem(line, len, text, strlen(text));
+    const char *at = lii_memmem(line, len, text, strlen(text));
 
     return at && (at == line || strchr(behind, at[-1])) ? at : NULL;
 }

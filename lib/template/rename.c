@@ -1,4 +1,5 @@
 /* rename.c - copies the parts of a nested template with the names that they have in the root template; see nested.h. */
+#include "base/os.h"
 #include "template/nested.h"
 
 #include "template/sam.h"
@@ -51,7 +52,7 @@ static const char *rename_pattern(li_template *t, const lii_nested *file, const 
     for (each = pieces.first; each; each = each->next)
         size += strlen(each->text);
     for (text = to = lii_tree_alloc(&t->tree, size), each = pieces.first; each; each = each->next)
-        to = stpcpy(to, each->text);
+        to = lii_stpcpy(to, each->text);
     return text;
 }
 

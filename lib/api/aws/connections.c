@@ -4,6 +4,7 @@
 
 #include "api/aws/aws.h"
 #include "api/signature.h"
+#include "base/os.h"
 #include "base/time.h"
 
 enum { MESSAGE_MAX = 131072 };   /* quotas of API Gateway: WebSocket message payload size */
@@ -28,7 +29,7 @@ static const char *refuse_signature(lii_request *request, const char **code)
 static int read_id(const lii_request *request, char *out, size_t size)
 {
     li_slice target = request->given.target;
-    const char *mark = memmem(target.ptr, target.len, PLACE, sizeof PLACE - 1), *end;
+    const char *mark = lii_memmem(target.ptr, target.len, PLACE, sizeof PLACE - 1), *end;
 
     mark += sizeof PLACE - 1;
     end = memchr(mark, '?', (size_t)(target.ptr + target.len - mark));
@@ -105,5 +106,5 @@ const lii_route *lii_connections_route(li_slice target)
 
     const char *query = memchr(target.ptr, '?', target.len);
 
-    return memmem(target.ptr, query ? (size_t)(query - target.ptr) : target.len, PLACE, sizeof PLACE - 1) ? &route : NULL;
+    return lii_memmem(target.ptr, query ? (size_t)(query - target.ptr) : target.len, PLACE, sizeof PLACE - 1) ? &route : NULL;
 }

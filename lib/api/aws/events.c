@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/aws/aws.h"
+#include "base/os.h"
 #include "json/scan.h"
 
 static void answered(void *user, const li_trigger_answer *a)
@@ -10,7 +11,7 @@ static void answered(void *user, const li_trigger_answer *a)
     lii_aws_call call = { .request = user, .service = "events", .operation = "PutEvents", .protocol = LII_AWS_JSON };
 
     /* The SDKs retry a failed request, but not the failed entries of a successful one. */
-    if (a->refusal != LI_OK && !(a->body && memmem(a->body, a->body_len, "\"EventId\":", 10))) {
+    if (a->refusal != LI_OK && !(a->body && lii_memmem(a->body, a->body_len, "\"EventId\":", 10))) {
         lii_aws_refuse_unstored(&call, a->refusal);
         return;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/aws/aws.h"
+#include "base/os.h"
 #include "base/utf8.h"
 
 enum { MEMBERS_MAX = 2000, PARTS_MAX = 12 };     /* ten messages with ten attributes each have 400 members */
@@ -129,7 +130,7 @@ static int decode(li_slice text, lii_buf *room)
     if (lii_buf_reserve(room, text.len + 1) != LI_OK || memchr(text.ptr, '\0', text.len))
         return 0;
     do {
-        nul = memmem(text.ptr, text.len, "%00", 3);
+        nul = lii_memmem(text.ptr, text.len, "%00", 3);
         len = lii_percent_decode_in(lii_piece(text.ptr, nul ? (size_t)(nul - text.ptr) : text.len), LII_PERCENT_PLUS | LII_PERCENT_STRICT, room->data + room->len);
         if (len == SIZE_MAX)
             return 0;

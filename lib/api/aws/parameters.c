@@ -8,6 +8,7 @@
 
 #include "api/aws/aws.h"
 #include "base/base64.h"
+#include "base/os.h"
 #include "base/utf8.h"
 #include "json/scan.h"
 
@@ -56,7 +57,7 @@ cJSON *lii_aws_parameters(const lii_aws_call *call)
     } else if (given.len == 0) {
         body = cJSON_CreateObject();
     } else if (lii_json_check(given.ptr, given.len, DEPTH_MAX, NULL) == 0) {
-        body = memmem(given.ptr, given.len, "\\u0000", 6) ? parse_with_nul(given) : cJSON_ParseWithLength(given.ptr, given.len);
+        body = lii_memmem(given.ptr, given.len, "\\u0000", 6) ? parse_with_nul(given) : cJSON_ParseWithLength(given.ptr, given.len);
     }
     if (cJSON_IsObject(body))
         return body;

@@ -6,6 +6,7 @@
 
 #include "api/aws/forward.h"
 #include "api/signature.h"
+#include "base/os.h"
 
 /* The part of a credential's scope with this number: KEY/DATE/REGION/SERVICE/aws4_request */
 static li_slice scope_part(li_slice text, int number)
@@ -29,7 +30,7 @@ static void copy(char *out, size_t size, li_slice text)
 static void read_service(const lii_request *request, char *out, size_t size)
 {
     li_slice header = lii_request_header(request, "Authorization");
-    const char *mark = header.ptr ? memmem(header.ptr, header.len, "Credential=", 11) : NULL;
+    const char *mark = header.ptr ? lii_memmem(header.ptr, header.len, "Credential=", 11) : NULL;
     char credential[300] = "";
 
     if (mark)
@@ -43,10 +44,10 @@ static void read_service(const lii_request *request, char *out, size_t size)
 /* Action=SendMessage in a form. */
 static li_slice read_action(li_slice body)
 {
-    const char *mark = body.ptr ? memmem(body.ptr, body.len, "Action=", 7) : NULL;
+    const char *mark = body.ptr ? lii_memmem(body.ptr, body.len, "Action=", 7) : NULL;
     size_t n = 0;
 
-    if (mark && mark != body.ptr && (mark = memmem(body.ptr, body.len, "&Action=", 8)) != NULL)
+    if (mark && mark != body.ptr && (mark = lii_memmem(body.ptr, body.len, "&Action=", 8)) != NULL)
         mark++;
     if (!mark)
         return lii_slice(NULL, 0);

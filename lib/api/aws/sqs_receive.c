@@ -4,6 +4,7 @@
 
 #include "api/aws/sqs.h"
 #include "base/base64.h"
+#include "base/os.h"
 
 /* A ReceiveMessage request that may outlive its body. */
 typedef struct receiving {
@@ -155,7 +156,7 @@ static int would_wait_forever(const lii_request *request)
 {
     li_slice trace = lii_request_header(request, "X-Amzn-Trace-Id");
 
-    return li_clock_is_virtual(li_engine_get_clock(request->engine)) && trace.ptr && memmem(trace.ptr, trace.len, "Lineage=", 8);
+    return li_clock_is_virtual(li_engine_get_clock(request->engine)) && trace.ptr && lii_memmem(trace.ptr, trace.len, "Lineage=", 8);
 }
 
 static li_status read_number(const cJSON *body, const char *name, int lowest, int highest, int64_t *value, lii_aws_error *error)

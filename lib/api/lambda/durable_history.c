@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "api/lambda/durable.h"
+#include "base/os.h"
 
 typedef struct history {
     lii_json_writer w;
@@ -135,7 +136,7 @@ static void write_event(const history *h, lii_json_writer *w, const li_durable_e
 /* What stands behind the last slash of text, which then ends before it. */
 static li_slice take_last(li_slice *text)
 {
-    const char *slash = memrchr(text->ptr, '/', text->len);
+    const char *slash = lii_memrchr(text->ptr, '/', text->len);
     li_slice last = { NULL, 0 };
 
     if (slash) {

@@ -1,10 +1,10 @@
 /* durable_list.c - ListDurableExecutionsByFunction (DUR-91). */
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "api/lambda/durable.h"
 #include "api/page.h"
+#include "base/time.h"
 
 typedef struct list {
     lii_page page;
@@ -41,7 +41,7 @@ void lii_query_all(const lii_request *request, const char *name, char out[100])
             len += (size_t)snprintf(out + len, 100 - len, "%.*s ", (int)strcspn(at + n + 1, "& "), at + n + 1);
 }
 
-/* Z, +05, +0530 or +05:30 as seconds east of UTC. 0, or -1: it is none of these. The strptime of musl has no %z. */
+/* Z, +05, +0530 or +05:30 as seconds east of UTC. 0, or -1: it is none of these. */
 static int read_offset(const char *text, int64_t *seconds)
 {
     char digits[5] = "0000";
@@ -64,21 +64,23 @@ static int read_offset(const char *text, int64_t *seconds)
 /* 2026-12-24T12:00:00.5+05:30 or …Z as Unix milliseconds. 0, or -1: it is no such date. */
 static int read_date(const char *text, int64_t *ms)
 {
-    struct tm t;
-    int64_t offset;
-    const char *rest;
+    lii_date d = { 0 };
+    int64_t offset, seconds = 0;
+    const char *rest = NULL;
     double part = 0;
     char *end;
+    int len = 0;
 
-    memset(&t, 0, sizeof t);
-    rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &t);
+    if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &d.year, &d.month, &d.day, &d.hour, &d.minute, &d.second, &len) == 6 &&
+        lii_date_seconds(&d, &seconds) == 0)
+        rest = text + len;
     if (rest && *rest == '.') {
         part = strtod(rest, &end);
         rest = end;
     }
     if (!rest || read_offset(rest, &offset) != 0)
         return -1;
-    *ms = ((int64_t)timegm(&t) - offset) * 1000 + (int64_t)(part * 1000);
+    *ms = (seconds - offset) * 1000 + (int64_t)(part * 1000);
     return 0;
 }
 

@@ -5,6 +5,7 @@
 #include "api/url/url.h"
 #include "base/base64.h"
 #include "base/log.h"
+#include "base/os.h"
 #include "json/plain.h"
 
 static const li_logger *failure_logger(const lii_request *request)
@@ -263,7 +264,7 @@ static void write_body(lii_buf *out, lii_json_value body, int is_base64)
  * body as it stands. */
 static void answer_streamed(lii_request *request, const li_invoke_result *result)
 {
-    const char *mark = memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8), *type = "application/json", *wrong;
+    const char *mark = lii_memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8), *type = "application/json", *wrong;
     size_t len = mark ? (size_t)(mark - result->payload) : 0;
     int32_t status = 200;
 

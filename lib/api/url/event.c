@@ -4,6 +4,7 @@
 
 #include "api/url/url.h"
 #include "base/base64.h"
+#include "base/os.h"
 #include "base/time.h"
 #include "base/utf8.h"
 
@@ -318,7 +319,7 @@ static void write_authorizer(const lii_request *request, lii_json_writer *w)
     li_slice given = lii_request_header(request, "Authorization");
     char key[300] = "", arn[80];
 
-    if (given.ptr && (at = memmem(given.ptr, given.len, "Credential=", 11)) != NULL)
+    if (given.ptr && (at = lii_memmem(given.ptr, given.len, "Credential=", 11)) != NULL)
         snprintf(key, sizeof key, "%.*s", LII_TEXT_OF(lii_slice(at + 11, (size_t)(given.ptr + given.len - at) - 11)));
     else
         lii_request_query(request, "X-Amz-Credential", key, sizeof key);

@@ -1,16 +1,15 @@
 /* directory.c - a directory as bucket: a file for each record, written and flushed beside its place and moved there (INV-235). */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include <lambdainvoke/destination.h>
 
 #include "base/alloc.h"
 #include "base/error.h"
 #include "base/io.h"
+#include "base/os.h"
 #include "base/slice.h"
 #include "base/time.h"
 
@@ -123,14 +122,14 @@ li_status li_destination_directory_on(const li_io *io, const char *path, li_dest
 {
     size_t len = path ? strlen(path) : 0;
     li_status status;
-    struct stat info;
+    lii_os_info info;
     directory *d;
     lii_io read;
 
     if (!destination)
         return LI_E_INVALID;
     status = lii_io_read(&read, io, err);
-    if (status == LI_OK && (!path || stat(path, &info) != 0 || !S_ISDIR(info.st_mode)))
+    if (status == LI_OK && (!path || lii_os_stat(path, &info) != 0 || info.type != LII_OS_FOLDER))
         status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, path, "the destination path %s is not a directory", path ? path : "(null)");
     d = status == LI_OK ? lii_zalloc(&lii_malloc_allocator, sizeof *d + len + 1) : NULL;
     if (status == LI_OK && !d)

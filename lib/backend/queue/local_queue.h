@@ -27,7 +27,7 @@ typedef struct lii_local_host {
     void (*new_id)(void *owner, li_id *id);   /* called from any thread */
     void *owner;
     uint64_t serial;                          /* identifies the owner, also after it is freed */
-    const volatile unsigned char *mark;       /* 0 in a forked child (base/fork.h) */
+    const volatile unsigned char *mark;       /* 0 in a forked child (lii_fork_mark) */
     const li_store_ops *store;                /* a store with submit; NULL: messages are in memory only */
     void *store_self;
     lii_cluster cluster;                      /* with ops, the messages are shared with other servers (local_shared.c) */

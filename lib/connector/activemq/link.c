@@ -11,7 +11,7 @@
 #include <proton/ssl.h>
 #include <proton/transport.h>
 
-#include "base/spawn.h"
+#include "base/os.h"
 #include "connector/activemq/activemq.h"
 
 enum { GOOD_BYE_MS = 1000, SILENCE_MS = 60000, MESSAGE_MOST = 134217728, AHEAD_BYTES = 67108864, USUAL = 65536 };

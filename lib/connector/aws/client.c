@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/spawn.h"
+#include "base/os.h"
 #include "connector/aws/credentials.h"
 #include "connector/aws/judge.h"
 

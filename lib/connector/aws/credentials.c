@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/backoff.h"
-#include "base/spawn.h"
+#include "base/os.h"
 #include "base/time.h"
 #include "json/scan.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/spawn.h"
+#include "base/os.h"
 #include "connector/kafka/kafka.h"
 #include "json/scan.h"
 

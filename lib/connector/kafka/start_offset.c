@@ -5,7 +5,7 @@
  * mapping's creation, because joining the group can take long, and the records of that time must not be skipped. */
 #include <time.h>
 
-#include "base/spawn.h"
+#include "base/os.h"
 #include "connector/kafka/kafka.h"
 
 enum { ASK_MS = 3000, AGAIN_NS = 200000000 };

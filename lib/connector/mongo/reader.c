@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "base/backoff.h"
-#include "base/spawn.h"
+#include "base/os.h"
 #include "connector/mongo/mongo.h"
 
 enum { LOOK_FIRST_MS = 5, LOOK_MOST_MS = 250, LOOK_EACH_MS = 5, AGAIN_MS = 100, AGAIN_MOST_MS = 25600, BYTES_MOST = 16777216,

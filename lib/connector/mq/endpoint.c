@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/error.h"
+#include "base/os.h"
 #include "base/percent.h"
 #include "connector/mq/broker.h"
 #include "json/scan.h"
@@ -130,7 +131,7 @@ static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *sc
 {
     p->port = scheme->port;
     p->is_tls = scheme->is_tls;
-    p->target = strndup(e->target.ptr, e->target.len);
+    p->target = lii_strndup(e->target.ptr, e->target.len);
     if (!p->target)
         return lii_no_memory(err, "an endpoint");
     if (!read_uri(rest, p))

@@ -9,7 +9,7 @@
 #include <amqp_ssl_socket.h>
 #include <amqp_tcp_socket.h>
 
-#include "base/spawn.h"
+#include "base/os.h"
 #include "connector/rabbitmq/rabbit.h"
 
 enum { CHANNEL = 1, FRAME_MOST = 131072, GOOD_BYE_S = 1, MESSAGE_MOST = 134217728 };

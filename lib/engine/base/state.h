@@ -20,10 +20,10 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/fork.h"
 #include "base/heap.h"
 #include "base/log.h"
 #include "base/options.h"
+#include "base/os.h"
 #include "base/random.h"
 #include "base/slice.h"
 #include "base/table.h"
@@ -248,9 +248,7 @@ struct li_engine {
         uint64_t sequence, time_ms;  /* of the newest entry */
     } history;
 
-    int fd_epoll;                    /* base/timers.c, to the end; -1: not asked for */
-    int fd_event;
-    int fd_timer;
+    lii_os_wakeup wakeup;            /* base/timers.c, to the end; fd -1: not asked for */
     uint64_t fd_armed_ns;
 };
 

@@ -16,12 +16,7 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
-/* The fastest model of thread-local storage. glibc reserves space for it, but musl refuses to dlopen a library that uses it. */
-#ifdef __GLIBC__
-#define LII_FAST_TLS __attribute__((tls_model("initial-exec")))
-#else
-#define LII_FAST_TLS
-#endif
+#include "base/os.h"
 
 /* Types of the rooms above that are passed on here by pointer. */
 typedef struct lii_batch lii_batch;              /* event/event.h */

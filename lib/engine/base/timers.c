@@ -4,116 +4,71 @@
  * threaded engine workers serve the first and the timekeeper the second (workers.c). */
 #include <errno.h>
 #include <stdio.h>
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
-#include <sys/timerfd.h>
-#include <unistd.h>
 
 #include "base/lock.h"
+#include "base/log.h"
+#include "base/os.h"
 #include "engine/base/timers.h"
 
 enum { TIMER_SET = 1, TIMER_RUNNING = 2, TIMER_PROMISED = 4 };
 
 li_status lii_loop_new(li_engine *engine)
 {
-    engine->mark = lii_fork_mark_new();
+    engine->mark = lii_fork_mark();
     return engine->mark ? LI_OK : LI_E_NOMEM;
 }
 
 void lii_loop_free(li_engine *engine)
 {
     lii_fd_close(engine);
-    lii_fork_mark_free(engine->mark);
 }
 
 void lii_fd_close(li_engine *engine)
 {
-    if (engine->fd_epoll >= 0)
-        close(engine->fd_epoll);
-    if (engine->fd_event >= 0)
-        close(engine->fd_event);
-    if (engine->fd_timer >= 0)
-        close(engine->fd_timer);
+    if (engine->wakeup.fd >= 0)
+        lii_os_wakeup_close(&engine->wakeup);
 }
 
 /* ---- the descriptor for poll() */
 
 void lii_fd_signal_locked(li_engine *engine)
 {
-    uint64_t one = 1;
-    ssize_t n;
-
-    if (engine->fd_event < 0)
-        return;
-    do
-        n = write(engine->fd_event, &one, sizeof one);
-    while (n < 0 && errno == EINTR);
+    if (engine->wakeup.fd >= 0)
+        lii_os_wakeup_signal(&engine->wakeup);
 }
 
 static void fd_arm_locked(li_engine *engine, uint64_t due, uint64_t now)
 {
-    struct itimerspec when;
-    uint64_t left;
+    const uint64_t year = 365 * 24 * LI_HOUR_NS;
 
-    if (engine->fd_timer < 0 || engine->is_virtual || engine->fd_armed_ns == due)
+    if (engine->wakeup.fd < 0 || engine->is_virtual || engine->fd_armed_ns == due)
         return;
     engine->fd_armed_ns = due;
-    memset(&when, 0, sizeof when);
-    if (due != LI_NEVER) {
-        left = due > now ? due - now : 1;
-        if (left > 365 * 24 * LI_HOUR_NS)
-            left = 365 * 24 * LI_HOUR_NS;
-        when.it_value.tv_sec = (time_t)(left / LI_SECOND_NS);
-        when.it_value.tv_nsec = (long)(left % LI_SECOND_NS);
-    }
-    timerfd_settime(engine->fd_timer, 0, &when, NULL);
+    lii_os_wakeup_set(&engine->wakeup, due == LI_NEVER ? 0 : due <= now ? 1 : due - now < year ? due - now : year);
 }
 
 static void fd_drain_locked(li_engine *engine)
 {
-    uint64_t count;
-    ssize_t n;
-
-    if (engine->fd_event < 0)
-        return;
-    n = read(engine->fd_event, &count, sizeof count);
-    n = read(engine->fd_timer, &count, sizeof count);
-    (void)n;
+    if (engine->wakeup.fd >= 0)
+        lii_os_wakeup_drain(&engine->wakeup);
 }
 
 int32_t li_engine_fd(li_engine *engine)
 {
-    struct epoll_event event;
-    int epoll, wake, timer;
+    int got = 0, fd;
 
     if (lii_is_forked(engine))
         return LI_E_FORKED;
     pthread_mutex_lock(&engine->lock);
-    if (engine->fd_epoll < 0) {
-        epoll = epoll_create1(EPOLL_CLOEXEC);
-        wake = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
-        timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-        memset(&event, 0, sizeof event);
-        event.events = EPOLLIN;
-        if (epoll < 0 || wake < 0 || timer < 0 || epoll_ctl(epoll, EPOLL_CTL_ADD, wake, &event) != 0 ||
-            epoll_ctl(epoll, EPOLL_CTL_ADD, timer, &event) != 0) {
-            if (epoll >= 0)
-                close(epoll);
-            if (wake >= 0)
-                close(wake);
-            if (timer >= 0)
-                close(timer);
-            pthread_mutex_unlock(&engine->lock);
-            return LI_E_IO;
-        }
-        engine->fd_epoll = epoll;
-        engine->fd_event = wake;
-        engine->fd_timer = timer;
+    if (engine->wakeup.fd < 0) {
+        got = lii_os_wakeup_open(&engine->wakeup);
         engine->fd_armed_ns = LI_NEVER;
     }
-    epoll = engine->fd_epoll;
+    fd = engine->wakeup.fd;
     pthread_mutex_unlock(&engine->lock);
-    return epoll;
+    if (got == -ENOTSUP)         /* this call has no li_error */
+        lii_log(engine->logger, LI_LOG_ERROR, "li_engine_fd is not supported on " LII_OS_NAME "; use li_engine_next_deadline");
+    return got == -ENOTSUP ? LI_E_NOTSUP : got < 0 ? LI_E_IO : fd;
 }
 
 /* ---- timers */

@@ -128,8 +128,8 @@ int lii_fault_runs(li_invocation *invocation, int32_t *verdict);
 
 int lii_job_add(li_invocation *invocation);             /* for a worker; 0: all of them hang, and no more are allowed */
 void lii_jobs_refuse_locked(li_engine *engine);         /* while all hang: throttle the jobs that wait; opens the lock */
-/* Make all threads exit, and join them. Returns 0 if some still run at the deadline, which may be NULL. */
-int lii_workers_end_locked(li_engine *engine, const struct timespec *deadline);
+/* Make all threads exit, and join them. Returns 0 if some still run at the deadline, a reading of lii_os_now_ns or LI_NEVER. */
+int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns);
 void lii_worker_replace_locked(li_engine *engine);      /* one is away */
 void lii_worker_away_locked(lii_thread *worker, uint32_t why, int is_away);
 /* Before this thread waits for an answer of an engine: if it is a worker, of whichever engine, another has its place until it comes

@@ -1,8 +1,6 @@
 /* workers.c - a threaded engine: workers for timers and the jobs of synchronous callers, and one timekeeper for deadlines,
  * so that a time-out is told while every worker hangs in a handler. */
-#include <sched.h>
-
-#include "base/spawn.h"
+#include "base/os.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
@@ -251,15 +249,15 @@ static void join_ended_locked(li_engine *engine)
         }
 }
 
-int lii_workers_end_locked(li_engine *engine, const struct timespec *deadline)
+int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns)
 {
     atomic_store(&engine->phase, LII_PHASE_JOINING);
     pthread_cond_broadcast(&engine->work);
     pthread_cond_broadcast(&engine->deadline_work);
     while (threads_locked(engine, LII_THREAD_ALIVE) > 0)
-        if (!deadline)
+        if (deadline_ns == LI_NEVER)
             pthread_cond_wait(&engine->changed, &engine->lock);
-        else if (pthread_cond_timedwait(&engine->changed, &engine->lock, deadline) != 0)
+        else if (lii_os_cond_wait(&engine->changed, &engine->lock, deadline_ns))
             break;
     join_ended_locked(engine);
     if (threads_locked(engine, LII_THREAD_ALIVE) > 0)
@@ -276,6 +274,8 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
 
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
+    if (!LII_OS_HAS_THREADS)
+        return lii_os_lacks(err, "starting worker threads", "drive the engine with li_engine_step instead");
     if (n_workers < 1 || n_workers > 256)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_LIMIT_RANGE, "n_workers", "n_workers must be between 1 and 256, but is %u",
                          n_workers);
@@ -299,7 +299,7 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         if (spawn_worker_locked(engine) != 0)
             status = LI_E_NOMEM;
     if (status != LI_OK) {       /* no thread has had the lock yet, so none has work */
-        lii_workers_end_locked(engine, NULL);
+        lii_workers_end_locked(engine, LI_NEVER);
         atomic_store(&engine->phase, LII_PHASE_RUNNING);
     }
     pthread_mutex_unlock(&engine->lock);

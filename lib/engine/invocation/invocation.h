@@ -17,8 +17,6 @@
 #ifndef LII_ENGINE_INVOCATION_INVOCATION_H
 #define LII_ENGINE_INVOCATION_INVOCATION_H
 
-#include <sched.h>
-
 #include "engine/function/function.h"
 
 enum { LII_POSTPONED_MS = 1000 };

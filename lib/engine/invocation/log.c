@@ -2,7 +2,6 @@
  * which of both are kept. It is made for a caller who wants its tail, and for the history. */
 #include <stdio.h>
 #include <strings.h>
-#include <sys/resource.h>
 
 #include "engine/invocation/invocation.h"
 #include "json/scan.h"
@@ -189,13 +188,9 @@ void li_invocation_set_memory_used(li_invocation *inv, uint64_t bytes)
 /* The peak of the whole process, since handlers share it; a virtual run shows none, so that it repeats. */
 static unsigned long memory_used_mb(const li_invocation *inv)
 {
-    struct rusage usage;
-
     if (inv->memory_used_mb)     /* one that took more was ended at its limit (INV-145) */
         return inv->memory_used_mb < inv->code->memory_mb ? inv->memory_used_mb : inv->code->memory_mb;
-    if (inv->engine->is_virtual || getrusage(RUSAGE_SELF, &usage) != 0)
-        return 0;
-    return (unsigned long)(usage.ru_maxrss / 1024);
+    return inv->engine->is_virtual ? 0 : (unsigned long)(lii_os_peak_bytes() >> 20);
 }
 
 /* Of ours, or of the document of a handler or a runtime; NULL: there is none. */

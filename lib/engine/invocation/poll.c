@@ -1,6 +1,4 @@
 /* poll.c - poll mode: invocations for those who call us and cannot be called. */
-#include <time.h>
-
 #include "base/cold.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -53,24 +51,12 @@ static li_invocation *poll_pop_locked(li_function *function)
 
 static uint64_t real_ms(void)
 {
-    struct timespec ts;
-
-    clock_gettime(CLOCK_MONOTONIC, &ts);
-    return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
+    return lii_os_now_ns() / LI_MS_NS;
 }
 
 static void wait_changed_locked(li_engine *engine, uint64_t ms)
 {
-    struct timespec until;
-
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += (time_t)(ms / 1000);
-    until.tv_nsec += (long)(ms % 1000) * 1000000;
-    if (until.tv_nsec >= 1000000000) {
-        until.tv_sec++;
-        until.tv_nsec -= 1000000000;
-    }
-    pthread_cond_timedwait(&engine->changed, &engine->lock, &until);
+    lii_os_cond_wait(&engine->changed, &engine->lock, lii_os_after_ms(ms));
 }
 
 static li_status find_locked(li_engine *engine, const char *name, size_t name_len, li_function **out)

@@ -2,6 +2,7 @@
  *
  * White space follows Velocity 1.7. A directive swallows the blanks and the line break that follow it, if nothing else is on the rest of
  * the line. #set also swallows the blanks before it, if they are the only text since the last reference, directive or comment. */
+#include "base/os.h"
 #include "service/vtl/state.h"
 
 #include <stdio.h>
@@ -492,7 +493,7 @@ static node *read_directive(parser *p, directive d, const char *begin)
 /* Skips past the token. Without one, skips to the end and returns 0. */
 static int skip_past(parser *p, const char *token)
 {
-    const char *found = memmem(p->c, (size_t)(p->end - p->c), token, strlen(token));
+    const char *found = lii_memmem(p->c, (size_t)(p->end - p->c), token, strlen(token));
 
     p->c = found ? found + strlen(token) : p->end;
     return found != NULL;

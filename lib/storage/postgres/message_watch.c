@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/spawn.h"
+#include "base/os.h"
 #include "storage/postgres/message.h"
 
 enum {

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/os.h"
 #include "base/room.h"
-#include "base/spawn.h"
 #include "storage/postgres/postgres.h"
 
 enum { MAX_BYTES = 64 << 20 };       /* of one event */

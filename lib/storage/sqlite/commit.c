@@ -1,13 +1,10 @@
 /* commit.c - what waits becomes one transaction: puts, outcomes, settings, and the changes of events since the last. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "base/list.h"
-#include "base/spawn.h"
+#include "base/os.h"
 #include "storage/sqlite/sqlite.h"
 
 /* ---- asking */
@@ -45,10 +42,7 @@ void lii_sq_changed_locked(lii_sq *q, lii_sq_event *e)
 
 static uint64_t now_ms(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return lii_os_now_ns() / LI_MS_NS;
 }
 
 static void take_changes_locked(lii_sq *q)
@@ -326,21 +320,7 @@ static void tidy(lii_sq *q, uint64_t bytes)
 
 static uint64_t now_us(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
-
-static struct timespec in_us(uint64_t us)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    t.tv_nsec += (long)us * 1000;
-    t.tv_sec += t.tv_nsec / 1000000000;
-    t.tv_nsec %= 1000000000;
-    return t;
+    return lii_os_now_ns() / 1000;
 }
 
 /* Who waited for the last commit is likely to ask again at once. Two commits, one of the first of them and then one of the
@@ -355,10 +335,8 @@ void lii_sq_gather_locked(lii_sq *q)
         return;
     q->locked.n_gathering++;
     while ((n = q->locked.asked - q->locked.settled) < q->locked.crowd && left_us >= moment_us && !q->locked.is_stopping) {
-        struct timespec until = in_us(moment_us);
-
         left_us -= moment_us;
-        pthread_cond_timedwait(&q->gathered, &q->lock, &until);
+        lii_os_cond_wait(&q->gathered, &q->lock, lii_os_now_ns() + moment_us * 1000);
         if (q->locked.asked - q->locked.settled == n)
             break;
     }
@@ -446,18 +424,11 @@ void lii_sq_flush(lii_sq *q)
 
 static void wait_locked(lii_sq *q, int what, uint64_t ms)
 {
-    struct timespec until;
-
     q->locked.is_waiting = what;
-    if (ms == 0) {
+    if (ms == 0)
         pthread_cond_wait(&q->work, &q->lock);
-    } else {
-        clock_gettime(CLOCK_MONOTONIC, &until);
-        until.tv_nsec += (long)(ms % 1000) * 1000000;
-        until.tv_sec += (time_t)(ms / 1000) + until.tv_nsec / 1000000000;
-        until.tv_nsec %= 1000000000;
-        pthread_cond_timedwait(&q->work, &q->lock, &until);
-    }
+    else
+        lii_os_cond_wait(&q->work, &q->lock, lii_os_after_ms(ms));
     q->locked.is_waiting = 0;
 }
 
@@ -479,7 +450,7 @@ static void watch_locked(lii_sq *q)
     wait_locked(q, WAITS_FOR_NOBODY, LII_SQ_LINGER_MS);
     if (q->locked.is_tidying && q->file_fd >= 0) {
         pthread_mutex_unlock(&q->lock);
-        sync_file_range(q->file_fd, 0, 0, SYNC_FILE_RANGE_WRITE); /* a hint: the flush is what counts */
+        lii_os_start_sync(q->file_fd); /* a hint: the flush is what counts */
         pthread_mutex_lock(&q->lock);
     }
     if (q->locked.settled == settled && q->locked.taken == taken && !q->locked.is_committing)

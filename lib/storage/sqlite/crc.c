@@ -24,6 +24,25 @@ static int has_instruction(void)
     __builtin_cpu_init();
     return __builtin_cpu_supports("sse4.2") != 0;
 }
+#elif defined __aarch64__ && defined __AARCH64EL__
+/* In assembly, because gcc and clang disagree about how one function may use an extension that the rest of the file does not. */
+static uint32_t crc_of_processor(uint32_t crc, const unsigned char *p, size_t len)
+{
+    uint64_t eight;
+
+    for (; len >= 8; len -= 8, p += 8) {
+        memcpy(&eight, p, sizeof eight);
+        __asm__ volatile(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(eight));
+    }
+    for (; len > 0; len--, p++)
+        __asm__ volatile(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"((uint32_t)*p));
+    return crc;
+}
+
+static int has_instruction(void)
+{
+    return lii_os_has_arm_crc();
+}
 #else
 static uint32_t crc_of_processor(uint32_t crc, const unsigned char *p, size_t len)
 {

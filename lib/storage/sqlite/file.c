@@ -1,12 +1,8 @@
 /* file.c - the file: looked over, opened, made or brought to the present schema, closed. Nothing here replaces a file. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "base/random.h"
 #include "storage/sqlite/sqlite.h"
@@ -118,6 +114,30 @@ li_status lii_sq_meta_set(sqlite3 *db, const char *key, const char *value, size_
     return lii_sq_status(sqlite3_finalize(st));
 }
 
+static const char *own_byte_order(void)
+{
+    const uint16_t one = 1;
+
+    return *(const unsigned char *)&one ? "little" : "big";
+}
+
+/* Parts of events and settings are stored as they are in memory. Releases 0.1 and 0.2 did not record the byte order; they were made for
+ * little-endian machines. */
+li_status lii_sq_byte_order_check(lii_sq *q, sqlite3 *db, li_error *err)
+{
+    char stored[8] = "";
+    li_status status = lii_sq_meta_get(db, "byte_order", stored, sizeof stored - 1);
+    const char *order = stored[0] ? stored : "little";
+
+    if (status != LI_OK)
+        return lii_sq_error(q, db, "reading it", err);
+    if (strcmp(order, own_byte_order()) == 0)
+        return LI_OK;
+    return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
+                    "%s has the wrong byte order: it was written on a %s-endian machine, and this one is %s-endian. It was not changed. "
+                    "Open or export it on a %s-endian machine", q->path, order, own_byte_order(), order);
+}
+
 static int number_of(sqlite3 *db, const char *pragma, int64_t *out)
 {
     sqlite3_stmt *st;
@@ -152,6 +172,8 @@ static li_status migrate(lii_sq *q, sqlite3 *db, li_error *err)
         lii_random_seed(&random, lii_random_system_seed());
         lii_random_id(&random, (li_id *)(void *)q->store_id);
         status = lii_sq_meta_set(db, "id", (const char *)q->store_id, sizeof q->store_id);
+        if (status == LI_OK)
+            status = lii_sq_meta_set(db, "byte_order", own_byte_order(), strlen(own_byte_order()));
     }
     snprintf(pragma, sizeof pragma, "PRAGMA user_version = %d; PRAGMA application_id = %d", LII_SQ_SCHEMA, LII_SQ_APPLICATION);
     if (status == LI_OK)
@@ -186,8 +208,8 @@ static li_status make_file(lii_sq *q, const char *vfs, const lii_sq_outside *bef
     if (status == LI_OK)         /* so that there is never a journal beside the file; whether it can be done is asked later */
         lii_sq_run(db, "PRAGMA journal_mode = WAL");
     sqlite3_close(db);
-    if (status == LI_OK && before->is_empty && chmod(fresh, before->mode) != 0)
-        got = -errno;
+    if (status == LI_OK && before->is_empty)
+        got = lii_os_chmod(fresh, before->mode);
     if (status == LI_OK && got == 0)
         got = lii_io_rename(&q->io, fresh, q->path);
     if (status == LI_OK && got == 0)
@@ -343,6 +365,8 @@ static li_status open_connections(lii_sq *q, const char *vfs, int is_new, int ha
         status = check_structure(q, err);
     lii_sq_cache(q, LII_SQ_CACHE_KB);
     if (status == LI_OK)
+        status = lii_sq_byte_order_check(q, q->db.writer, err);
+    if (status == LI_OK)
         status = migrate(q, q->db.writer, err);
     if (status == LI_OK)
         status = read_meta(q, err);
@@ -407,9 +431,9 @@ void lii_sq_file_close(lii_sq *q)
     if (q->wal_fd >= 0)
         lii_io_close(&q->io, q->wal_fd);
     if (q->file_fd >= 0) {
-        struct stat st;
+        lii_os_info st;
 
-        if (fstat(q->file_fd, &st) == 0 && lii_io_truncate(&q->io, q->file_fd, (uint64_t)st.st_size) < 0)  /* gives reserved blocks back */
+        if (lii_os_fstat(q->file_fd, &st) == 0 && lii_io_truncate(&q->io, q->file_fd, st.size) < 0)  /* gives reserved blocks back */
             atomic_store(&q->is_full, 1);
         lii_io_close(&q->io, q->file_fd);
     }

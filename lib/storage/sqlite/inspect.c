@@ -1,15 +1,13 @@
 /* inspect.c - a file looked over, read out or copied, without changing it; another process may have it open. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/format/lines.h"
 #include "base/percent.h"
+#include "base/random.h"
 #include "storage/sqlite/sqlite.h"
 
 typedef struct inspector {
@@ -19,7 +17,7 @@ typedef struct inspector {
     int log;                     /* LII_SQ_LOG_*, of a file that is not in use */
     lii_sq_log beside;           /* that log */
     li_error log_error;          /* it is damaged */
-    struct stat found;           /* the file, when the inspection began */
+    lii_os_info found;           /* the file, when the inspection began */
     li_sqlite_report report;
     void (*say)(void *user, const char *line);
     li_status (*write)(void *user, const char *text, size_t text_len);
@@ -74,7 +72,8 @@ static li_status check_kind(inspector *in, li_error *err)
                         "%s has schema version %llu, but this library supports version %d",
                         in->q.path, (unsigned long long)schema, LII_SQ_SCHEMA);
     in->report.schema = (uint32_t)schema;
-    return LI_OK;
+    /* A table `meta` that is damaged must not keep the events from being exported. */
+    return lii_sq_byte_order_check(&in->q, in->db, NULL) == LI_E_NOTSUP ? lii_sq_byte_order_check(&in->q, in->db, err) : LI_OK;
 }
 
 static void inspector_fini(inspector *in)
@@ -100,19 +99,6 @@ static char *alone_uri(const inspector *in)
     return NULL;
 }
 
-/* 1: somebody has a lock on this byte; 0: nobody, or it cannot be asked. */
-static int is_locked(const char *path, off_t at)
-{
-    struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = at, .l_len = 1 };
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), is;
-
-    if (fd < 0)
-        return 0;
-    is = fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-    close(fd);
-    return is;
-}
-
 /* An engine has a lock on FILE-lock, and each connection of SQLite one in FILE. That is asked second: a descriptor of FILE that
  * closes ends the locks that this process has there. */
 static int is_in_use(inspector *in)
@@ -120,7 +106,7 @@ static int is_in_use(inspector *in)
     enum { SHARED_FIRST = 0x40000002 };
 
     strcpy(in->q.side + strlen(in->q.path), "-lock");
-    return is_locked(in->q.side, 0) || is_locked(in->q.path, SHARED_FIRST);
+    return lii_os_is_locked(in->q.side) || lii_os_is_byte_locked(in->q.path, SHARED_FIRST);
 }
 
 /* is_lenient: with a schema that may be written, which it cannot be here, SQLite reads also what is left of a file that was cut
@@ -151,7 +137,7 @@ static li_status open_still(inspector *in, const lii_sq_outside *file, int is_le
         return status;
     }
     if (in->log == LII_SQ_LOG_OWN)
-        return open_file(in, in->q.path, 0, "unix-none", is_lenient, err);
+        return open_file(in, in->q.path, 0, LII_OS_SQLITE_VFS_WITHOUT_LOCKS, is_lenient, err);
     uri = alone_uri(in);
     status = uri ? open_file(in, uri, SQLITE_OPEN_URI, NULL, is_lenient, err) : LI_E_NOMEM;
     lii_free(&in->q.allocator, uri);
@@ -164,6 +150,7 @@ static li_status inspector_init(inspector *in, const char *path, size_t path_len
     static const li_error fine = LI_ERROR_INIT;
     lii_sq_outside file;
     li_status status;
+    int got;
 
     memset(in, 0, sizeof *in);
     lii_io_read(&in->q.io, NULL, NULL);
@@ -174,11 +161,11 @@ static li_status inspector_init(inspector *in, const char *path, size_t path_len
     lii_buf_init(&in->line, &in->q.allocator);
     if (lii_sq_paths(&in->q, lii_slice(path, path_len)) != LI_OK)
         return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory");
-    if (stat(in->q.path, &in->found) != 0)
-        return lii_fail(err, errno == ENOENT ? LI_E_NOT_FOUND : LI_E_IO, LI_DETAIL_SQLITE_FILE, in->q.path, LI_Z, "%s: %s",
-                        in->q.path, strerror(errno));
-    in->report.file_bytes = (uint64_t)in->found.st_size;
-    in->is_in_use = S_ISREG(in->found.st_mode) && is_in_use(in);
+    if ((got = lii_os_stat(in->q.path, &in->found)) < 0)
+        return lii_fail(err, got == -ENOENT ? LI_E_NOT_FOUND : LI_E_IO, LI_DETAIL_SQLITE_FILE, in->q.path, LI_Z, "%s: %s",
+                        in->q.path, strerror(-got));
+    in->report.file_bytes = in->found.size;
+    in->is_in_use = in->found.type == LII_OS_FILE && is_in_use(in);
     if (in->is_in_use)
         return open_file(in, in->q.path, 0, NULL, is_lenient, err);
     status = lii_sq_look(&in->q, &file, err);
@@ -190,9 +177,9 @@ static li_status inspector_init(inspector *in, const char *path, size_t path_len
 /* What was read without locks is right if nobody has begun to write meanwhile. */
 static li_status check_still(const inspector *in, li_error *err)
 {
-    struct stat now;
+    lii_os_info now;
 
-    if (in->is_in_use || (stat(in->q.path, &now) == 0 && memcmp(&now.st_mtim, &in->found.st_mtim, sizeof now.st_mtim) == 0))
+    if (in->is_in_use || (lii_os_stat(in->q.path, &now) == 0 && now.modified_ns == in->found.modified_ns))
         return LI_OK;
     return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, in->q.path, LI_Z,
                     "%s was opened by another process while it was being read; try again", in->q.path);
@@ -478,12 +465,11 @@ static li_status copy_pages(inspector *in, const char *to, li_error *err)
 static li_status check_target(lii_sq *to, li_error *err)
 {
     static const char *const suffixes[] = { "", "-wal", "-journal" };
-    struct stat st;
     size_t i;
 
     for (i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
         strcpy(to->side + strlen(to->path), suffixes[i]);
-        if (lstat(to->side, &st) == 0)
+        if (lii_os_name_exists(to->side))
             return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_SQLITE_FILE, to->side, LI_Z, "%s: %s", to->side, strerror(EEXIST));
     }
     return lii_sq_new_name_check(to->path, err);
@@ -492,20 +478,22 @@ static li_status check_target(lii_sq *to, li_error *err)
 /* The copy gets its name when it is whole. What an interrupted one leaves has another. */
 static li_status make_copy(inspector *in, lii_sq *to, li_error *err)
 {
-    int fd, got;
+    int fd = -EEXIST, got, i;
     li_status status;
 
-    strcpy(to->side + strlen(to->path), "-part-XXXXXX");
-    fd = mkstemp(to->side);
+    for (i = 0; i < 100 && fd == -EEXIST; i++) {
+        snprintf(to->side + strlen(to->path), LII_SQ_SUFFIX, "-part-%06x", (unsigned)(lii_random_system_seed() & 0xffffff));
+        fd = lii_io_open(&in->q.io, to->side, O_RDWR | O_CREAT | O_EXCL, 0600);
+    }
     if (fd < 0)
-        return lii_fail(err, lii_io_status(-errno), LI_DETAIL_SQLITE_FILE, to->path, LI_Z, "%s: %s", to->side, strerror(errno));
-    close(fd);
+        return lii_fail(err, lii_io_status(fd), LI_DETAIL_SQLITE_FILE, to->path, LI_Z, "%s: %s", to->side, strerror(-fd));
+    lii_io_close(&in->q.io, fd);
     status = copy_pages(in, to->side, err);
     if (status == LI_OK)
         status = check_still(in, err);
     if (status == LI_OK) {
-        got = link(to->side, to->path) == 0 ? 0 : -errno;
-        if (got == -EPERM || got == -EOPNOTSUPP || got == -EMLINK)      /* a file system without links */
+        got = lii_os_link(to->side, to->path);
+        if (got == -EPERM || got == -ENOTSUP || got == -EMLINK)      /* a file system without links */
             got = lii_io_rename(&in->q.io, to->side, to->path);
         if (got == 0)
             got = lii_io_sync_parent(&in->q.io, to->path);

@@ -3,11 +3,7 @@
  * The lock is one of the open file description (OFD): it ends with the process however that ends. The marks are in a shared
  * mapping: what is written there is the kernel's at once and outlives a kill, without a call and without the disk. */
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "storage/sqlite/sqlite.h"
 
@@ -47,17 +43,17 @@ static li_status busy(lii_sq *q, li_error *err)
 /* Room for the marks, written so that none of them can meet a full disk later. Without room there are no marks. */
 static int make_room(lii_sq *q, size_t len)
 {
-    struct stat st;
+    lii_os_info st;
     char *zeros;
     int got;
 
-    if (fstat(q->lock_fd, &st) != 0)
+    if (lii_os_fstat(q->lock_fd, &st) != 0)
         return -1;
-    if ((size_t)st.st_size >= len)
+    if (st.size >= len)
         return 0;
-    len -= (size_t)st.st_size;
+    len -= (size_t)st.size;
     zeros = lii_calloc(&q->allocator, 1, len);
-    got = zeros ? lii_io_pwrite(&q->io, q->lock_fd, zeros, len, (uint64_t)st.st_size) : -1;
+    got = zeros ? lii_io_pwrite(&q->io, q->lock_fd, zeros, len, st.size) : -1;
     lii_free(&q->allocator, zeros);
     return got;
 }
@@ -69,8 +65,8 @@ static void map(lii_sq *q)
 
     if (make_room(q, len) != 0)
         return;
-    at = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_SHARED, q->lock_fd, 0);
-    if (at == MAP_FAILED)
+    at = lii_os_map(q->lock_fd, len);
+    if (!at)
         return;
     q->marks = (lii_sq_mark *)(void *)((char *)at + MARKS_AT);
     q->n_marks = MARKS;
@@ -106,9 +102,9 @@ static int take(lii_sq *q, const char **doing)
 
 static int is_removed(const lii_sq *q)
 {
-    struct stat st;
+    lii_os_info st;
 
-    return fstat(q->lock_fd, &st) == 0 && st.st_nlink == 0;
+    return lii_os_fstat(q->lock_fd, &st) == 0 && st.is_unlinked;
 }
 
 li_status lii_sq_lock(lii_sq *q, li_error *err)
@@ -124,11 +120,13 @@ li_status lii_sq_lock(lii_sq *q, li_error *err)
         got = -ENOENT;           /* there, and not to be opened: a link to nowhere */
     if (got == -EAGAIN)
         return busy(q, err);
+    if (got == -ENOTSUP && !LII_OS_HAS_THREADS)
+        return lii_os_lacks(err, "locking a queue file", "use the queue in memory");
     if (got < 0)
         return cannot(q, doing, got, err);
     map(q);
     if (q->marks)
-        page_of(q)->pid = (uint64_t)getpid();
+        page_of(q)->pid = lii_os_process_id();
     return LI_OK;
 }
 
@@ -144,7 +142,7 @@ void lii_sq_lock_forget(lii_sq *q)
 void lii_sq_unlock(lii_sq *q)
 {
     if (q->marks)
-        munmap(page_of(q), MARKS_AT + MARKS * sizeof(lii_sq_mark));
+        lii_os_unmap(page_of(q), MARKS_AT + MARKS * sizeof(lii_sq_mark));
     q->marks = NULL;
     q->n_marks = 0;
     if (q->lock_fd >= 0)

@@ -1,11 +1,8 @@
 /* outside.c - a file and what lies beside it, before SQLite reads them. SQLite plays any log that has the right name: here is
  * decided whether it is the file's. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "storage/sqlite/sqlite.h"
 
@@ -29,11 +26,10 @@ li_status lii_sq_paths(lii_sq *q, li_slice path)
     li_slice none = { NULL, 0 }, folder;
     char link[4096], *next;
     const char *slash;
-    ssize_t len;
-    int n;
+    int n, len;
 
     q->path = text_of(q, none, path);
-    for (n = 0; q->path && n < LINKS && (len = readlink(q->path, link, sizeof link)) > 0 && len < (ssize_t)sizeof link; n++) {
+    for (n = 0; q->path && n < LINKS && (len = lii_os_readlink(q->path, link, sizeof link)) > 0 && len < (int)sizeof link; n++) {
         slash = link[0] == '/' ? NULL : strrchr(q->path, '/');
         folder = lii_slice(q->path, slash ? (size_t)(slash - q->path) + 1 : 0);
         next = text_of(q, folder, lii_slice(link, (size_t)len));
@@ -52,11 +48,10 @@ static int is_blank(char c)
 /* A blank was taken along with the name, and another file would be made. One that is called so is opened. */
 li_status lii_sq_new_name_check(const char *path, li_error *err)
 {
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const char *slash = lii_os_last_separator(path), *name = slash ? slash + 1 : path;
     size_t len = strlen(name);
-    struct stat st;
 
-    if (len == 0 || (!is_blank(name[0]) && !is_blank(name[len - 1])) || lstat(path, &st) == 0)
+    if (len == 0 || (!is_blank(name[0]) && !is_blank(name[len - 1])) || lii_os_name_exists(path))
         return LI_OK;
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_TEXT, path, LI_Z,
                     "\"%s\": the name of a new file must not begin or end with a space", path);
@@ -85,14 +80,16 @@ static li_status read_header(const char *path, const unsigned char *h, int64_t n
 }
 
 /* The first bytes, and what is to be known of the file itself. How many there are; less: why there are none. */
-static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, size_t len, struct stat *st)
+static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, size_t len, lii_os_info *st)
 {
     int fd = lii_io_open(io, path, O_RDONLY | O_NONBLOCK, 0);    /* a pipe in its place does not wait */
     int64_t n;
 
     if (fd < 0)
         return fd;
-    n = fstat(fd, st) != 0 ? -errno : S_ISREG(st->st_mode) ? lii_io_pread(io, fd, h, len, 0) : 0;
+    n = lii_os_fstat(fd, st);
+    if (n == 0 && st->type == LII_OS_FILE)
+        n = lii_io_pread(io, fd, h, len, 0);
     lii_io_close(io, fd);
     return n;
 }
@@ -102,7 +99,7 @@ static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, 
 li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
 {
     unsigned char h[100] = { 0 };
-    struct stat st = { 0 };
+    lii_os_info st = { 0 };
     int64_t n = read_first(&q->io, q->path, h, sizeof h, &st);
 
     memset(out, 0, sizeof *out);
@@ -110,15 +107,15 @@ li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
         return LI_OK;
     if (n < 0)
         return lii_fail(err, lii_io_status((int)n), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: %s", q->path, strerror((int)-n));
-    if (!S_ISREG(st.st_mode))
+    if (st.type != LII_OS_FILE)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s is %s, not a file", q->path,
-                        S_ISDIR(st.st_mode)    ? "a directory"
-                        : S_ISFIFO(st.st_mode) ? "a pipe (FIFO)"
-                                               : "a device or a socket");
+                        st.type == LII_OS_FOLDER ? "a directory"
+                        : st.type == LII_OS_PIPE ? "a pipe (FIFO)"
+                                                 : "a device or a socket");
     if (n > 0)
         return read_header(q->path, h, n, out, err);
     out->is_empty = 1;
-    out->mode = st.st_mode & 0777;
+    out->mode = st.mode;
     return LI_OK;
 }
 
@@ -153,10 +150,10 @@ li_status lii_sq_log_lost(const lii_sq *q, const lii_sq_log *log, li_error *err)
 
 static int has_bytes(lii_sq *q, const char *suffix)
 {
-    struct stat st;
+    lii_os_info st;
 
     strcpy(q->side + strlen(q->path), suffix);
-    return stat(q->side, &st) == 0 && st.st_size > 0;
+    return lii_os_stat(q->side, &st) == 0 && st.size > 0;
 }
 
 /* An empty file alone is new, as mktemp makes them. */

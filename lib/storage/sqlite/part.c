@@ -26,6 +26,7 @@ static void destroy(lii_sq *q)
     lii_sq_events_end(q);
     lii_sq_file_close(q);
     lii_table_fini(&q->locked.names);
+    lii_os_counter_fini(&q->idle.ends);
     pthread_cond_destroy(&q->work);
     pthread_cond_destroy(&q->gathered);
     pthread_mutex_destroy(&q->lock);
@@ -62,15 +63,9 @@ static li_status check_options(const li_sqlite_options *o, li_slice path, li_err
 
 static int init_locks(lii_sq *q)
 {
-    pthread_condattr_t monotonic;
-    int failed;
+    int failed = lii_os_cond_init(&q->work) || lii_os_cond_init(&q->gathered) || pthread_mutex_init(&q->lock, NULL) ||
+                 pthread_mutex_init(&q->db.lock, NULL) || pthread_mutex_init(&q->read.lock, NULL) || lii_os_counter_init(&q->idle.ends);
 
-    if (pthread_condattr_init(&monotonic) != 0)
-        return -1;
-    failed = pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) || pthread_cond_init(&q->work, &monotonic) ||
-             pthread_cond_init(&q->gathered, &monotonic) || pthread_mutex_init(&q->lock, NULL) || pthread_mutex_init(&q->db.lock, NULL) ||
-             pthread_mutex_init(&q->read.lock, NULL);
-    pthread_condattr_destroy(&monotonic);
     return failed ? -1 : 0;
 }
 

@@ -1,11 +1,7 @@
 /* space.c - room on the disk. Blocks are reserved ahead, in the file and in its log, without changing their sizes: when the
  * disk is full, accepts are refused first, and what was accepted can still be finished. */
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "storage/sqlite/sqlite.h"
 
@@ -14,10 +10,10 @@ enum { STEP = 8 << 20, SMALL_STEP = 64 << 10 };
 /* Of what is reserved and not asked about: on a small disk no more than this part of it. */
 static uint64_t at_most(lii_sq *q, uint64_t bytes, uint64_t part)
 {
-    struct statvfs disk;
+    uint64_t total, available;
 
     if (q->disk_bytes == 0)
-        q->disk_bytes = q->file_fd >= 0 && fstatvfs(q->file_fd, &disk) == 0 ? (uint64_t)disk.f_blocks * disk.f_frsize : UINT64_MAX;
+        q->disk_bytes = q->file_fd >= 0 && lii_os_disk_space(q->file_fd, &total, &available) == 0 ? total : UINT64_MAX;
     return q->disk_bytes / part < bytes ? q->disk_bytes / part : bytes;
 }
 
@@ -28,7 +24,7 @@ static int reserve_by(uint64_t step, int fd, uint64_t *reserved, uint64_t until)
     int failed;
 
     do
-        failed = fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)*reserved, (off_t)(to - *reserved)) != 0 ? errno : 0;
+        failed = -lii_os_reserve(fd, *reserved, to - *reserved);
     while (failed == EINTR);
     if (failed == ENOSPC || failed == EDQUOT || failed == EFBIG)
         return 0;
@@ -59,18 +55,17 @@ static uint64_t pragma(sqlite3_stmt *st)
 void lii_sq_log_fill(lii_sq *q)
 {
     enum { PIECE = 1 << 20, SHARE = 4 };
-    struct statvfs disk;
-    struct stat st;
+    uint64_t total, available, at;
+    lii_os_info st;
     char *zeros;
-    off_t at;
 
-    if (q->wal_fd < 0 || fstat(q->wal_fd, &st) != 0 || st.st_size >= LII_SQ_LOG_BYTES)
+    if (q->wal_fd < 0 || lii_os_fstat(q->wal_fd, &st) != 0 || st.size >= LII_SQ_LOG_BYTES)
         return;
-    if (fstatvfs(q->wal_fd, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < (uint64_t)SHARE * LII_SQ_LOG_BYTES)
+    if (lii_os_disk_space(q->wal_fd, &total, &available) == 0 && available < (uint64_t)SHARE * LII_SQ_LOG_BYTES)
         return;
     zeros = lii_calloc(&q->allocator, 1, PIECE);
-    for (at = st.st_size; zeros && at < LII_SQ_LOG_BYTES; at += PIECE)
-        if (lii_io_pwrite(&q->io, q->wal_fd, zeros, PIECE, (uint64_t)at) < 0)
+    for (at = st.size; zeros && at < LII_SQ_LOG_BYTES; at += PIECE)
+        if (lii_io_pwrite(&q->io, q->wal_fd, zeros, PIECE, at) < 0)
             break;               /* no room, or no disk: the log grows as it is written, or says so itself */
     lii_free(&q->allocator, zeros);
     lii_io_sync(&q->io, q->wal_fd);

@@ -29,6 +29,7 @@
 #include "base/heap.h"
 #include "base/io.h"
 #include "base/options.h"
+#include "base/os.h"
 #include "base/slice.h"
 #include "base/table.h"
 
@@ -247,8 +248,7 @@ typedef struct lii_sq {
     pthread_mutex_t lock;
     pthread_cond_t work;         /* something for the committer */
     struct {
-        atomic_uint ends;        /* of turns, whose commits have answered */
-        atomic_uint n_waiting;   /* threads, for the next end */
+        lii_os_counter ends;     /* of turns, whose commits have answered */
         atomic_uint n_writing;   /* threads that change settings, perhaps with locks of their own */
     } idle;
     pthread_cond_t gathered;     /* as many as were wanted have asked */
@@ -318,6 +318,7 @@ li_status lii_sq_file_open(lii_sq *q, const char *vfs, int through_io, li_error 
 void lii_sq_file_close(lii_sq *q);
 li_status lii_sq_meta_get(sqlite3 *db, const char *key, char *out, size_t out_size); /* "" when it is not there */
 li_status lii_sq_meta_set(sqlite3 *db, const char *key, const char *value, size_t len);
+li_status lii_sq_byte_order_check(lii_sq *q, sqlite3 *db, li_error *err);
 li_status lii_sq_clock_check(lii_sq *q, int is_virtual, li_error *err);
 void lii_sq_release(lii_sq *q);
 

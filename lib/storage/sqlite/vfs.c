@@ -1,10 +1,8 @@
 /* vfs.c - SQLite over the li_io of a queue. The VFS below opens each file too: it has the locks, the shared memory of the log and
  * the size; what is read, written, cut and flushed goes through the io, on a descriptor of its own. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "storage/sqlite/sqlite.h"
 
@@ -191,7 +189,7 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
     f->below = (sqlite3_file *)(void *)(f + 1);
     f->fd = -1;
     f->below->pMethods = NULL;
-    is_new = is_ours(name, flags) && (flags & SQLITE_OPEN_CREATE) && access(name, F_OK) != 0;
+    is_new = is_ours(name, flags) && (flags & SQLITE_OPEN_CREATE) && !lii_os_name_exists(name);
     rc = v->below->xOpen(v->below, name, f->below, flags, &got);
     if (f->below->pMethods)
         file->pMethods = &v->methods;        /* it is closed then, whatever we say */

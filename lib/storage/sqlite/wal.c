@@ -1,7 +1,6 @@
 /* wal.c - a look at the write-ahead log before SQLite reads it. SQLite takes frames up to the first bad one and says nothing:
  * right for a write that a crash of the machine tore, wrong for a bit that flipped in front of good transactions. */
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
 #include "storage/sqlite/sqlite.h"

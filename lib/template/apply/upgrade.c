@@ -2,6 +2,7 @@
  * Such a function is deleted, unless events still wait for it. Then it gets its handler again, and is deleted at a later start.
  * apply.c calls it before the first apply. */
 #include "base/error.h"
+#include "base/os.h"
 #include "template/apply/apply.h"
 
 enum { NAME_SIZE = 70 };
@@ -131,7 +132,7 @@ static int32_t pass_on(li_invocation *invocation, void *environment, void *user)
     size_t len;
     const char *payload = li_invocation_get_payload(invocation, &len), *name = strrchr(f->target, ':') + 1;
     cJSON *event = cJSON_ParseWithLength(payload, len), *sns;
-    char *text = strndup(payload, len);
+    char *text = lii_strndup(payload, len);
     int is_topic = strstr(f->target, ":sns:") != NULL;
     li_status status = LI_E_NOMEM;
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/os.h"
 #include "template/project/project.h"
 
 enum { VARIABLES_MAX = 2000, VALUE_MAX = 65536 };
@@ -15,7 +16,7 @@ static const char *add_reference(lii_buf *out, const char *c, const cJSON *varia
 {
     size_t len = strcspn(c + 2, ":}\n"), whole = strcspn(c + 2, "}\n");
     const char *value;
-    char name[200];
+    char name[200], *inherited;
 
     if (c[2 + whole] != '}' || (len < whole && c[3 + len] != '-')) {
         lii_buf_add_byte(out, *c);
@@ -23,11 +24,13 @@ static const char *add_reference(lii_buf *out, const char *c, const cJSON *varia
     }
     snprintf(name, sizeof name, "%.*s", (int)len, c + 2);
     value = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(variables, name));
-    value = value ? value : getenv(name);
+    inherited = value ? NULL : lii_os_variable(name);
+    value = value ? value : inherited;
     if (value)
         lii_buf_add_z(out, value);
     else if (len < whole)
         lii_buf_add(out, c + 4 + len, whole - len - 2);
+    free(inherited);
     return c + 3 + whole;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/os.h"
 #include "template/project/project.h"
 #include "template/reader.h"
 
@@ -52,7 +53,7 @@ static cJSON *read_document(config_reader *r)
 /* A path in a file is relative to the folder of that file. */
 static void resolve_path(const config_reader *r, const char *path, char out[LII_PATH_SIZE])
 {
-    const char *slash = lii_path_is_absolute(path) ? NULL : strrchr(r->path, '/');
+    const char *slash = lii_path_is_absolute(path) ? NULL : lii_os_last_separator(r->path);
 
     snprintf(out, LII_PATH_SIZE, "%.*s%s", slash ? (int)(slash + 1 - r->path) : 0, r->path, path);
 }
