@@ -102,7 +102,7 @@ static void write_beginning(lii_json_writer *w, const li_history_entry *e)
     lii_json_member_u64(w, "Id", e->sequence);
     lii_json_member_string(w, "RequestId", e->what, LI_Z);
     lii_json_member_string(w, "FunctionName", e->function, LI_Z);
-    write_field(w, "Qualifier", li_z(e->qualifier));
+    write_field(w, "Qualifier", lii_slice(e->qualifier, LI_Z));
     lii_json_member_string(w, "Version", e->version, LI_Z);
     lii_json_member_string(w, "InvocationType", e->type == LI_EVENT ? "Event" : "RequestResponse", LI_Z);
     lii_json_member_u64(w, "Attempt", e->attempt);
@@ -158,9 +158,9 @@ static void write_step(history_search *s, const li_history_entry *e, const histo
     lii_json_member_u64(s->steps, "Id", e->sequence);
     lii_json_member_u64(s->steps, "TimeMs", e->time_ms);
     lii_json_member_string(s->steps, "Step", e->what, LI_Z);
-    write_field(s->steps, "Resource", li_z(e->resource));
+    write_field(s->steps, "Resource", lii_slice(e->resource, LI_Z));
     if (row) {
-        write_field(s->steps, "FunctionName", li_z(e->function));
+        write_field(s->steps, "FunctionName", lii_slice(e->function, LI_Z));
         write_field(s->steps, "Reason", e->text);
     } else {
         write_field(s->steps, "ParentId", lii_trace_field(e->parent_trace, "Parent="));
@@ -179,7 +179,7 @@ static int32_t note_related(void *user, const li_history_entry *e)
         row = lii_table_get(&s->by_id, (const char *)&e->id, sizeof e->id);
     for (; e->kind == LI_HISTORY_CAUSE && row && !row->has_cause; row = row->same_id) {
         lii_json_member_string(&row->w, "Cause", e->what, LI_Z);
-        write_field(&row->w, "Source", li_z(e->resource));
+        write_field(&row->w, "Source", lii_slice(e->resource, LI_Z));
         row->has_cause = 1;
     }
     if (s->trace[0] && e->kind == LI_HISTORY_STEP && row)
@@ -262,7 +262,7 @@ static const char *read_filters(const lii_request *request, history_search *s, s
         lii_request_query(request, "request", s->request_id, sizeof s->request_id) < 0)
         return "The parameter function, trace or request is too long, or cannot be URL-decoded";
     if (lii_request_query(request, "status", s->status, sizeof s->status) < 0 ||
-        (s->status[0] && lii_word_place("success error timeout failed", ' ', li_z(s->status)) < 0))
+        (s->status[0] && lii_word_place("success error timeout failed", ' ', lii_slice(s->status, LI_Z)) < 0))
         return "The parameter status must be success, error, timeout or failed";
     if (s->status[0] && (s->trace[0] || s->request_id[0]))
         return "The parameter status cannot be combined with trace or request";

@@ -42,9 +42,9 @@ static link_item *item_at(link_search *s, lii_table *table, const void *key, siz
 static void free_items(lii_table *table)
 {
     const lii_table_slot *slot;
-    size_t i = 0;
+    size_t i;
 
-    while ((slot = lii_table_next(table, &i)) != NULL)
+    for (i = 0; (slot = lii_table_next(table, &i)) != NULL; i++)
         lii_free(&lii_malloc_allocator, slot->value);
     lii_table_fini(table);
 }
@@ -65,8 +65,8 @@ static void link_destinations(void *user, const li_event_config_info *info)
 {
     link_search *s = user;
 
-    add_link(s, "on-success", li_z(s->from), info->on_success, 0);
-    add_link(s, "on-failure", li_z(s->from), info->on_failure, 0);
+    add_link(s, "on-success", lii_slice(s->from, LI_Z), info->on_success, 0);
+    add_link(s, "on-failure", lii_slice(s->from, LI_Z), info->on_failure, 0);
 }
 
 static void link_function(void *user, const li_function_info *info)
@@ -74,7 +74,7 @@ static void link_function(void *user, const li_function_info *info)
     link_search *s = user;
 
     s->from = info->name;
-    add_link(s, "dead-letter", li_z(info->name), info->dead_letter_target, 0);
+    add_link(s, "dead-letter", lii_slice(info->name, LI_Z), info->dead_letter_target, 0);
     li_event_config_each(s->engine, info->name, LI_Z, link_destinations, s, NULL);
 }
 
@@ -90,7 +90,8 @@ static void link_queue(void *user, li_local_queue *queue, const char *name)
 
     li_local_queue_describe(queue, copy_dead_letter_queue, dead_letter);
     if (dead_letter[0])
-        add_link(s, "dead-letter", li_z(lii_sqs_arn(s->engine, li_z(name), from)), lii_sqs_arn(s->engine, li_z(dead_letter), to), 0);
+        add_link(s, "dead-letter", lii_slice(lii_sqs_arn(s->engine, lii_slice(name, LI_Z), from), LI_Z),
+                 lii_sqs_arn(s->engine, lii_slice(dead_letter, LI_Z), to), 0);
 }
 
 /* ---- the history */
@@ -112,13 +113,13 @@ static int32_t link_entry(void *user, const li_history_entry *e)
     link_item *item;
 
     if (e->kind == LI_HISTORY_SEND && sender)
-        add_link(s, "send", li_z(sender->function), e->resource, 1);
+        add_link(s, "send", lii_slice(sender->function, LI_Z), e->resource, 1);
     if (e->kind == LI_HISTORY_STEP)
         add_link(s, "delivery", lii_piece(e->function, strcspn(e->function, ":")), e->resource, 1);
     if (e->kind != LI_HISTORY_INVOKE)
         return 0;
     if (sender && e->attempt == 1 && !lii_table_get(&s->caused, (const char *)&e->id, sizeof e->id))
-        add_link(s, "invoke", li_z(sender->function), e->function, 1);
+        add_link(s, "invoke", lii_slice(sender->function, LI_Z), e->function, 1);
     if ((item = item_at(s, &s->senders, own.ptr, own.len)) != NULL)
         snprintf(item->function, sizeof item->function, "%s", e->function);
     return s->status != LI_OK;
@@ -128,10 +129,10 @@ static void write_links(lii_request *request, const link_search *s)
 {
     const lii_table_slot *slot;
     lii_json_writer w;
-    size_t i = 0;
+    size_t i;
 
     lii_reply_list(request, &w, "Links");
-    while ((slot = lii_table_next(&s->links, &i)) != NULL) {
+    for (i = 0; (slot = lii_table_next(&s->links, &i)) != NULL; i++) {
         const link_item *item = slot->value;
         const char *from = strchr(item->key, '\n') + 1, *to = strchr(from, '\n') + 1;
 

@@ -201,13 +201,13 @@ static void write_log_name(const log_listing *l, const log_name *n, lii_json_wri
 
 static void write_log_names(const lii_aws_call *call, const log_listing *l, log_name **sorted)
 {
-    size_t n = 0, i = 0;
+    size_t n = 0, i;
     const lii_table_slot *slot;
     const log_name *last = NULL;
     char digits[TIME_DIGITS + 1];
     lii_json_writer w;
 
-    while ((slot = lii_table_next(&l->all.table, &i)) != NULL) {
+    for (i = 0; (slot = lii_table_next(&l->all.table, &i)) != NULL; i++) {
         log_name *each = slot->value;
 
         snprintf(digits, sizeof digits, "%020llu", l->is_by_time ? (unsigned long long)each->last_ms : 0);
@@ -230,7 +230,7 @@ static void list_log_names(const lii_aws_call *call, const cJSON *body, log_list
 {
     const lii_table_slot *slot;
     log_name **sorted;
-    size_t i = 0;
+    size_t i;
 
     l->token = lii_aws_text(body, "nextToken");
     if (lii_logs_limit(call, body, NAMES_A_PAGE, &l->limit) != 0)
@@ -249,7 +249,7 @@ static void list_log_names(const lii_aws_call *call, const cJSON *body, log_list
     else
         lii_aws_refuse(call, 500, "ServiceUnavailableException", "out of memory");
     lii_free(&lii_malloc_allocator, sorted);
-    while ((slot = lii_table_next(&l->all.table, &i)) != NULL)
+    for (i = 0; (slot = lii_table_next(&l->all.table, &i)) != NULL; i++)
         lii_free(&lii_malloc_allocator, slot->value);
     lii_table_fini(&l->all.table);
 }

@@ -184,7 +184,8 @@ li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, 
     if (status != LI_OK)
         return status == LI_E_VALIDATION ? LI_E_INVALID : status;        /* *error is not filled */
     if (call)
-        lii_aws_record_send(call, lii_aws_trace(call, header), lii_sqs_arn(call->request->engine, li_z(li_local_queue_get_name(queue)), arn), send.body);
+        lii_aws_record_send(call, lii_aws_trace(call, header),
+                            lii_sqs_arn(call->request->engine, lii_slice(li_local_queue_get_name(queue), LI_Z), arn), send.body);
     li_id_format(&send.id, text);
     lii_json_member_string(w, "MessageId", text, LI_Z);
     lii_sqs_write_md5(w, "MD5OfMessageBody", send.body);
