@@ -30,7 +30,7 @@ GODIR := $(BUILD)/go
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-DEPS := deps test-deps all-deps
+DEPS := deps test-deps all-deps platform-deps
 .PHONY: $(DEPS)
 deps: ## install what building and running needs (Debian packages; root or sudo)
 	@sh .ci/needs.sh build
@@ -40,6 +40,9 @@ test-deps: ## deps, and what `make check` needs
 
 all-deps: ## test-deps, and the clients, servers and tools that check-all, the linters and the benchmarks need
 	@PYTHON='$(PYTHON)' VENV='$(VENV)' GODIR='$(GODIR)' sh .ci/needs.sh all
+
+platform-deps: ## test-deps, and the cross compilers, qemu and Wine that `make wheels` and check-platforms need
+	@PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh platforms
 
 # What is installed is looked at when make starts: goals that follow `deps` get a make of their own.
 FIRST := $(filter $(DEPS),$(MAKECMDGOALS))
@@ -193,6 +196,7 @@ run: all ## serve the Lambda API on 127.0.0.1:9001 with the example handlers; OP
 	$(HOST) --listen 127.0.0.1:9001 --clock real --admin $(patsubst %,--handlers %,$(MODULES)) $(OPTIONS)
 
 include lib/packaging/packages.mk
+include lib/packaging/platforms.mk
 include tests/tests.mk
 include bench/bench.mk
 

@@ -1,6 +1,6 @@
 #!/bin/sh
-# needs.sh build|test|all - install what `make`, `make check` or every other test needs. Debian's packages are installed as root or
-# through sudo; without either, the script prints the command. Anything that is already there is left alone.
+# needs.sh build|test|all|platforms - install what `make`, `make check`, every other test or the cross builds need. Debian's packages are
+# installed as root or through sudo; without either, the script prints the command. Anything that is already there is left alone.
 #
 # `all` also fetches what Debian does not have: Python and Node packages, the SAM CLI and the servers of conda-forge (if micromamba
 # is installed) into $VENV, and Go modules into $GODIR.
@@ -71,6 +71,26 @@ ruff==0.17.7 mypy==2.4.1 awslambdaric==4.2.2 setuptools==84.2.1 cffi==2.1.1 buil
 auditwheel==6.8.2 aws-durable-execution-sdk-python==3.0.1
 aws-durable-execution-sdk-python-testing==1.4.0 pyyaml==6.0.3 websockets==17.4 moto[dynamodb,s3]==5.2.7
 time-machine==3.6.0 pytest-xdist==3.9.0 pytest-cov==7.1.0 flask==3.1.3 flask-cors==6.0.5'
+platform_needs='
+qemu-user           command -v qemu-aarch64
+musl-tools          command -v musl-gcc
+gcc-aarch64-linux-gnu  command -v aarch64-linux-gnu-gcc
+libc6-dev-arm64-cross  test -f /usr/aarch64-linux-gnu/include/stdio.h
+gcc-s390x-linux-gnu    command -v s390x-linux-gnu-gcc
+libc6-dev-s390x-cross  test -f /usr/s390x-linux-gnu/include/stdio.h
+gcc-i686-linux-gnu     command -v i686-linux-gnu-gcc
+libc6-dev-i386-cross   test -f /usr/i686-linux-gnu/include/stdio.h
+gcc-mingw-w64-x86-64-posix  command -v x86_64-w64-mingw32-gcc-posix
+wine                command -v wine
+wine64              test -x /usr/lib/wine/wine64
+clang               command -v clang
+cmake               command -v cmake
+python3-venv        python3 -c "import ensurepip"
+'
+zig=ziglang==0.17.1
+actionlint=actionlint=1.7.12
+arm64_libraries='check libsubunit-dev libsubunit0 libcjson-dev libcjson1 libsqlite3-dev libsqlite3-0 nettle-dev libnettle8 libminizip-dev libminizip1
+zlib1g-dev zlib1g libyaml-dev libyaml-0-2'
 durable_requirements=aws-durable-execution-conformance-tests==1.0.0 # wants Python 3.14 to install, and runs without that
 aws_server=ministack==1.5.33
 sam_cli=aws-sam-cli==1.170.0 # 340 MB, a minute
@@ -205,7 +225,46 @@ compiled_functions() # in Java and Rust, with AWS's clients, and Apache Velocity
     fi
 }
 
+sysroot() # a Debian architecture, packages: unpacked into $VENV, so that the machine gets no second architecture
+{
+    architecture=$1
+    shift
+    [ ! -d "$VENV/sysroot/$architecture/usr" ] || return 0
+    echo "adding to $VENV: libraries for $architecture"
+    sh lib/packaging/debian-packages.sh "$architecture" "$VENV/sysroot/$architecture" "$@"
+}
+
+cross_python() # the headers of Python for each wheel; for Windows all of it, with the packages that the tests need under Wine
+{
+    command -v micromamba >/dev/null || { echo 'left out: the Python headers for `make wheels`, because micromamba is missing'; return 0; }
+    for platform in linux-64 linux-aarch64 osx-64 osx-arm64 win-64; do
+        to=$VENV/cross-python/$platform
+        [ ! -d "$to/include" ] || continue
+        echo "adding to $VENV: Python for $platform"
+        if [ $platform = win-64 ]; then
+            micromamba create -q -y --no-pyc -p "$to" --platform $platform -c conda-forge python=3.11
+        else
+            micromamba create -q -y --no-pyc --no-deps -p "$to" --platform $platform -c conda-forge python=3.11
+            find "$to" -mindepth 1 -maxdepth 1 ! -name include -exec rm -rf {} +
+        fi
+    done
+    to=$VENV/cross-python/win-64/packages
+    [ ! -d "$to" ] || return 0
+    # shellcheck disable=SC2046,SC2086  # lists
+    "$VENV/bin/pip" install -q --disable-pip-version-check --no-compile --target "$to" --platform win_amd64 --python-version 3.11 --only-binary=:all: \
+        colorama==0.4.6 tzdata==2025.2 $(printf '%s\n' $python_needs | grep -E '^(boto3|pytest|aws-lambda-powertools|cffi|moto|time-machine|pyyaml|aws-durable-execution-sdk-python)[=[]')
+}
+
 case ${1:-} in
+    platforms) : "${VENV:?}"; packages "$build_needs$test_needs$platform_needs"
+        python_needs="$python_needs $zig"; python_packages
+        sh lib/packaging/debian-packages.sh source "$VENV/third-party" cjson libyaml
+        # shellcheck disable=SC2086  # a list
+        sysroot arm64 $arm64_libraries
+        sysroot s390x libsqlite3-dev
+        sysroot i386 libsqlite3-dev
+        cross_python
+        conda_program actionlint actionlint "$actionlint" ;;
     build) packages "$build_needs" ;;
     test) packages "$build_needs$test_needs" ;;
     all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$all_needs"; python_packages; durable_package
