@@ -55,6 +55,17 @@ LI_API li_status li_permission_remove(li_engine *engine, const char *name, size_
                                       size_t qualifier_len, const char *statement_id, size_t statement_id_len,
                                       const char *revision_id, size_t revision_id_len, li_error *err);
 
+/* Replace the whole policy of a function, version or alias, as PutResourcePolicy does.
+ *   name         may end in a qualifier
+ *   json         an IAM policy document; (NULL, 0) deletes the policy. A statement has Effect, Principal, Action and Resource, and may have Sid
+ *                and Condition. The operators are StringEquals, StringLike, ArnEquals, ArnLike, their negations, and Bool
+ *   revision_id  the policy must have this revision; may be (NULL, 0)
+ *   policy       may be NULL; called with the new policy
+ * Errors: LI_E_INVALID the document; LI_E_NOTSUP it has another element or operator; LI_E_TOO_LARGE it has more than 20480 bytes; LI_E_NOT_FOUND
+ *         the function, or the policy to be deleted; LI_E_PRECONDITION; LI_E_NOMEM; errors of the store. Threads: any. Since 0.3. */
+LI_API li_status li_permission_put(li_engine *engine, const char *name, size_t name_len, const char *json, size_t json_len,
+                                   const char *revision_id, size_t revision_id_len, li_policy_told policy, void *user, li_error *err);
+
 /* The policy as JSON {"Version","Id","Statement":[…]} and its revision.
  * Errors: LI_E_NOT_FOUND function, or it has no policy; LI_E_NOMEM. Threads: any. Since 0.1. */
 LI_API li_status li_permission_get(li_engine *engine, const char *name, size_t name_len, const char *qualifier,

@@ -47,7 +47,7 @@ static lii_statement **find_statement(policy *one, li_slice id)
 {
     lii_statement **link = &one->first;
 
-    while (*link && !lii_slice_equal((*link)->id, id))
+    while (*link && (id.len == 0 || !lii_slice_equal((*link)->id, id)))    /* a statement of a document needs no id */
         link = &(*link)->next;
     return link;
 }
@@ -58,14 +58,19 @@ static void link_statement(policy *one, lii_statement *s)
     *find_statement(one, s->id) = s;
 }
 
-static void policy_free(policies *p, policy *one)
+static void statements_free(const policies *p, lii_statement *s)
 {
-    lii_statement *s, *next;
+    lii_statement *next;
 
-    for (s = one->first; s; s = next) {
+    for (; s; s = next) {
         next = s->next;
         lii_free(p->allocator, s);
     }
+}
+
+static void policy_free(policies *p, policy *one)
+{
+    statements_free(p, one->first);
     lii_free(p->allocator, one);
 }
 
@@ -73,11 +78,12 @@ static void policy_free(policies *p, policy *one)
 
 static const char table[] = "policy";
 
-/* As it will be: without one statement, or with one more. */
+/* As it will be: without one statement, or with one more. The first `fromDocument` statements came from li_permission_put. */
 static li_status write_row(policies *p, const policy *one, const lii_statement *without,
                            const lii_statement *with, const li_id *revision, lii_buf *row)
 {
     char text[LI_ID_TEXT_SIZE];
+    uint64_t n_from_document = 0;
     const lii_statement *s;
     lii_json_writer w;
 
@@ -90,11 +96,15 @@ static li_status write_row(policies *p, const policy *one, const lii_statement *
     lii_json_key(&w, "statements");
     lii_json_open(&w, '[');
     for (s = one->first; s; s = s->next)
-        if (s != without)
+        if (s != without) {
             lii_json_raw(&w, s->json.ptr, s->json.len);
+            n_from_document += s->is_from_document != 0;
+        }
     if (with)
         lii_json_raw(&w, with->json.ptr, with->json.len);
     lii_json_close(&w, ']');
+    if (n_from_document > 0)
+        lii_json_member_u64(&w, "fromDocument", n_from_document);
     lii_json_close(&w, '}');
     return row->status;
 }
@@ -134,6 +144,7 @@ static li_status read_row_locked(policies *p, li_slice key, li_slice value)
     char name[NAME_SIZE], text[LI_ID_TEXT_SIZE];
     lii_statement *s;
     policy *one;
+    int64_t n_from_document = 0;
     size_t at = 0;
 
     snprintf(name, sizeof name, "%.*s", (int)key.len, key.ptr);
@@ -142,8 +153,9 @@ static li_status read_row_locked(policies *p, li_slice key, li_slice value)
         return LI_E_NOMEM;
     if (lii_json_text(lii_json_get(list, "revision", LI_Z), text, sizeof text) < sizeof text)
         li_id_parse(text, LI_ID_TEXT_SIZE - 1, &one->revision);
+    lii_json_i64(lii_json_get(list, "fromDocument", LI_Z), &n_from_document);
     for (list = lii_json_get(list, "statements", LI_Z); lii_json_next(list, &at, NULL, &entry);)
-        if ((s = lii_statement_read(p->allocator, entry)) != NULL)
+        if ((s = n_from_document-- > 0 ? lii_document_statement(p->allocator, entry) : lii_statement_read(p->allocator, entry)) != NULL)
             link_statement(one, s);
     return LI_OK;
 }
@@ -461,6 +473,70 @@ li_status li_permission_remove(li_engine *engine, const char *name, size_t name_
     return status;
 }
 
+/* Swaps the statements of a policy with those of fresh. */
+static li_status replace_statements(policies *p, policy *fresh, li_slice revision, li_error *err)
+{
+    lii_statement *old;
+    li_status status;
+    policy *one;
+    lii_buf row;
+
+    lii_buf_init(&row, p->allocator);
+    pthread_mutex_lock(&p->changing);
+    pthread_mutex_lock(&p->locked.lock);
+    one = policy_locked(p, fresh->name, 1);
+    if (one && !one->first && !fresh->first)
+        status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_STATEMENT_NOT_FOUND, fresh->name, "The resource you requested does not exist.");
+    else
+        status = one ? check_revision(one, revision, err) : lii_no_memory(err, "a policy");
+    pthread_mutex_unlock(&p->locked.lock);
+    if (status == LI_OK && write_row(p, fresh, NULL, NULL, &fresh->revision, &row) != LI_OK)
+        status = lii_no_memory(err, "a policy");
+    if (status == LI_OK)
+        status = store(p, fresh->name, lii_piece(row.data, row.len), 0, err);
+    if (one && status == LI_OK) {
+        pthread_mutex_lock(&p->locked.lock);
+        old = one->first;
+        one->first = fresh->first;
+        one->bytes = fresh->bytes;
+        one->revision = fresh->revision;
+        fresh->first = old;
+        pthread_mutex_unlock(&p->locked.lock);
+    }
+    pthread_mutex_unlock(&p->changing);
+    lii_buf_fini(&row);
+    return status;
+}
+
+li_status li_permission_put(li_engine *engine, const char *name, size_t name_len, const char *json, size_t json_len,
+                            const char *revision_id, size_t revision_id_len, li_policy_told told, void *user, li_error *err)
+{
+    li_slice document = lii_slice(json, json_len);
+    policy fresh = { .bytes = document.len };
+    char arn[NAME_SIZE + 120], revision[LI_ID_TEXT_SIZE];
+    policies *p;
+    li_status status = policies_of(engine, &p, err);
+
+    if (status == LI_OK)
+        status = policy_name(engine, name, name_len, NULL, 0, fresh.name, 1, err);
+    if (status != LI_OK)
+        return status;
+    if (document.len > POLICY_MAX)
+        return lii_error(err, LI_E_TOO_LARGE, LI_DETAIL_POLICY_SIZE, fresh.name, "The final policy size (%zu) is bigger than the limit (%d).",
+                         document.len, (int)POLICY_MAX);
+    snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(engine), li_engine_get_region(engine),
+             li_engine_get_account(engine), fresh.name);
+    lii_engine_new_id(engine, &fresh.revision);
+    status = json ? lii_document_read(p->allocator, document, arn, &fresh.first, err) : LI_OK;
+    if (status == LI_OK)
+        status = replace_statements(p, &fresh, lii_slice(revision_id, revision_id_len), err);
+    statements_free(p, fresh.first);
+    li_id_format(&fresh.revision, revision);
+    if (status == LI_OK && json && told)
+        told(user, document.ptr, document.len, revision);
+    return status;
+}
+
 /* ---- looking */
 
 li_status li_permission_get(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
@@ -534,14 +610,17 @@ int lii_policy_allows(li_engine *engine, li_slice function, const char *principa
     char full[NAME_SIZE];
     const policy *one;
     const lii_statement *s;
-    int is_allowed = 0;
+    li_slice arn = lii_slice(source_arn, LI_Z);
+    int effect = 0, is_allowed = 0;
 
     if (!p || policy_name(engine, function.ptr, function.len, NULL, 0, full, 0, NULL) != LI_OK)
         return 0;
     pthread_mutex_lock(&p->locked.lock);
     one = policy_locked(p, full, 0);
-    for (s = one ? one->first : NULL; s && !is_allowed; s = s->next)
-        is_allowed = lii_statement_allows(s, engine, principal, lii_slice(source_arn, LI_Z), token);
+    for (s = one ? one->first : NULL; s && effect >= 0; s = s->next) {
+        effect = (s->is_from_document ? lii_document_effect : lii_statement_allows)(s, engine, principal, arn, token);
+        is_allowed |= effect > 0;
+    }
     pthread_mutex_unlock(&p->locked.lock);
-    return is_allowed;
+    return is_allowed && effect >= 0;            /* an explicit Deny takes precedence */
 }

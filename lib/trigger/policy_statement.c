@@ -39,7 +39,12 @@ static const char *part_end(const char *p, const char *end, int is_last)
     return colon ? colon : end;
 }
 
-static int arn_is_like(li_slice pattern, li_slice arn)
+int lii_text_is_like(li_slice pattern, li_slice text)
+{
+    return is_like(pattern.ptr, pattern.ptr + pattern.len, text.ptr, text.ptr + text.len);
+}
+
+int lii_arn_is_like(li_slice pattern, li_slice arn)
 {
     const char *p = pattern.ptr, *p_end = p + pattern.len, *a = arn.ptr, *a_end = a + arn.len;
     int part;
@@ -246,7 +251,7 @@ lii_statement *lii_statement_read(const li_allocator *allocator, lii_json_value 
 int lii_statement_allows(const lii_statement *s, li_engine *engine, const char *principal, li_slice arn, li_slice token)
 {
     return (lii_slice_is(s->principal, principal) || lii_slice_is(s->principal, "*")) &&
-           (!s->source_arn.ptr || arn_is_like(s->source_arn, arn)) &&
+           (!s->source_arn.ptr || lii_arn_is_like(s->source_arn, arn)) &&
            (!s->source_account.ptr || lii_slice_is(s->source_account, li_engine_get_account(engine))) &&
            (!s->token.ptr || lii_slice_equal(s->token, token));
 }

@@ -171,6 +171,39 @@ START_TEST(test_trg_12_a_policy_covers_the_qualifier_that_it_is_of_and_no_other)
 }
 END_TEST
 
+#define STATEMENT(effect, who, action, condition) \
+    "{\"Effect\":\"" effect "\",\"Principal\":" who ",\"Action\":" action ",\"Resource\":\"*\",\"Condition\":{" condition "}}"
+#define SNS_SERVICE "{\"Service\":[\"s3.amazonaws.com\",\"sns.amazonaws.com\"]}"
+#define ALLOW_ALL STATEMENT("Allow", "\"*\"", "\"*\"", "")
+
+static const struct {
+    const char *statements;
+    int is_allowed;
+} documents[] = {
+    { ALLOW_ALL, 1 },
+    { STATEMENT("Allow", SNS_SERVICE, "[\"lambda:GetFunction\",\"Lambda:Invoke*\"]", "\"ArnLike\":{\"AWS:SourceArn\":\"arn:aws:sns:*:*:*\"}"), 1 },
+    { STATEMENT("Allow", SNS_SERVICE, "\"lambda:GetFunction\"", ""), 0 },
+    { STATEMENT("Allow", "{\"Service\":\"s3.amazonaws.com\"}", "\"*\"", ""), 0 },
+    { STATEMENT("Allow", SNS_SERVICE, "\"*\"", "\"StringEquals\":{\"aws:SourceAccount\":\"999999999999\"}"), 0 },
+    { STATEMENT("Allow", "\"*\"", "\"*\"", "\"StringEquals\":{\"aws:PrincipalOrgID\":\"o-0123456789\"}"), 0 },
+    { STATEMENT("Deny", SNS_SERVICE, "\"*\"", "") "," ALLOW_ALL, 0 },
+    { ALLOW_ALL "," STATEMENT("Deny", "{\"AWS\":\"*\"}", "\"*\"", "\"ArnNotEquals\":{\"aws:SourceArn\":\"" TOPIC "2\"}"), 0 },
+    { ALLOW_ALL "," STATEMENT("Deny", "{\"AWS\":\"*\"}", "\"*\"", "\"ArnNotEquals\":{\"aws:SourceArn\":\"" TOPIC "\"}"), 1 },
+};
+
+START_TEST(test_a_policy_document_is_evaluated_with_its_actions_conditions_and_denials)
+{
+    char document[1000];
+
+    snprintf(document, sizeof document, "{\"Statement\":[%s]}", documents[_i].statements);
+    ck_assert_int_eq(li_permission_put(w.engine, "keeper", LI_Z, document, LI_Z, NULL, 0, NULL, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_config_set(w.engine, "policy.enforce", 1, NULL), LI_OK);
+    add_trigger(&w, "sns", "keeper", "t", "{\"topic\":\"" TOPIC "\"}");
+    ask(&w, "sns", MESSAGE, &got);
+    ck_assert_int_eq(kept.runs, documents[_i].is_allowed);
+}
+END_TEST
+
 START_TEST(test_trg_14_a_policy_goes_with_its_function)
 {
     char text[4096];
@@ -309,6 +342,7 @@ Suite *suite_policy(void)
     tcase_add_loop_test(c, test_trg_16_every_member_of_a_statement_has_its_limits, 0, (int)(sizeof limits / sizeof *limits));
     tcase_add_loop_test(c, test_trg_19_a_service_without_source_and_account_is_warned_of, 0, 6);
     tcase_add_test(c, test_trg_12_a_policy_covers_the_qualifier_that_it_is_of_and_no_other);
+    tcase_add_loop_test(c, test_a_policy_document_is_evaluated_with_its_actions_conditions_and_denials, 0, sizeof documents / sizeof documents[0]);
     tcase_add_test(c, test_trg_14_a_policy_goes_with_its_function);
     tcase_add_test(c, test_trg_21_a_role_has_to_allow_the_invocation_when_policies_are_enforced);
     tcase_add_test(c, test_trg_21_a_trigger_without_a_role_has_one_that_allows_it);
