@@ -52,11 +52,12 @@ typedef struct li_source_finder {
  * Errors: LI_E_INVALID find is missing; LI_E_FULL; LI_E_NOMEM. Threads: any. Since 0.2. */
 LI_API li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder, li_error *err);
 
-/* What a connector may look up before it logs in to a broker. Since 0.3. */
+/* What a connector may look up before it logs in to a broker, and the Lambda API when it gets code from S3. Since 0.3. */
 enum {
     LI_ACCESS_SECRET = 1,        /* the name is a URI of SourceAccessConfigurations, and the result is the secret's value */
     LI_ACCESS_MSK_BROKERS = 2,   /* the name is the ARN of an MSK cluster, and the result is the JSON response of GetBootstrapBrokers */
-    LI_ACCESS_MSK_TOKEN = 3      /* the name is a region, and the result is {"token":TEXT,"expires_ms":UNIX_MS}, for IAM authentication */
+    LI_ACCESS_MSK_TOKEN = 3,     /* the name is a region, and the result is {"token":TEXT,"expires_ms":UNIX_MS}, for IAM authentication */
+    LI_ACCESS_S3_OBJECT = 4      /* the name is arn:PARTITION:s3:::BUCKET/KEY[?versionId=ID], percent-encoded, and the result is the object */
 };
 
 /* Receives the result of a lookup or, after an error, a description without secrets. text is borrowed for the call. It does not block. */

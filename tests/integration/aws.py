@@ -126,7 +126,7 @@ def table(server, host, sink):
         dynamodb.put_item(TableName="people", Item={"id": {"S": n}, "n": {"N": n}})
     got = wait_for("a change", lambda: [r for r in sink.records() if "dynamodb" in r])
     check("the one that its filter lets pass", [r["dynamodb"]["Keys"] for r in got] == [{"id": {"S": "1"}}], got)
-    check("whole seconds", isinstance(got[0]["dynamodb"]["ApproximateCreationDateTime"], int), got)
+    check("whole seconds", repr(got[0]["dynamodb"]["ApproximateCreationDateTime"]).endswith(".0"), got)
 
 
 def destinations(server, host):

@@ -66,7 +66,7 @@ static void write_change(lii_buf *out, lii_json_value change, uint64_t time_ms)
         lii_buf_add(out, name.ptr, name.len);
         lii_buf_add_byte(out, ':');
         if (lii_json_text_is(name, "ApproximateCreationDateTime", LI_Z))
-            lii_buf_add_u64(out, time_ms / 1000);
+            lii_buf_addf(out, "%llu.0", (unsigned long long)(time_ms / 1000));
         else
             lii_buf_add(out, value.ptr, value.len);
     }

@@ -1,5 +1,5 @@
-/* lookup.c - the engine's access provider: it gets secrets from Secrets Manager and the bootstrap brokers of an MSK cluster, and signs the
- * tokens of MSK's IAM authentication. part.c sets it, and the connectors of brokers call it. */
+/* lookup.c - the engine's access provider: it gets secrets from Secrets Manager, objects from S3 and the bootstrap brokers of an MSK cluster,
+ * and signs the tokens of MSK's IAM authentication. part.c sets it. The connectors of brokers and the Lambda API call it. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -8,7 +8,7 @@
 #include "connector/aws/judge.h"
 #include "json/write.h"
 
-enum { LOOKUP_MS = 15000, LOOKUP_BYTES_MAX = 1048576 };
+enum { LOOKUP_MS = 15000, LOOKUP_BYTES_MAX = 1048576, OBJECT_MS = 60000, OBJECT_BYTES_MAX = 262144000 };
 
 typedef struct lookup {
     lii_aws_request request;
@@ -22,7 +22,12 @@ typedef struct lookup {
 static const lii_aws_endpoint *endpoint_for(const lii_aws_connection *c, int32_t kind, const char *name, lii_arn *arn)
 {
     const char *service = kind == LI_ACCESS_SECRET ? "secretsmanager" : kind == LI_ACCESS_MSK_BROKERS ? "kafka" : "";
+    char bucket[160];
 
+    if (kind == LI_ACCESS_S3_OBJECT) {
+        snprintf(bucket, sizeof bucket, "%.*s", (int)strcspn(name, "/"), name);
+        return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, "s3") ? lii_aws_endpoint_of(c->first, bucket) : NULL;
+    }
     return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, service) ? lii_aws_endpoint_of(c->first, name) : NULL;
 }
 
@@ -64,7 +69,10 @@ static void looked_up(lii_aws_request *r)
     if (status == LI_OK) {
         l->done(l->user, LI_OK, r->answer.data, r->answer.len);
     } else {
-        lii_aws_describe(r, status, text);
+        if (l->kind == LI_ACCESS_S3_OBJECT && r->code[0])        /* the Lambda API passes this on */
+            snprintf(text, sizeof text, "S3 Error Code: %s. S3 Error Message: %.400s", r->code, r->message);
+        else
+            lii_aws_describe(r, status, text);
         l->done(l->user, status, text, strlen(text));
     }
     lii_aws_request_end(r);
@@ -94,6 +102,18 @@ static void ask_brokers(lookup *l, const char *arn)
     l->request.path = l->path.data;
 }
 
+/* AWS wants the bucket in the function's region. */
+static void ask_object(lookup *l, const lii_arn *arn)
+{
+    snprintf(l->request.region, sizeof l->request.region, "%s", li_engine_get_region(l->request.endpoint->engine));
+    l->request.operation = "GetObject";
+    l->request.method = "GET";
+    l->request.body.status = lii_buf_addf(&l->path, "/%.*s%c", (int)arn->resource.len, arn->resource.ptr, '\0');
+    l->request.path = l->path.data;
+    l->request.answer.limit = OBJECT_BYTES_MAX;
+    l->request.timeout_ms = OBJECT_MS;
+}
+
 void lii_aws_lookup_get(void *connection, int32_t kind, const char *name, li_access_done done, void *user)
 {
     const lii_aws_connection *c = connection;
@@ -114,7 +134,11 @@ void lii_aws_lookup_get(void *connection, int32_t kind, const char *name, li_acc
     snprintf(region, sizeof region, "%.*s", (int)(endpoint ? arn.region.len : strlen(name)), endpoint ? arn.region.ptr : name);
     lii_aws_request_begin(&l->request, endpoint ? endpoint : &l->signing_only, region);
     lii_buf_init(&l->path, &lii_malloc_allocator);
-    if (kind == LI_ACCESS_SECRET) {
+    l->request.answer.limit = LOOKUP_BYTES_MAX;
+    l->request.timeout_ms = LOOKUP_MS;
+    if (kind == LI_ACCESS_S3_OBJECT) {
+        ask_object(l, &arn);
+    } else if (kind == LI_ACCESS_SECRET) {
         ask_secret(l, name);
     } else if (kind == LI_ACCESS_MSK_BROKERS) {
         ask_brokers(l, name);
@@ -122,8 +146,6 @@ void lii_aws_lookup_get(void *connection, int32_t kind, const char *name, li_acc
         l->request.operation = "Signing";
         l->request.signing = LII_AWS_MSK_TOKEN;
     }
-    l->request.answer.limit = LOOKUP_BYTES_MAX;
-    l->request.timeout_ms = LOOKUP_MS;
     l->request.is_poll = 1;
     l->request.done = looked_up;
     l->request.user = l;

@@ -68,7 +68,7 @@ static li_status set_provider(li_engine *engine, lii_aws_connection *p, li_error
     li_access_provider provider = { sizeof provider, lii_aws_lookup_has, lii_aws_lookup_get, p };
     const lii_aws_endpoint *endpoint = p->first;
 
-    while (endpoint && strcmp(endpoint->service, "secretsmanager") != 0)
+    while (endpoint && strcmp(endpoint->service, "secretsmanager") != 0 && strcmp(endpoint->service, "s3") != 0)
         endpoint = endpoint->next;
     return (!endpoint && !p->keys) || li_access_provider_get(engine) ? LI_OK : li_access_provider_set(engine, &provider, err);
 }

@@ -85,7 +85,7 @@ static CURLcode set_route(const lii_aws_request *r, const lii_aws_network *netwo
 
 int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii_aws_network *network, const char *base_url)
 {
-    char url[2 * LII_AWS_URL];
+    char url[8 * LII_AWS_URL];         /* an S3 key and a version ID have up to 1024 bytes each, before they are percent-encoded */
     CURL *h = r->easy;
     CURLcode code;
 
@@ -102,6 +102,7 @@ int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     curl_easy_setopt(h, CURLOPT_EXPECT_100_TIMEOUT_MS, 1L);    /* a long body waits for no 100, which may never come */
+    curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L);               /* an S3 key may contain "/../" */
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, keep);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, r);

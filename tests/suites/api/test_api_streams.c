@@ -50,7 +50,7 @@ START_TEST(test_a_record_has_the_images_of_its_view_type)
         CHANGE(NEW "," OLD, 200, "SequenceNumber");
         advance_s(&w, 1);
         HAS(kept, "'eventName':'MODIFY','eventVersion':'1.1','eventSource':'aws:dynamodb'");
-        HAS(kept, "'Keys':{'id':{'S':'a'}}");
+        HAS(kept, ".0,'Keys':{'id':{'S':'a'}}");         /* ApproximateCreationDateTime is a float */
         HAS(kept, views[i].name);
         ck_assert_int_eq(strstr(kept, quoted(NEW)) != NULL, views[i].has_new);
         ck_assert_int_eq(strstr(kept, quoted(OLD)) != NULL, views[i].has_old);

@@ -708,7 +708,7 @@ START_TEST(test_esm_110_esm_111_a_change_of_a_table_keeps_its_values_and_has_who
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\"}");
     map_stream(PEOPLE, NULL);
     wait_for_runs(1);
-    ck_assert_str_eq(f.event, "{\"Records\":[{\"eventID\":\"e\",\"eventName\":\"INSERT\",\"dynamodb\":{\"ApproximateCreationDateTime\":1700000000,"
+    ck_assert_str_eq(f.event, "{\"Records\":[{\"eventID\":\"e\",\"eventName\":\"INSERT\",\"dynamodb\":{\"ApproximateCreationDateTime\":1700000000.0,"
                               "\"Keys\":{\"id\":{\"N\":\"1.0\"}},\"SequenceNumber\":\"5\"},\"eventSourceARN\":\"" PEOPLE "\"}]}");
 }
 END_TEST
