@@ -71,12 +71,23 @@ static void replace_code_locked(row_change *c, lii_code *code)
     lii_code_release(c->engine, old);
 }
 
-/* The code is replaced only if the revision has changed, so that tags or a new limit do not restart execution environments. */
+/* Publishing a version changes the revision of $LATEST, but neither its generation nor its time. */
+static int has_new_code_locked(const row_change *c)
+{
+    const li_function *function = c->function;
+
+    return !lii_row_has_revision(&c->row, function->locked.revision) &&
+           ((uint64_t)lii_row_integer(&c->row, "generation", 1) != function->locked.generation ||
+            (uint64_t)lii_row_integer(&c->row, "modifiedMs", 0) != function->locked.modified_ms ||
+            (uint64_t)lii_row_integer(&c->row, "published", 0) <= function->locked.n_published);
+}
+
+/* The code is replaced only if it has changed, so that tags, a new limit or a new version do not restart execution environments. */
 static li_status set_function_locked(row_change *c)
 {
     li_function *function = c->function;
     int64_t reserved = function->locked.reserved;
-    int is_new_code = !lii_function_exists_locked(function) || !lii_row_has_revision(&c->row, function->locked.revision);
+    int is_new_code = !lii_function_exists_locked(function) || has_new_code_locked(c);
     lii_code *code = is_new_code ? bound_code_locked(c) : NULL;
     lii_attributes *annotations;
     li_status status = is_new_code && !code ? LI_E_NOMEM : lii_row_attributes(c->engine, &c->row, "annotations", &annotations);

@@ -247,8 +247,8 @@ li_status lii_settings_function_locked(li_function *function, const lii_function
     return status;
 }
 
-li_status lii_settings_version_locked(li_function *function, const lii_code *code, uint64_t number, const char *revision,
-                                      uint64_t modified_ms, li_error *err)
+li_status lii_settings_version_locked(li_function *function, const lii_code *code, uint64_t number, const lii_version *version,
+                                      const char *latest_revision, li_error *err)
 {
     lii_function_row row;
     lii_json_writer w;
@@ -263,13 +263,14 @@ li_status lii_settings_version_locked(li_function *function, const lii_code *cod
     rows_init(&r, function->engine);
     lii_function_row_locked(function, &row);
     row.n_published = number;
+    row.revision = latest_revision;
     add_function(&r, function, &row);
     row_begin(&r, "version", function, text);
     lii_json_begin(&w, &r.text);
     lii_json_open(&w, '{');
     write_code(&w, code);
-    lii_json_member_string(&w, "revision", revision, LI_Z);
-    lii_json_member_u64(&w, "modifiedMs", modified_ms);
+    lii_json_member_string(&w, "revision", version->locked.revision, LI_Z);
+    lii_json_member_u64(&w, "modifiedMs", version->locked.modified_ms);
     lii_json_member_u64(&w, "generation", row.generation);
     lii_json_close(&w, '}');
     row_end(&r);

@@ -90,6 +90,7 @@ li_status li_version_publish(li_engine *engine, const char *name, size_t name_le
     li_function_info found;
     lii_version *version, *fresh;
     lii_code *code = NULL;
+    char latest_revision[40];
     int is_new = 0;
     li_status status = lii_options_read(&s, sizeof s, spec, "li_version_spec", err);
 
@@ -114,11 +115,12 @@ li_status li_version_publish(li_engine *engine, const char *name, size_t name_le
         if (status == LI_OK) {
             fresh->locked.modified_ms = li_engine_now_ms(engine);
             lii_revision(engine, fresh->locked.revision);
-            status = lii_settings_version_locked(function, code, function->locked.n_published + 1, fresh->locked.revision,
-                                                 fresh->locked.modified_ms, err);
+            lii_revision(engine, latest_revision);
+            status = lii_settings_version_locked(function, code, function->locked.n_published + 1, fresh, latest_revision, err);
         }
         if (status == LI_OK) {
             link_locked(function, fresh, code);
+            memcpy(function->locked.revision, latest_revision, sizeof latest_revision);
             version = fresh;
             is_new = 1;
             fresh = NULL;
@@ -180,7 +182,7 @@ li_status li_version_remove(li_engine *engine, const char *name, size_t name_len
         status = lii_error(err, LI_E_CONFLICT, LI_DETAIL_VERSION_IN_USE, alias->name, "the alias %s still points to version %llu",
                            alias->name, (unsigned long long)found->number);
     else if (found)
-        status = lii_settings_version_locked(function, NULL, found->number, NULL, 0, err);
+        status = lii_settings_version_locked(function, NULL, found->number, NULL, NULL, err);
     if (status == LI_OK && found) {
         snprintf(digits, sizeof digits, "%llu", (unsigned long long)found->number);
         lii_event_config_entomb_locked(function, digits);
