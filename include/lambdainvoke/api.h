@@ -81,8 +81,11 @@ typedef struct li_api_options {
     /* For servers that share a database: the engine's store, which then keeps code and layers for all of them. code_directory is only the
      * place where this server unpacks them. The structure is copied. NULL: code and layers are this server's own. Since 0.3. */
     const li_store *shared_store;
+    /* Returns 1 for a runtime that the server can run although AWS has none of that name. The Lambda API refuses other unknown runtimes. May be
+     * NULL. Any thread. Since 0.3. */
+    int32_t (*has_runtime)(void *user, const char *name);
 } li_api_options;
-#define LI_API_OPTIONS_INIT { sizeof(li_api_options), { NULL, 0 }, NULL, NULL, NULL, 0u, 0u, NULL, { NULL, 0 }, NULL, 0u, 0u, NULL, NULL, NULL, NULL, NULL, NULL, NULL }
+#define LI_API_OPTIONS_INIT { sizeof(li_api_options), { NULL, 0 }, NULL, NULL, NULL, 0u, 0u, NULL, { NULL, 0 }, NULL, 0u, 0u, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL }
 LI_API li_status li_api_options_init(li_api_options *options, size_t size);
 
 /* Make the API of an engine. engine is borrowed until li_api_free. Errors: LI_E_NOMEM, LI_E_INVALID; LI_E_NOTSUP secret

@@ -5,7 +5,7 @@
 
 #include "api/lambda/function.h"
 #include "api/lambda/mapping.h"
-#include "api/members.h"
+#include "api/lambda/model.h"
 #include "api/signature.h"
 #include "api/url/url.h"
 #include "base/error.h"
@@ -14,8 +14,8 @@
 /* The files with operations, a list a folder: a new one is a word here. What is asked most stands first, and is found first. */
 #define LAMBDA(X)                                                                                             \
     X(invoke) X(invoke_stream) X(function) X(code) X(configuration) X(version) X(alias) X(concurrency) X(provisioned) \
-    X(event_config) X(mapping) X(recursion) X(policy) X(account) X(object_lambda) X(layers) X(tags) X(url_config) X(upkeep) \
-    X(durable) X(durable_history) X(durable_job) X(durable_list) X(durable_pause) X(missing)
+    X(event_config) X(mapping) X(recursion) X(policy) X(resource_policy) X(account) X(object_lambda) X(layers) X(layer_policy) \
+    X(tags) X(url_config) X(upkeep) X(durable) X(durable_history) X(durable_job) X(durable_list) X(durable_pause) X(missing)
 #define ADMIN(X)                                                                                             \
     X(host) X(limit) X(journal) X(metrics) X(event) X(outcome) X(backlog) X(queue) X(stream) X(table) X(destination) X(trigger) \
     X(occurrence) X(fault) X(overview) X(sample) X(execution)
@@ -276,7 +276,7 @@ li_status li_api_handle(li_api *api, const li_api_request *given, li_api_respond
         refuse_large(request, route, request->given.body.len, limit);
     else if (route->path[0] == '\0')
         route->run(request);     /* of a front door ("") path and query are the function's */
-    else if (decode(request) == 0 && check_signature(request, route) == 0)
+    else if (decode(request) == 0 && check_signature(request, route) == 0 && lii_model_check_parameters(request, route) == 0)
         lii_route_run(request, route);
     return LI_OK;
 }

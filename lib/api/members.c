@@ -1,155 +1,9 @@
 /* members.c - the members of a request against their table. */
 #include <cjson/cJSON.h>
 #include <math.h>
-#include <regex.h>
 #include <stdio.h>
 
 #include "api/members.h"
-
-/* ---- regular expressions as the model writes them, in the system's words */
-
-/* A bracket expression: its classes spelt out, escapes resolved, and a minus that is no range at its end. Behind it. */
-static const char *copy_brackets(const char *p, lii_buf *out)
-{
-    int has_minus = 0;
-
-    lii_buf_add_byte(out, *p++);
-    if (*p == '^')
-        lii_buf_add_byte(out, *p++);
-    for (; *p && *p != ']'; p++) {
-        if (*p == '-' || (*p == '\\' && p[1] == '-')) {
-            has_minus = 1;
-            p += *p == '\\';
-        } else if (*p == '\\' && p[1] == 's') {
-            lii_buf_add_z(out, "[:space:]");
-            p++;
-        } else {
-            p += *p == '\\';
-            lii_buf_add_byte(out, *p);
-            if (p[1] == '-' && p[2] != ']' && p[2] != '\\') {
-                lii_buf_add(out, p + 1, 2);
-                p += 2;
-            }
-        }
-    }
-    if (has_minus)
-        lii_buf_add_byte(out, '-');
-    lii_buf_add_byte(out, ']');
-    return *p ? p + 1 : p;
-}
-
-/* One that was compiled, which costs a hundred times what its use does. There are as many as the model has. */
-typedef struct lii_pattern {
-    struct lii_pattern *next;
-    const char *pattern;         /* static */
-    int is_right;
-    regex_t all;
-} lii_pattern;
-
-static void compile(const char *pattern, lii_pattern *out)
-{
-    const char *p = pattern;
-    lii_buf ere;
-
-    lii_buf_init(&ere, &lii_malloc_allocator);
-    lii_buf_add_z(&ere, "^(");
-    while (*p) {
-        if (*p == '[') {
-            p = copy_brackets(p, &ere);
-        } else if (*p == '\\' && p[1] == 'd') {
-            lii_buf_add_z(&ere, "[0-9]");
-            p += 2;
-        } else {
-            lii_buf_add_byte(&ere, *p++);
-        }
-    }
-    lii_buf_add(&ere, ")$", 3);
-    out->pattern = pattern;
-    out->is_right = ere.status == LI_OK && regcomp(&out->all, ere.data, REG_EXTENDED | REG_NOSUB) == 0;
-    lii_buf_fini(&ere);
-}
-
-/* Whether a bracket expression has a sign, as copy_brackets reads it. */
-static int is_in(const char *brackets, char sign)
-{
-    int is_without = brackets[1] == '^', is_there = 0;
-    const char *p;
-
-    for (p = brackets + 1 + is_without; *p != ']'; p++) {
-        if (*p == '\\' && p[1] == 's') {
-            is_there |= strchr(" \t\n\v\f\r", sign) != NULL;
-            p++;
-            continue;
-        }
-        p += *p == '\\';
-        if (*p != '-' && p[1] == '-' && p[2] != ']' && p[2] != '\\') {
-            is_there |= sign >= *p && sign <= p[2];
-            p += 2;
-        } else {
-            is_there |= sign == *p;
-        }
-    }
-    return sign != '\0' && is_there != is_without;
-}
-
-/* What each function has, its handler and its variables, is held to brackets of which the last may repeat, as [a-z]([a-z0-9])+: these need no
- * compiled one, which takes 20 KB. 1 or 0; -1: it is another pattern. */
-static int fits_brackets(const char *pattern, const char *text)
-{
-    for (; *pattern; text++) {
-        int is_group = *pattern == '(';
-        const char *brackets = pattern + is_group, *end = *brackets == '[' ? strchr(brackets, ']') : NULL;
-
-        if (!end || (is_group && end[1] != ')'))
-            return -1;
-        pattern = end + 1 + is_group;
-        if (!strchr("([+", *pattern) || (*pattern == '+' && pattern[1]))
-            return -1;
-        if (!is_in(brackets, *text))
-            return 0;
-        if (*pattern != '+')
-            continue;
-        while (is_in(brackets, text[1]))
-            text++;
-        pattern++;
-    }
-    return *text == '\0';
-}
-
-int lii_pattern_fits(li_api *api, const char *pattern, const char *text)
-{
-    lii_pattern *first = atomic_load_explicit(&api->patterns, memory_order_acquire), *found = first;
-    int is_right = fits_brackets(pattern, text);
-
-    if (is_right >= 0)
-        return is_right;
-    while (found && found->pattern != pattern)
-        found = found->next;
-    if (!found) {
-        found = lii_calloc(&lii_malloc_allocator, 1, sizeof *found);
-        if (!found)
-            return 0;
-        compile(pattern, found);
-        found->next = first;
-        while (!atomic_compare_exchange_weak_explicit(&api->patterns, &found->next, found, memory_order_release, memory_order_relaxed))
-            ;                    /* somebody else had one, too */
-    }
-    return found->is_right && regexec(&found->all, text, 0, NULL, 0) == 0;
-}
-
-void lii_patterns_free(li_api *api)
-{
-    lii_pattern *p, *next;
-
-    for (p = atomic_load(&api->patterns); p; p = next) {
-        next = p->next;
-        if (p->is_right)
-            regfree(&p->all);
-        lii_free(&lii_malloc_allocator, p);
-    }
-}
-
-/* ---- checking */
 
 /* No object or list that the model has is longer; and no message shows more, though all that is wrong is counted. */
 enum { ITEMS_MAX = 2048, SHOWN_MAX = 4096 };
@@ -267,16 +121,59 @@ static int is_word_of(const char *set, const char *word)
     return 0;
 }
 
+static int has_length(const lii_member *m, const char *text)
+{
+    return (m->low == 0 && m->high == 0) || (characters(text) >= m->low && characters(text) <= m->high);
+}
+
+/* A text that is far too long is refused for its length alone, so that a request cannot keep the matcher busy. */
+static int has_form(const checker *c, const lii_member *m, const char *text)
+{
+    if (!m->of || (m->high > 0 && strlen(text) > (size_t)m->high * 4 + SHOWN_MAX))
+        return 1;
+    return m->type == LII_WORD_MEMBER ? is_word_of(m->of, text) : lii_pattern_fits(c->request->api, m->of, text);
+}
+
+static void write_form(const lii_member *m, char *out, size_t size)
+{
+    snprintf(out, size, m->type == LII_WORD_MEMBER ? "Member must satisfy enum value set: [%s]"
+                                                   : "Member must satisfy regular expression pattern: %s", m->of);
+}
+
 static void check_text(checker *c, const place *at, const cJSON *item, const lii_member *m)
 {
-    char what[700];
+    char what[1000];
 
     check_range(c, at, item, "length", characters(item->valuestring), m->low, m->high);
-    if (!m->of || (m->type == LII_WORD_MEMBER ? is_word_of(m->of, item->valuestring) : lii_pattern_fits(c->request->api, m->of, item->valuestring)))
+    if (has_form(c, m, item->valuestring))
         return;
-    snprintf(what, sizeof what, m->type == LII_WORD_MEMBER ? "Member must satisfy enum value set: [%s]"
-                                                           : "Member must satisfy regular expression pattern: %s", m->of);
+    write_form(m, what, sizeof what);
     violate(c, at, item, what);
+}
+
+/* AWS reports a list of strings as a whole, with all constraints of its items. Returns 0 if an item is not a string. */
+static int check_texts(checker *c, const place *at, const cJSON *list, const lii_member *m)
+{
+    char lengths[140] = "", form[1000] = "", what[1300];
+    const cJSON *one;
+    int is_valid = 1;
+
+    cJSON_ArrayForEach(one, list)
+    {
+        if (!cJSON_IsString(one))
+            return 0;
+        is_valid = is_valid && has_length(m, one->valuestring) && has_form(c, m, one->valuestring);
+    }
+    if (is_valid)
+        return 1;
+    if (m->high > 0)
+        snprintf(lengths, sizeof lengths, "Member must have length less than or equal to %lld, Member must have length greater than or equal to %lld, ",
+                 (long long)m->high, (long long)m->low);
+    if (m->of)
+        write_form(m, form, sizeof form);
+    snprintf(what, sizeof what, "Member must satisfy constraint: [%s%s%sMember must not be null]", lengths, form, m->of ? ", " : "");
+    violate(c, at, list, what);
+    return 1;
 }
 
 static void check_object(checker *c, const place *at, const cJSON *object, const lii_member *members);
@@ -311,6 +208,8 @@ static void check_one(checker *c, const place *at, const cJSON *item, const lii_
         check_object(c, at, item, m->inner);
     } else if (m->type == LII_LIST_MEMBER) {
         check_range(c, at, item, "length", size, m->low, m->high ? m->high : ITEMS_MAX);
+        if (m->inner->type <= LII_WORD_MEMBER && check_texts(c, at, few, m->inner))
+            return;
         cJSON_ArrayForEach(one, few)
         {
             inner.item++;

@@ -28,7 +28,7 @@ typedef struct lii_member {
 
 /* Check the members of an object, by one table or two (more may be NULL). 0; or -1: answered. */
 int lii_members_check(lii_request *request, const struct cJSON *object, const lii_member *members, const lii_member *more);
-/* Whether all of a text fits a regular expression of the API model. Lookaheads and \p classes are none that it knows. */
+/* Whether the whole text matches a regular expression of AWS's service model (patterns.c). */
 int lii_pattern_fits(li_api *api, const char *pattern, const char *text);        /* pattern: static */
 void lii_patterns_free(li_api *api);
 

@@ -4,24 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/request.h"
+#include "api/lambda/model.h"
 
 #define INVALID "InvalidParameterValueException"
 #define NOT_FOUND "ResourceNotFoundException"
 #define CONFLICT "ResourceConflictException"
 #define VALIDATION "ValidationException"
 #define PATTERN "Member must satisfy regular expression pattern: "
-#define NAME_PATTERN                                                                                                   \
-    "(arn:(aws[a-zA-Z-]*)?:lambda:)?((eusc-)?[a-z]{2}((-gov)|(-iso([a-z]?)))?-[a-z]+-\\d{1}:)?(\\d{12}:)?(function:)?" \
-    "([a-zA-Z0-9-_]+)(:(\\$LATEST|[a-zA-Z0-9-_]+))?"
-/* Of Invoke: names may be those of namespaces. */
-#define SPACED_PATTERN                                                                                                  \
-    "(arn:(aws[a-zA-Z-]*)?:lambda:)?((eusc-)?[a-z]{2}((-gov)|(-iso([a-z]?)))?-[a-z]+-\\d{1}:)?(\\d{12}:)?(function:)?" \
-    "([a-zA-Z0-9-_\\.]+)(:(\\$LATEST(\\.PUBLISHED)?|[a-zA-Z0-9-_]+))?"
-#define QUALIFIER_PATTERN "\\$(LATEST(\\.PUBLISHED)?)|[a-zA-Z0-9-_$]+"
-#define TARGET_PATTERN                                                                           \
-    "^$|kafka://([^.]([a-zA-Z0-9\\-_.]{0,248}))|arn:(aws[a-zA-Z0-9-]*):([a-zA-Z0-9\\-])+:"       \
-    "((eusc-)?[a-z]{2}((-gov)|(-iso([a-z]?)))?-[a-z]+-\\d{1})?:(\\d{12})?:(.*)"
 
 /* ---- errors of any text */
 
@@ -58,7 +47,7 @@ static void reply_error(lii_request *request, int32_t status, const char *code, 
 
 void lii_reply_error(lii_request *request, int32_t status, const char *code, const char *type, const char *format, ...)
 {
-    char message[1600];
+    char message[6000];          /* AWS quotes 4 KB of environment variables */
     va_list arguments;
 
     va_start(arguments, format);
@@ -165,7 +154,7 @@ static const struct wording {
       "No Provisioned Concurrency Config found for this function" },
     { LI_DETAIL_PROVISIONED_RESERVED, 400, INVALID, "User",
       "Requested Provisioned Concurrency should not be greater than the reservedConcurrentExecution for function" },
-    { LI_DETAIL_PROVISIONED_ACCOUNT, 400, INVALID, "User",
+    { LI_DETAIL_PROVISIONED_ACCOUNT, 400, INVALID, NULL,
       "Specified ConcurrentExecutions for function is greater than account's unreserved concurrency [{1}]." },
     { LI_DETAIL_PROVISIONED_MINIMUM, 400, INVALID, "User",
       "Specified ConcurrentExecutions for function decreases account's UnreservedConcurrentExecution below its minimum value of "
@@ -255,7 +244,8 @@ static void throttled(lii_request *request, const li_error *err)
 
     while (reasons[i].detail != 0 && reasons[i].detail != err->detail)
         i++;
-    lii_reply_header(request, "Retry-After", "1", 1);
+    if (err->detail != LI_DETAIL_RESERVED_CONCURRENCY)
+        lii_reply_header(request, "Retry-After", "1", 1);
     reply_error(request, 429, "TooManyRequestsException", "User", reasons[i].reason, "Rate Exceeded.");
 }
 
@@ -266,7 +256,7 @@ static int is_operation(const lii_request *request, const char *begins)
 
 static const char *name_pattern(const lii_request *request)
 {
-    return is_operation(request, "Invoke") ? PATTERN SPACED_PATTERN : PATTERN NAME_PATTERN;
+    return is_operation(request, "Invoke") || strstr(request->operation, "Mapping") ? PATTERN LII_MODEL_NAMESPACED : PATTERN LII_MODEL_FUNCTION;
 }
 
 /* Of the path; or of the body, where it is the name alone, which is shorter than an ARN. */
@@ -275,7 +265,9 @@ static void wrong_name(lii_request *request, const li_error *err)
     li_slice name = request->n_parts ? request->parts[0] : lii_slice(err->subject, LI_Z);
 
     if (!request->n_parts && err->detail == LI_DETAIL_FUNCTION_NAME_LENGTH)
-        lii_reply_validation(request, "functionName", name.ptr, "Member must have length less than or equal to 64");
+        lii_reply_error(request, 400, INVALID, "User",
+                        "1 validation error detected: Value '%s' at 'functionName' failed to satisfy constraint: Member must have length less than "
+                        "or equal to 64", name.ptr);
     else if (lii_check_length(request, "functionName", name, 256) == 0)
         lii_reply_validation(request, "functionName", name.ptr, name_pattern(request));
 }
@@ -284,7 +276,7 @@ static void wrong_name(lii_request *request, const li_error *err)
 static void wrong_qualifier(lii_request *request, const li_error *err)
 {
     const char *what = err->detail == LI_DETAIL_QUALIFIER_LENGTH ? "Member must have length less than or equal to 128"
-                                                                 : PATTERN QUALIFIER_PATTERN;
+                                                                 : PATTERN LII_MODEL_QUALIFIER;
     const char *given = request->qualifier.ptr ? request->qualifier.ptr : "";
     char one[1000], two[1000];
 
@@ -372,7 +364,7 @@ static void no_target(lii_request *request, const li_error *err)
                          : strncmp(err->text, "dead", 4) == 0    ? "deadLetterConfig.targetArn"
                                                                  : "destinationConfig.onFailure.destination";
 
-    lii_reply_validation(request, member, err->subject, PATTERN TARGET_PATTERN);
+    lii_reply_validation(request, member, err->subject, PATTERN LII_MODEL_DESTINATION);
 }
 
 static void wrong_target(lii_request *request, const li_error *err)
@@ -493,6 +485,16 @@ void lii_reply_result(lii_request *request, int32_t status, li_status result, co
         lii_reply(request, status);
     else
         lii_reply_empty(request, status);
+}
+
+void lii_reply_qualified(lii_request *request, int32_t status, li_status result, const li_error *err)
+{
+    const char *qualifier = result == LI_E_NOT_FOUND && err->detail == LI_DETAIL_FUNCTION_NOT_FOUND ? lii_request_qualifier(request) : "";
+
+    if (qualifier[strspn(qualifier, "0123456789")] && !strchr(qualifier, '$'))
+        alias_not_found(request, err);
+    else
+        lii_reply_result(request, status, result, err);
 }
 
 int lii_reply_invalid(lii_request *request, const char *text)

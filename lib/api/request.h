@@ -54,6 +54,10 @@ struct li_api {
     struct {                     /* since the last sweep of unused code (lambda/code_store.c); changing */
         size_t n_versions, n_changes;
     } sweep;
+    struct {                     /* of the package that was measured last (lambda/code_store.c); changing */
+        char hash[48];
+        uint64_t bytes;
+    } unzipped;
     struct cJSON *layers;        /* what is known of them (lambda/layer_index.c); changing */
     struct lii_mapping_changes *mapping_changes; /* that are not over (lambda/mapping_change.c); changing */
     pthread_mutex_t changing;    /* held from what an operation reads of a function to what it writes; never while the host is called */
@@ -268,6 +272,8 @@ void lii_reply_refusal(lii_request *request, int32_t status, const char *why);
 void lii_reply_status(lii_request *request, li_status status, const li_error *err);
 /* Answer with what is in out, if anything is; or with the error, if result is one. */
 void lii_reply_result(lii_request *request, int32_t status, li_status result, const li_error *err);
+/* The same as lii_reply_result, for the operations that call a missing alias "Cannot find alias arn". */
+void lii_reply_qualified(lii_request *request, int32_t status, li_status result, const li_error *err);
 /* Respond with InvalidParameterValueException. Returns -1. */
 int lii_reply_invalid(lii_request *request, const char *text);
 /* Answer with an error of the library in its own words: for the engine's own routes. */

@@ -1,6 +1,7 @@
 /* generation.c - creates and frees the engines of the server, each with its API, the functions of the modules and the resources of the
  * template. It also has the API's callbacks. A server has one engine for its whole life, unless a reset replaces it, which only a server
  * without storage allows. */
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,6 +118,20 @@ static void forward(void *user, const char *service, const li_api_request *given
     forward_send(&((server *)user)->context, service, given, respond, respond_user);
 }
 
+static int32_t has_runtime(void *user, const char *name)
+{
+    const server_options *o = &((server *)user)->context.options;
+    char pattern[260];
+    int i;
+
+    for (i = 0; i < o->n_runtimes; i++) {
+        snprintf(pattern, sizeof pattern, "%.*s", (int)strcspn(o->runtimes[i], "="), o->runtimes[i]);
+        if (fnmatch(pattern, name, 0) == 0)
+            return 1;
+    }
+    return 0;
+}
+
 void generations_work(server *s)
 {
     if (s->advance.is_taken)
@@ -218,6 +233,7 @@ static li_status make_api(server *s, generation *g)
     options.connection = ask_connection;
     options.is_forwarded = is_forwarded;
     options.forward = forward;
+    options.has_runtime = has_runtime;
     snprintf(names, sizeof names, strchr(s->context.options.address, ':') ? "[%s],%s,%s" : "%s,%s,%s", s->context.options.address, s->context.options.api_address,
              s->context.options.names ? s->context.options.names : "");
     options.allowed_hosts = li_z(names);

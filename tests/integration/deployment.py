@@ -67,7 +67,11 @@ def each_operation(host):
 
     client.add_permission(StatementId="s", Action="lambda:InvokeFunction", Principal="s3.amazonaws.com", **f)
     assert "s3.amazonaws.com" in client.get_policy(**f)["Policy"]
+    resource = {"ResourceArn": client.get_function_configuration(**f)["FunctionArn"]}
+    policy = client.get_resource_policy(**resource)["Policy"]
     client.remove_permission(StatementId="s", **f)
+    client.put_resource_policy(Policy=policy, **resource)
+    client.delete_resource_policy(**resource)
 
     client.put_function_concurrency(ReservedConcurrentExecutions=2, **f)
     assert client.get_function_concurrency(**f)["ReservedConcurrentExecutions"] == 2
@@ -94,6 +98,10 @@ def each_operation(host):
     layer = client.publish_layer_version(LayerName="each", Content={"ZipFile": package(a="1")})
     assert client.get_layer_version(LayerName="each", VersionNumber=1)["LayerArn"] == layer["LayerArn"]
     assert client.get_layer_version_by_arn(Arn=layer["LayerVersionArn"])["Version"] == 1
+    version = {"LayerName": "each", "VersionNumber": 1}
+    client.add_layer_version_permission(StatementId="s", Action="lambda:GetLayerVersion", Principal="*", **version)
+    client.get_layer_version_policy(**version)
+    client.remove_layer_version_permission(StatementId="s", **version)
     client.delete_layer_version(LayerName="each", VersionNumber=1)
 
     assert client.invoke_async(InvokeArgs=b"{}", **f)["Status"] == 202
@@ -132,7 +140,7 @@ def story(folder):
         assert urllib.request.urlopen(got["Code"]["Location"]).read() == first
         updated = client.update_function_configuration(FunctionName="made", Environment={"Variables": {}}, Layers=[],
                                                        ImageConfig={"Command": ["a"]}, Handler="app.other")
-        assert updated["LastUpdateStatus"] == "InProgress" and "Environment" not in updated and updated["Handler"] == "app.other"
+        assert updated["LastUpdateStatus"] == "InProgress" and updated["Environment"] == {"Variables": {}} and updated["Handler"] == "app.other"
         refused(client.update_function_configuration, "PreconditionFailedException", "latest Revision Id", FunctionName="made",
                 RevisionId=updated["RevisionId"])
         client.get_waiter("function_updated_v2").wait(FunctionName="made")
@@ -141,14 +149,14 @@ def story(folder):
         changed = client.update_function_code(FunctionName="made", ZipFile=second, Publish=True)
         assert changed["Version"] == "2" and changed["FunctionArn"].endswith(":made:2")
         assert client.get_account_settings()["AccountUsage"]["TotalCodeSize"] == len(first) + len(second)
-        client.tag_resource(Resource=made["FunctionArn"], Tags={"more tags": "b+c & d"})
+        client.tag_resource(Resource=made["FunctionArn"], Tags={"more tags": "b+c = ä"})
         client.untag_resource(Resource=made["FunctionArn"], TagKeys=["team", "not there"])
         layer = client.publish_layer_version(LayerName="libs", Content={"ZipFile": first}, CompatibleRuntimes=["python3.13"])
         client.update_function_configuration(FunctionName="made", Layers=[layer["LayerVersionArn"]])
         client.put_runtime_management_config(FunctionName="made", UpdateRuntimeOn="FunctionUpdate")
     with serve("--data", folder) as host:
         client = judged(host)
-        assert client.list_tags(Resource=made["FunctionArn"])["Tags"] == {"more tags": "b+c & d"}
+        assert client.list_tags(Resource=made["FunctionArn"])["Tags"] == {"more tags": "b+c = ä"}
         old = client.get_function(FunctionName="made", Qualifier=version)
         assert old["Configuration"]["CodeSha256"] == made["CodeSha256"] and old["Configuration"]["Handler"] == "app.handler"
         assert urllib.request.urlopen(old["Code"]["Location"]).read() == first
@@ -239,7 +247,7 @@ def bad_zips(host):
                        (package(**{"../x": "1"}), "contains .."), (package(**{"/x": "1"}), "absolute"), (package(), "Could not unzip"),
                        (good.replace(b"b", b"a"), "duplicate"), (bomb(), "Unzipped size must be smaller than 262144000 bytes")):
         refused(client.create_function, "InvalidParameterValueException", part, FunctionName="bad", Role=ROLE, Code={"ZipFile": data})
-    refused(client.create_function, "InvalidParameterValueException", "from S3", FunctionName="bad", Role=ROLE,
+    refused(client.create_function, "InvalidParameterValueException", "No endpoint is configured for the S3 bucket", FunctionName="bad", Role=ROLE,
             Code={"S3Bucket": "bucket", "S3Key": "key"})
     assert host.call("GET", "/2015-03-31/functions/bad")[0] == 404
     assert client.get_account_settings()["AccountUsage"] == before
@@ -254,7 +262,7 @@ def wrong_members(host):
     assert (status, headers["x-amzn-errortype"]) == (400, "ValidationException") and message.startswith("5 validation errors detected: ")
     for part in ("Value '1801' at 'timeout' failed to satisfy constraint: Member must have value less than or equal to 1800",
                  "Value 'me' at 'role' failed", "'environment.variables.1.member'", "Value '[x86_64, sparc]' at 'architectures'",
-                 "Value 'sparc' at 'architectures.2.member' failed to satisfy constraint: Member must satisfy enum value set: [x86_64, arm64]"):
+                 "'architectures' failed to satisfy constraint: Member must satisfy constraint: [Member must satisfy enum value set: [x86_64, arm64]"):
         assert part in message, (part, message)
 
 

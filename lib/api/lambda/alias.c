@@ -58,7 +58,7 @@ static int wrong_weight(lii_request *request, const cJSON *entry, const char *wh
 {
     char shown[200];
 
-    snprintf(shown, sizeof shown, "{%.100s=%g}", entry->string, entry->valuedouble);
+    snprintf(shown, sizeof shown, entry->valuedouble == entry->valueint ? "{%.100s=%.1f}" : "{%.100s=%g}", entry->string, entry->valuedouble);
     lii_reply_validation(request, "routingConfig.additionalVersionWeights", shown, what);
     return -1;
 }
@@ -89,8 +89,7 @@ static int read_weights(lii_request *request, const cJSON *body, li_alias_spec *
     if (entry->string[0] == '\0' || strspn(entry->string, "0123456789") != strlen(entry->string))
         return wrong_weight(request, entry,
                             "Map keys must satisfy constraint: [Member must have length less than or equal to 1024, Member must "
-                            "have length greater than or equal to 1, Member must satisfy regular expression pattern: [0-9]+, "
-                            "Member must not be null]");
+                            "have length greater than or equal to 1, Member must satisfy regular expression pattern: [0-9]+]");
     if (!(entry->valuedouble >= 0.0 && entry->valuedouble <= 1.0))
         return wrong_weight(request, entry,
                             "Map value must satisfy constraint: [Member must have value less than or equal to 1.0, Member must "
@@ -186,6 +185,8 @@ static void create_alias(lii_request *request)
     status = li_alias_create(request->engine, name.ptr, name.len, &spec, &info, &err);
     if (status == LI_E_CONFLICT)
         already_exists(request, spec.name.ptr);
+    else if (status == LI_E_NOT_FOUND && err.detail == LI_DETAIL_FUNCTION_NOT_FOUND && !strchr(strstr(err.subject, ":function:") + 10, ':'))
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "Function not found: %s:%s", err.subject, spec.function_version.ptr);
     else
         reply_alias(request, 201, status, &info, &err);
     cJSON_Delete(body);

@@ -7,19 +7,16 @@
 #include <string.h>
 
 #include "api/lambda/function.h"
+#include "api/lambda/model.h"
 #include "api/lambda/tags.h"
-#include "api/members.h"
 #include "base/error.h"
+#include "base/format/names.h"
 
 enum { LII_CODE_BODY = 70167211 };
 
-static const lii_member code_members[] = { { "ZipFile", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
-                                           { "S3Bucket", LII_TEXT_MEMBER, 0, 3, 63, NULL, NULL },
-                                           { "S3Key", LII_TEXT_MEMBER, 0, 1, 1024, NULL, NULL },
+static const lii_member code_members[] = { LII_MODEL_PACKAGE_MEMBERS,
                                            { "ImageUri", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
-                                           { "DryRun", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
-                                           { "Publish", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
-                                           { "RevisionId", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
+                                           { "SourceKMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL },
                                            LII_MEMBERS_END };
 
 static void get_code(lii_request *request)
@@ -49,12 +46,11 @@ static li_status find_code(const lii_request *request, li_slice known, char hash
 }
 
 /* Check and keep the code of a request, and say its hash and size in the attributes. */
-static li_status take_code(const lii_request *request, cJSON *code, cJSON *attributes, int is_dry, li_error *err)
+static li_status take_code(const lii_request *request, const cJSON *code, li_slice zip, cJSON *attributes, int is_dry, li_error *err)
 {
-    cJSON *zip = cJSON_GetObjectItemCaseSensitive(code, "ZipFile");
     li_status status;
     char hash[48], size[24];
-    size_t len;
+    size_t len = zip.len;
 
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "ImageUri");
     if (lii_body_text(code, "ImageUri").ptr) {           /* an image is known by its name alone */
@@ -65,12 +61,10 @@ static li_status take_code(const lii_request *request, cJSON *code, cJSON *attri
                    : LI_E_NOMEM;
     }
     status = find_code(request, lii_body_text(code, "CodeSha256"), hash, &len);
-    if (status != LI_OK && !cJSON_IsString(zip))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
-                        lii_body_text(code, "S3Bucket").ptr ? "This server cannot fetch code from S3. Upload it with ZipFile instead."
-                                                            : "Please provide a source for function code.");
+    if (status != LI_OK && !zip.ptr)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z, "Please provide a source for function code.");
     if (status != LI_OK)
-        status = lii_code_keep(request, zip->valuestring, is_dry, hash, &len, err);
+        status = lii_code_keep(request, zip, is_dry, hash, err);
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSha256");
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSize");
     if (status == LI_OK && (!cJSON_AddStringToObject(attributes, "CodeSha256", hash) ||
@@ -101,6 +95,7 @@ static li_status describe_changed(lii_request *request, li_slice name, const cJS
     return LI_OK;
 }
 
+/* AWS reports a version that a change has published as Pending. The ARN that CreateFunction returns is never qualified. */
 static void reply_changed(lii_request *request, int32_t http, int how, li_status status, const li_function_info *info, const li_error *err)
 {
     int is_version = strcmp(info->version, "$LATEST") != 0;
@@ -108,15 +103,17 @@ static void reply_changed(lii_request *request, int32_t http, int how, li_status
 
     lii_json_begin(&w, &request->out);
     if (status == LI_OK && request->out.len == 0)        /* a trial, and what the host gets, is written already */
-        lii_configuration_write(request->engine, &w, info, is_version ? info->version : "", how);
+        lii_configuration_write(request->engine, &w, info, is_version && how != LII_CREATED ? info->version : "", is_version ? LII_CREATED : how);
     lii_code_reply(request, http, status, err);
 }
 
 /* ---- CreateFunction */
 
-static const lii_member create_members[] = { { "FunctionName", LII_TEXT_MEMBER, 1, 1, 140, NULL, NULL },
+static const lii_member create_members[] = { { "FunctionName", LII_TEXT_MEMBER, 1, 1, 140, LII_MODEL_FUNCTION, NULL },
                                              { "Code", LII_OBJECT_MEMBER, 1, 0, 0, NULL, code_members },
                                              { "Publish", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
+                                             { "CodeSigningConfigArn", LII_TEXT_MEMBER, 0, 0, 200,
+                                               LII_MODEL_LAMBDA "code-signing-config:csc-[a-z0-9]{17}", NULL },
                                              { "Tags", LII_MAP_MEMBER, 0, 0, 0, NULL, lii_tag_members },
                                              LII_MEMBERS_END };
 
@@ -148,8 +145,23 @@ static li_status check_program(li_engine *engine, li_slice name, const cJSON *at
                     "Runtime and Handler are mandatory parameters for functions created with deployment packages.");
 }
 
+/* The name may be an ARN, but only an unqualified one of this region and account. */
+static li_status check_new_name(li_engine *engine, li_slice name, li_error *err)
+{
+    li_function_info info = { .size = sizeof info };
+    li_status status = li_function_describe(engine, name.ptr, name.len, NULL, 0, &info, err);
+    lii_name parsed;
+
+    if (status != LI_OK && err->detail != LI_DETAIL_FUNCTION_NOT_FOUND)
+        return status;
+    lii_name_parse(name.ptr, name.len, lii_slice(NULL, 0), &parsed, NULL);
+    if (parsed.qualifier.len > 0)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_QUALIFIED_NAME, name.ptr, name.len, "the name of a new function must not have a qualifier");
+    return LI_OK;
+}
+
 /* Another function, or a program that registers it, may be faster: the engine decides. */
-static li_status create(lii_request *request, cJSON *body, li_function_info *info, li_error *err)
+static li_status create(lii_request *request, cJSON *body, li_slice zip, li_function_info *info, li_error *err)
 {
     cJSON *code = cJSON_GetObjectItemCaseSensitive(body, "Code"), *tags = cJSON_GetObjectItemCaseSensitive(body, "Tags");
     li_slice name = lii_name_in(lii_body_text(body, "FunctionName").ptr), handler = lii_body_text(body, "Handler");
@@ -164,11 +176,11 @@ static li_status create(lii_request *request, cJSON *body, li_function_info *inf
     lii_draft_begin(engine, body, NULL, &s);
     s.spec.name = name;
     s.spec.binding = binding;
-    status = s.attributes ? take_code(request, code, s.attributes, 0, err) : LI_E_NOMEM;
+    status = s.attributes ? take_code(request, code, zip, s.attributes, 0, err) : LI_E_NOMEM;
     if (status == LI_OK)
         status = check_program(engine, name, s.attributes, binding, err);
     if (status == LI_OK)
-        status = lii_draft_close(request->api, &s, err);
+        status = lii_draft_close(request, &s, err);
     if (status == LI_OK)
         status = li_function_create(engine, &s.spec, NULL, err);
     if (status == LI_OK && tags && tags->child)
@@ -184,22 +196,37 @@ static void create_function(lii_request *request)
     li_function_info info = { .size = sizeof info };
     li_error err = LI_ERROR_INIT;
     cJSON *body = lii_body(request);
+    lii_upload source = { .zip = { NULL, 0 } };
     li_status status;
 
-    if (!body)
+    if (!body || lii_draft_check(request, body, create_members) != 0) {
+        cJSON_Delete(body);
         return;
-    if (lii_draft_check(request, body, create_members) == 0) {
+    }
+    lii_buf_init(&source.download, &lii_malloc_allocator);
+    status = check_new_name(request->engine, lii_body_text(body, "FunctionName"), &err);
+    if (status == LI_OK)
+        status = lii_upload_read(request->engine, cJSON_GetObjectItemCaseSensitive(body, "Code"), &source, &err);
+    if (status == LI_OK) {
         pthread_mutex_lock(&request->api->changing);
-        status = create(request, body, &info, &err);
+        status = create(request, body, source.zip, &info, &err);
         if (status != LI_OK)
             lii_code_released(request->api);
         pthread_mutex_unlock(&request->api->changing);
-        reply_changed(request, 201, LII_CREATED, status, &info, &err);
     }
+    lii_buf_fini(&source.download);
+    reply_changed(request, 201, LII_CREATED, status, &info, &err);
     cJSON_Delete(body);
 }
 
 /* ---- UpdateFunctionCode */
+
+static const lii_member code_architecture = { "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL };
+static const lii_member update_code_members[] = { { "Architectures", LII_LIST_MEMBER, 0, 1, 1, NULL, &code_architecture },
+                                                  { "DryRun", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
+                                                  { "Publish", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
+                                                  { "RevisionId", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
+                                                  LII_MEMBERS_END };
 
 /* An image stays an image, and a package a package (INV-624). */
 static li_status check_kind(const cJSON *body, const cJSON *attributes, li_error *err)
@@ -214,7 +241,7 @@ static li_status check_kind(const cJSON *body, const cJSON *attributes, li_error
                              : "Please don't provide ImageUri when updating a function with packageType Zip.");
 }
 
-static li_status update(lii_request *request, cJSON *body, li_function_info *info, li_error *err)
+static li_status update(lii_request *request, cJSON *body, li_slice zip, li_function_info *info, li_error *err)
 {
     int is_dry = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(body, "DryRun"));
     li_engine *engine = request->engine;
@@ -232,9 +259,13 @@ static li_status update(lii_request *request, cJSON *body, li_function_info *inf
     s.attributes = lii_attributes_of(engine, info);
     status = s.attributes ? check_kind(body, s.attributes, err) : LI_E_NOMEM;
     if (status == LI_OK)
-        status = take_code(request, body, s.attributes, is_dry, err);
+        status = take_code(request, body, zip, s.attributes, is_dry, err);
+    if (status == LI_OK && cJSON_IsArray(cJSON_GetObjectItemCaseSensitive(body, "Architectures"))) {
+        cJSON_DeleteItemFromObjectCaseSensitive(s.attributes, "Architectures");
+        cJSON_AddItemToArray(s.attributes, cJSON_DetachItemFromObjectCaseSensitive(body, "Architectures"));     /* it keeps its name */
+    }
     if (status == LI_OK)
-        status = lii_draft_close(request->api, &s, err);
+        status = lii_draft_close(request, &s, err);
     if (status == LI_OK && is_dry) {
         lii_json_begin(&w, &request->out);
         lii_configuration_write_with(engine, &w, info, s.text);
@@ -252,17 +283,25 @@ static void update_code(lii_request *request)
     li_function_info info = { .size = sizeof info };
     li_error err = LI_ERROR_INIT;
     cJSON *body = lii_body(request);
+    lii_upload source;
     li_status status;
 
-    if (!body)
+    if (!body || lii_members_check(request, body, code_members, update_code_members) != 0) {
+        cJSON_Delete(body);
         return;
-    if (lii_members_check(request, body, code_members, NULL) == 0) {
+    }
+    lii_buf_init(&source.download, &lii_malloc_allocator);
+    status = li_function_describe(request->engine, request->parts[0].ptr, request->parts[0].len, NULL, 0, &info, &err);
+    if (status == LI_OK)
+        status = lii_upload_read(request->engine, body, &source, &err);
+    if (status == LI_OK) {
         pthread_mutex_lock(&request->api->changing);
-        status = update(request, body, &info, &err);
+        status = update(request, body, source.zip, &info, &err);
         lii_code_released(request->api);
         pthread_mutex_unlock(&request->api->changing);
-        reply_changed(request, 200, LII_CHANGED, status, &info, &err);
     }
+    lii_buf_fini(&source.download);
+    reply_changed(request, 200, LII_CHANGED, status, &info, &err);
     cJSON_Delete(body);
 }
 

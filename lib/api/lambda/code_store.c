@@ -4,7 +4,6 @@
 
 #include "api/lambda/function.h"
 #include "api/lambda/package.h"
-#include "base/base64.h"
 #include "base/error.h"
 #include "json/scan.h"
 
@@ -126,32 +125,51 @@ void lii_code_fetched(li_api *api)
 
 /* ---- new code */
 
-li_status lii_code_keep(const lii_request *request, char *base64, int is_dry, char hash[48], size_t *len, li_error *err)
+static void measure(li_api *api, const char *hash, li_slice zip)
+{
+    snprintf(api->unzipped.hash, sizeof api->unzipped.hash, "%s", hash);
+    api->unzipped.bytes = lii_package_unzipped_size(zip.ptr, zip.len);
+}
+
+uint64_t lii_code_unzipped_size(li_api *api, const char *hash)
+{
+    char name[LII_SHELF_NAME];
+    lii_buf zip;
+
+    if (strcmp(api->unzipped.hash, hash) != 0) {
+        lii_code_name(hash, name);
+        lii_buf_init(&zip, &lii_malloc_allocator);
+        if (lii_shelf_get(&api->shelf, name, &zip) == LI_OK)
+            measure(api, hash, lii_slice(zip.data, zip.len));
+        lii_buf_fini(&zip);
+    }
+    return strcmp(api->unzipped.hash, hash) == 0 ? api->unzipped.bytes : 0;
+}
+
+li_status lii_code_keep(const lii_request *request, li_slice zip, int is_dry, char hash[48], li_error *err)
 {
     li_api *api = request->api;
     char name[LII_SHELF_NAME];
     li_status status;
 
-    *len = lii_base64_read(base64, strlen(base64), base64);
-    if (*len == SIZE_MAX)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "zipFile", LI_Z, "ZipFile is not valid base64");
-    lii_package_hash(base64, *len, hash);
+    lii_package_hash(zip.ptr, zip.len, hash);
     lii_code_name(hash, name);
     if (lii_shelf_has(&api->shelf, name, NULL))  /* it was checked when it came */
         return LI_OK;
-    status = lii_package_check(base64, *len, err);
+    status = lii_package_check(zip.ptr, zip.len, err);
     /* A build without minizip can neither check nor unpack a package. It still accepts the host's own, so that templates can be applied. */
     if (status != LI_OK && !(status == LI_E_NOTSUP && request->given.flags & LI_API_OF_HOST))
         return status;
     if (!hash[0])
         return lii_no_memory(err, "code");
+    measure(api, hash, zip);
     if (is_dry)
         return LI_OK;
-    status = lii_shelf_put(&api->shelf, name, base64, *len, err);
+    status = lii_shelf_put(&api->shelf, name, zip.ptr, zip.len, err);
     if (status != LI_E_FULL && status != LI_E_NOSPC)
         return status;
     collect_code(api);
-    return lii_shelf_put(&api->shelf, name, base64, *len, err);
+    return lii_shelf_put(&api->shelf, name, zip.ptr, zip.len, err);
 }
 
 void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err)

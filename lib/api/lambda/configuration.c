@@ -5,6 +5,7 @@
 
 #include "api/lambda/function.h"
 #include "base/error.h"
+#include "base/sha256.h"
 #include "base/time.h"
 #include "json/scan.h"
 
@@ -135,6 +136,25 @@ static void write_attributes(const configuration *c, lii_json_value attributes)
     }
 }
 
+/* There is one version of each runtime, so its hash is that of the runtime's name. */
+static void write_runtime_version(const configuration *c)
+{
+    lii_json_value runtime = c->known[RUNTIME];
+    li_slice name = runtime.type != LII_JSON_NONE ? lii_slice(runtime.ptr, runtime.len) : lii_slice(kept[RUNTIME].standard, LI_Z);
+    uint8_t hash[LII_SHA256_SIZE];
+    char arn[200];
+    size_t i, n;
+
+    lii_sha256(name.ptr, name.len, hash);
+    n = (size_t)snprintf(arn, sizeof arn, "arn:%.40s:lambda:%.40s::runtime:", li_engine_get_partition(c->engine), li_engine_get_region(c->engine));
+    for (i = 0; i < sizeof hash; i++)
+        snprintf(arn + n + 2 * i, 3, "%02x", hash[i]);
+    lii_json_key(c->w, "RuntimeVersionConfig");
+    lii_json_open(c->w, '{');
+    lii_json_member_string(c->w, "RuntimeVersionArn", arn, LI_Z);
+    lii_json_close(c->w, '}');
+}
+
 static void write_or(lii_json_writer *w, const char *name, lii_json_value value, const char *standard)
 {
     lii_json_key(w, name);
@@ -178,6 +198,8 @@ static void write_configuration(void *user, const char *json, size_t len)
     }
     write_state(c);
     write_attributes(c, attributes);
+    if (c->how != LII_LISTED && !is_image(c))
+        write_runtime_version(c);
     write_logging(c);
     lii_json_close(w, '}');
 }
@@ -246,7 +268,7 @@ static li_status change(lii_request *request, cJSON *body, li_function_info *inf
         status = lii_configuration_may_change(request->engine, body, info, err);
     if (status == LI_OK) {
         lii_draft_begin(request->engine, body, info, &s);
-        status = lii_draft_close(request->api, &s, err);
+        status = lii_draft_close(request, &s, err);
         s.spec.name = request->parts[0];
     }
     if (status == LI_OK)

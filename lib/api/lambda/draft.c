@@ -4,21 +4,15 @@
 #include <string.h>
 
 #include "api/lambda/function.h"
-#include "api/members.h"
+#include "api/lambda/model.h"
 #include "base/error.h"
 
 /* ---- what members may be */
 
-#define ARN_OR_NOTHING "(arn:(aws[a-zA-Z-]*)?:[a-z0-9-.]+:.*)|()"
-#define REGION "(eusc-)?[a-z]{2}((-gov)|(-iso([a-z]?)))?-[a-z]+-\\d{1}"
-#define LAYER                                                                                                                   \
-    "((arn:(aws[a-zA-Z-]*)?:lambda:" REGION ":\\d{12}:layer:[a-zA-Z0-9-_]+:[0-9]+)|(arn:[a-zA-Z0-9-]+:lambda:::awslayer:"       \
-    "[a-zA-Z0-9-_]+))"
-
 static const lii_member subnet = { "", LII_TEXT_MEMBER, 0, 0, 1024, "subnet-[0-9a-z]*", NULL };
 static const lii_member security_group = { "", LII_TEXT_MEMBER, 0, 0, 1024, "sg-[0-9a-zA-Z]*", NULL };
-static const lii_member layer = { "", LII_TEXT_MEMBER, 0, 1, 2048, LAYER, NULL };
-static const lii_member architecture = { "", LII_WORD_MEMBER, 0, 0, 0, "x86_64, arm64", NULL };
+static const lii_member layer = { "", LII_TEXT_MEMBER, 0, 1, 2048, LII_MODEL_LAYER_VERSION, NULL };
+static const lii_member architecture = { "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL };
 static const lii_member any_text = { "", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL };
 static const lii_member variable[] = { { "", LII_TEXT_MEMBER, 0, 0, 0, "[a-zA-Z]([a-zA-Z0-9_])+", NULL },
                                        { "", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL } };
@@ -28,15 +22,17 @@ static const lii_member vpc[] = { { "SubnetIds", LII_LIST_MEMBER, 0, 0, 16, NULL
                                   LII_MEMBERS_END };
 static const lii_member environment[] = { { "Variables", LII_MAP_MEMBER, 0, 0, 0, NULL, variable }, LII_MEMBERS_END };
 static const lii_member tracing[] = { { "Mode", LII_WORD_MEMBER, 0, 0, 0, "Active, PassThrough", NULL }, LII_MEMBERS_END };
-static const lii_member dead_letter[] = { { "TargetArn", LII_TEXT_MEMBER, 0, 0, 10000, ARN_OR_NOTHING, NULL }, LII_MEMBERS_END };
+static const lii_member dead_letter[] = { { "TargetArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL }, LII_MEMBERS_END };
 static const lii_member storage[] = { { "Size", LII_WHOLE_MEMBER, 1, 512, 32768, NULL, NULL }, LII_MEMBERS_END };
 static const lii_member snap_start[] = { { "ApplyOn", LII_WORD_MEMBER, 0, 0, 0, "PublishedVersions, None", NULL }, LII_MEMBERS_END };
 static const lii_member image[] = { { "EntryPoint", LII_LIST_MEMBER, 0, 0, 1500, NULL, &any_text },
                                     { "Command", LII_LIST_MEMBER, 0, 0, 1500, NULL, &any_text },
                                     { "WorkingDirectory", LII_TEXT_MEMBER, 0, 0, 1000, NULL, NULL },
                                     LII_MEMBERS_END };
+static const lii_member s3_files[] = { { "DirectS3Read", LII_WORD_MEMBER, 0, 0, 0, "ENABLED, DISABLED, AUTO", NULL }, LII_MEMBERS_END };
 static const lii_member file_system_members[] = { { "Arn", LII_TEXT_MEMBER, 1, 0, 256, NULL, NULL },
                                                   { "LocalMountPath", LII_TEXT_MEMBER, 1, 0, 160, "/mnt/[a-zA-Z0-9-_.]+", NULL },
+                                                  { "S3FilesConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, s3_files },
                                                   LII_MEMBERS_END };
 static const lii_member file_system = { "", LII_OBJECT_MEMBER, 0, 0, 0, NULL, file_system_members };
 static const lii_member logging[] = { { "LogFormat", LII_WORD_MEMBER, 0, 0, 0, "JSON, Text", NULL },
@@ -45,9 +41,12 @@ static const lii_member logging[] = { { "LogFormat", LII_WORD_MEMBER, 0, 0, 0, "
                                       { "LogGroup", LII_TEXT_MEMBER, 0, 1, 512, "[\\.\\-_/#A-Za-z0-9]+", NULL },
                                       LII_MEMBERS_END };
 
+static const lii_member runtime_config[] = { { "RuntimeArn", LII_TEXT_MEMBER, 0, 48, 2048, "arn:[a-z-]+:lambda:[a-z0-9-]+:\\d{12}:runtime/.+", NULL },
+                                             { "RuntimeAlias", LII_TEXT_MEMBER, 0, 1, 128, NULL, NULL },
+                                             LII_MEMBERS_END };
 static const lii_member durable[] = { { "ExecutionTimeout", LII_WHOLE_MEMBER, 0, 1, 31622400, NULL, NULL },
                                       { "RetentionPeriodInDays", LII_WHOLE_MEMBER, 0, 1, 90, NULL, NULL },
-                                      { "KMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, ARN_OR_NOTHING, NULL },
+                                      { "KMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL },
                                       LII_MEMBERS_END };
 
 enum { RETENTION_DAYS = 14 };            /* as the executions have it that say nothing else */
@@ -63,7 +62,7 @@ static const lii_member members[] = {
     { "PackageType", LII_WORD_MEMBER, 0, 0, 0, "Zip, Image", NULL },
     { "DeadLetterConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, dead_letter },
     { "Environment", LII_OBJECT_MEMBER, 0, 0, 0, NULL, environment },
-    { "KMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, ARN_OR_NOTHING, NULL },
+    { "KMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL },
     { "TracingConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, tracing },
     { "Layers", LII_LIST_MEMBER, 0, 0, 0, NULL, &layer },
     { "FileSystemConfigs", LII_LIST_MEMBER, 0, 0, 1, NULL, &file_system },
@@ -73,6 +72,7 @@ static const lii_member members[] = {
     { "SnapStart", LII_OBJECT_MEMBER, 0, 0, 0, NULL, snap_start },
     { "LoggingConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, logging },
     { "RevisionId", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
+    { "RuntimeConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, runtime_config },
     { "DurableConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, durable },
     LII_MEMBERS_END
 };
@@ -108,10 +108,30 @@ static int check_variables(lii_request *request, const cJSON *variables)
     return n > MOST ? -1 : 0;
 }
 
+/* A list of more than five layers is refused later. */
+static int check_distinct_layers(lii_request *request, const cJSON *layers)
+{
+    const cJSON *one, *other;
+
+    for (one = cJSON_IsArray(layers) && cJSON_GetArraySize(layers) <= 5 ? layers->child : NULL; one; one = one->next)
+        for (other = one->next; other; other = other->next) {
+            const char *arn = one->valuestring;
+
+            if (strncmp(arn, other->valuestring, strstr(arn, ":layer:") ? (size_t)(strrchr(arn, ':') + 1 - arn) : strlen(arn) + 1) != 0)
+                continue;
+            lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                            "Two different versions of the same layer are not allowed to be referenced in the same function. %s and %s are "
+                            "versions of the same layer.", arn, other->valuestring);
+            return -1;
+        }
+    return 0;
+}
+
 int lii_draft_check(lii_request *request, const cJSON *body, const lii_member *of_new)
 {
     const cJSON *variables = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(body, "Environment"), "Variables");
     lii_member now[sizeof members / sizeof members[0]];
+    li_slice runtime = lii_body_text(body, "Runtime");
     int64_t longest_ms = 0;
 
     memcpy(now, members, sizeof members);
@@ -119,7 +139,8 @@ int lii_draft_check(lii_request *request, const cJSON *body, const lii_member *o
         li_config_get(request->engine, "limits.timeout_max_ms", &longest_ms);
     now[TIMEOUT].high = longest_ms / 1000;
     now[ROLE].is_required = of_new != NULL && !(request->given.flags & LI_API_OF_HOST);
-    if (lii_members_check(request, body, now, of_new) != 0)
+    if (lii_members_check(request, body, now, of_new) != 0 || (runtime.ptr && lii_model_check_runtime(request, runtime.ptr) != 0) ||
+        check_distinct_layers(request, cJSON_GetObjectItemCaseSensitive(body, "Layers")) != 0)
         return -1;
     return variables ? check_variables(request, variables) : 0;
 }
@@ -189,7 +210,8 @@ int lii_configuration_is_ours(const char *name)
 {
     static const char *const ours[] = { "FunctionName", "FunctionArn", "Description", "Timeout", "MemorySize", "LastModified", "Version",
                                         "DeadLetterConfig", "RevisionId", "State", "StateReason", "StateReasonCode", "LastUpdateStatus",
-                                        "LastUpdateStatusReason", "LastUpdateStatusReasonCode", "LoggingConfig", "TemplateCodeSha256" };
+                                        "LastUpdateStatusReason", "LastUpdateStatusReasonCode", "LoggingConfig", "TemplateCodeSha256",
+                                        "RuntimeVersionConfig" };
     size_t i = 0;
 
     while (i < sizeof ours / sizeof ours[0] && (ours[i][0] != name[0] || strcmp(ours[i], name) != 0))
@@ -223,7 +245,7 @@ static cJSON *as_answered(const cJSON *item)
         {
             cJSON_AddItemToArray(kept, outer = cJSON_CreateObject());
             cJSON_AddStringToObject(outer, "Arn", one->valuestring);
-            cJSON_AddNumberToObject(outer, "CodeSize", 0);
+            cJSON_AddNumberToObject(outer, "CodeSize", -1);     /* lii_layers_check sets it */
         }
         return kept;
     }
@@ -241,13 +263,10 @@ static cJSON *as_answered(const cJSON *item)
     return outer;
 }
 
-/* Nothing: an empty list, object or text, which ends what was there. */
+/* An empty list, object or string removes the setting. */
 static int is_nothing(const cJSON *item)
 {
-    const cJSON *variables = cJSON_GetObjectItemCaseSensitive(item, "Variables");
-
-    return cJSON_IsString(item) ? item->valuestring[0] == '\0'
-                                : (cJSON_IsArray(item) || cJSON_IsObject(item)) && (!item->child || (variables && !variables->child));
+    return cJSON_IsString(item) ? item->valuestring[0] == '\0' : (cJSON_IsArray(item) || cJSON_IsObject(item)) && !item->child;
 }
 
 static void keep(cJSON *attributes, cJSON *body)
@@ -332,32 +351,9 @@ void lii_draft_begin(li_engine *engine, cJSON *body, const li_function_info *was
         keep(s->attributes, body);
 }
 
-/* Layers of this account have to be there. */
-static li_status check_layers(li_api *api, const cJSON *layers, li_error *err)
+li_status lii_draft_close(const lii_request *request, lii_draft *s, li_error *err)
 {
-    const cJSON *one;
-
-    if (cJSON_GetArraySize(layers) > 5)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Cannot reference more than 5 layers.");
-    cJSON_ArrayForEach(one, layers)
-    {
-        const cJSON *known = cJSON_GetObjectItemCaseSensitive(one, "CodeSize");
-        li_slice arn = lii_body_text(one, "Arn");
-        int64_t size;
-
-        if (!arn.ptr || (cJSON_IsNumber(known) && known->valuedouble > 0))
-            continue;                            /* it had this layer before, and keeps it */
-        size = lii_layer_size(api, arn.ptr);
-        if (size < 0)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Layer version %.300s does not exist.", arn.ptr);
-        cJSON_SetNumberValue(cJSON_GetObjectItemCaseSensitive(one, "CodeSize"), (double)size);
-    }
-    return LI_OK;
-}
-
-li_status lii_draft_close(li_api *api, lii_draft *s, li_error *err)
-{
-    li_status status = check_layers(api, cJSON_GetObjectItemCaseSensitive(s->attributes, "Layers"), err);
+    li_status status = lii_layers_check(request, s->attributes, err);
 
     if (status != LI_OK)
         return status;

@@ -28,15 +28,14 @@ void lii_durable_refuse(lii_request *request, li_status status, const li_error *
         lii_reply_status(request, status, err);
 }
 
-/* As the model has it; group: how it opens one. */
-#define ARN(group)                                                                                                             \
-    "arn:([a-zA-Z0-9-]+):lambda:([a-zA-Z0-9-]+):(\\d{12}):function:([a-zA-Z0-9_-]+):(\\$LATEST" group "\\.PUBLISHED)?|[0-9]+)" \
+#define EXECUTION_ARN                                                                                                          \
+    "arn:([a-zA-Z0-9-]+):lambda:([a-zA-Z0-9-]+):(\\d{12}):function:([a-zA-Z0-9_-]+):(\\$LATEST(?:\\.PUBLISHED)?|[0-9]+)"       \
     "/durable-execution/([a-zA-Z0-9_-]+)/([a-zA-Z0-9_-]+)"
 
 void lii_durable_refuse_arn(lii_request *request, li_slice arn, li_status status, const li_error *err)
 {
-    if (status == LI_E_NOT_FOUND && !lii_pattern_fits(request->api, ARN("("), arn.ptr))
-        lii_reply_validation(request, "durableExecutionArn", arn.ptr, "Member must satisfy regular expression pattern: " ARN("(?:"));
+    if (status == LI_E_NOT_FOUND && !lii_pattern_fits(request->api, EXECUTION_ARN, arn.ptr))
+        lii_reply_validation(request, "durableExecutionArn", arn.ptr, "Member must satisfy regular expression pattern: " EXECUTION_ARN);
     else
         lii_durable_refuse(request, status, err);
 }

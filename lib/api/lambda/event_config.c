@@ -2,7 +2,10 @@
 #include <cjson/cJSON.h>
 #include <stdio.h>
 
+#include "api/lambda/model.h"
 #include "api/page.h"
+
+static const lii_member destination[] = { { "Destination", LII_TEXT_MEMBER, 0, 0, 350, LII_MODEL_DESTINATION, NULL }, LII_MEMBERS_END };
 
 static void write_destination(lii_json_writer *w, const char *name, const char *target)
 {
@@ -35,12 +38,20 @@ static void write_config(lii_json_writer *w, const li_event_config_info *c)
     lii_json_close(w, '}');
 }
 
+static void reply_config_error(lii_request *request, li_status status, const li_error *err)
+{
+    if (status == LI_E_NOT_FOUND && err->detail == LI_DETAIL_FUNCTION_NOT_FOUND)
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The function doesn't exist.");
+    else
+        lii_reply_status(request, status, err);
+}
+
 static void reply_config(lii_request *request, li_status status, const li_event_config_info *info, const li_error *err)
 {
     lii_json_writer w;
 
     if (status != LI_OK) {
-        lii_reply_status(request, status, err);
+        reply_config_error(request, status, err);
         return;
     }
     lii_json_begin(&w, &request->out);
@@ -64,6 +75,8 @@ static int read_number(lii_request *request, const cJSON *body, const char *key,
 
 static int read_destination(lii_request *request, const cJSON *body, const char *key, li_slice *out)
 {
+    const lii_member inner[] = { { key, LII_OBJECT_MEMBER, 0, 0, 0, NULL, destination }, LII_MEMBERS_END };
+    const lii_member destination_config[] = { { "DestinationConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, inner }, LII_MEMBERS_END };
     const cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "DestinationConfig"), *one, *target;
 
     if (!config || cJSON_IsNull(config))
@@ -75,8 +88,11 @@ static int read_destination(lii_request *request, const cJSON *body, const char 
         lii_reply_error(request, 400, "SerializationException", "User", "DestinationConfig.%s.Destination must be a string", key);
         return -1;
     }
-    if (cJSON_IsString(target))
-        *out = li_z(target->valuestring);
+    if (cJSON_IsString(target) && strncmp(target->valuestring, "arn:", 4) == 0 &&       /* the engine also has destinations that are no ARNs */
+        lii_members_check(request, body, destination_config, NULL) != 0)
+        return -1;
+    if (cJSON_IsObject(one))     /* {} removes the destination */
+        *out = li_z(cJSON_IsString(target) ? target->valuestring : "");
     return 0;
 }
 
@@ -109,14 +125,12 @@ static void put_event_config(lii_request *request)
         return;
     status = li_event_config_put(request->engine, name.ptr, name.len, q.ptr, q.len, &config, &info, &err);
     cJSON_Delete(body);
-    if (status == LI_E_NOT_FOUND && err.detail == LI_DETAIL_FUNCTION_NOT_FOUND)
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The function doesn't exist.");
-    else
-        reply_config(request, status, &info, &err);
+    reply_config(request, status, &info, &err);
 }
 
 static void update_event_config(lii_request *request)
 {
+    li_function_info function = { .size = sizeof function };
     li_event_config config = LI_EVENT_CONFIG_INIT;
     li_event_config_info info = { .size = sizeof info };
     li_error err = LI_ERROR_INIT;
@@ -127,6 +141,8 @@ static void update_event_config(lii_request *request)
     if (!body)
         return;
     status = li_event_config_update(request->engine, name.ptr, name.len, q.ptr, q.len, &config, &info, &err);
+    if (status == LI_E_NOT_FOUND)                /* a missing function is reported before a missing config */
+        li_function_describe(request->engine, name.ptr, name.len, q.ptr, q.len, &function, &err);
     cJSON_Delete(body);
     reply_config(request, status, &info, &err);
 }
@@ -170,7 +186,7 @@ static void list_event_configs(lii_request *request)
         return;
     status = li_event_config_each(request->engine, name.ptr, name.len, list_one, &page, &err);
     if (status != LI_OK)
-        lii_reply_status(request, status, &err);
+        reply_config_error(request, status, &err);
     else if (lii_page_end(request, &page) == 0)
         lii_reply(request, 200);
 }

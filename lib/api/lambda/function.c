@@ -6,6 +6,7 @@
 #include "api/lambda/function.h"
 #include "api/lambda/tags.h"
 #include "api/url/url.h"
+#include "base/format/names.h"
 
 static void get_function(lii_request *request)
 {
@@ -181,18 +182,27 @@ static void delete_all(lii_request *request)
 
 static void delete_function(lii_request *request)
 {
+    li_error err = LI_ERROR_INIT;
+    li_function_info info;
     char qualifier[1100];
+    lii_name name;
 
     snprintf(qualifier, sizeof qualifier, "%s", lii_request_qualifier(request));
-    if (strcmp(qualifier, "$LATEST") == 0)
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                        "$LATEST version cannot be deleted without deleting the function.");
-    else if (strspn(qualifier, "0123456789") != strlen(qualifier))
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "Deletion of aliases is not currently supported.");
-    else if (qualifier[0])
-        delete_version(request, qualifier);
-    else
+    if (lii_name_parse(request->parts[0].ptr, request->parts[0].len, request->qualifier, &name, &err) != LI_OK) {
+        lii_reply_status(request, err.status, &err);
+    } else if (!qualifier[0]) {
         delete_all(request);
+    } else if (strcmp(qualifier, "$LATEST") == 0) {
+        lii_reply_invalid(request, "$LATEST version cannot be deleted without deleting the function.");
+    } else if (lii_qualifier_is_version(name.qualifier)) {
+        delete_version(request, qualifier);
+    } else if (!strchr(qualifier, '$')) {
+        lii_reply_invalid(request, "Deletion of aliases is not currently supported.");
+    } else {                     /* neither a version nor an alias can have this name */
+        drop_qualifier(request);
+        if (lii_request_function(request, &info) == 0)
+            lii_reply_empty(request, 204);
+    }
 }
 
 const lii_route lii_function_routes[] = {

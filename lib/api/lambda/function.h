@@ -39,12 +39,21 @@ int lii_draft_check(lii_request *request, const struct cJSON *body, const struct
 /* Take them over, on top of what the function was; was NULL: it is new. The body loses what is kept as it came, and has to be there until the
  * end, which is due. */
 void lii_draft_begin(li_engine *engine, struct cJSON *body, const li_function_info *was, lii_draft *draft);
-li_status lii_draft_close(li_api *api, lii_draft *draft, li_error *err);   /* attributes into the spec, once all are set */
+li_status lii_draft_close(const lii_request *request, lii_draft *draft, li_error *err);   /* attributes into the spec, once all are set */
 void lii_draft_end(lii_draft *draft);
 /* Whether a member of a configuration says what the engine knows itself, whatever a request or an attribute says. */
 int lii_configuration_is_ours(const char *name);
 /* The attributes of a function to be changed, ended by cJSON_Delete; NULL: no memory. */
 struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
+
+/* ---- code_source.c */
+
+typedef struct lii_upload {
+    li_slice zip;                    /* ptr NULL: the request names no package */
+    lii_buf download;                /* the caller finishes it, also after an error */
+} lii_upload;
+/* code has ZipFile, which is decoded in place, or names an object in S3, for which this waits. */
+li_status lii_upload_read(li_engine *engine, struct cJSON *code, lii_upload *source, li_error *err);
 
 /* ---- code_store.c */
 
@@ -52,8 +61,10 @@ struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
 void lii_code_sha256(li_engine *engine, const li_function_info *f, char out[48]);
 /* Write where the code can be fetched. */
 void lii_code_location(lii_request *request, const li_function_info *f, lii_json_writer *w);
-/* Check and keep a zip in base64, which is decoded where it stands: its hash and length. LI_E_CORRUPT and others with a text. */
-li_status lii_code_keep(const lii_request *request, char *base64, int is_dry, char hash[48], size_t *len, li_error *err);
+/* Checks and stores a zip, and writes its hash. Errors have a text for the client. */
+li_status lii_code_keep(const lii_request *request, li_slice zip, int is_dry, char hash[48], li_error *err);
+/* The size of a stored package after it is unzipped, or 0 if it is unknown. Under the lock of changes. */
+uint64_t lii_code_unzipped_size(li_api *api, const char *hash);
 void lii_code_url(const lii_request *request, const char *hash, char *out, size_t size);
 /* Answer a change of code, which has errors of its own. */
 void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err);
@@ -66,16 +77,19 @@ void lii_code_fetched(li_api *api);                  /* a package was unpacked; 
 /* ---- layer_index.c */
 
 void lii_code_mark(li_api *api, const char *hash);   /* somebody has it: for lii_code_sweep */
-/* Stores a version that was just added to li_api.layers, or with NULL that it was removed. */
-li_status lii_layers_save(li_api *api, const char *name, const char *number, const struct cJSON *version, li_error *err);
+/* Takes li_api.changing, and reads what other servers have published. Returns -1 after it has sent an error. */
+int lii_layers_lock(lii_request *request);
+struct cJSON *lii_layer_version(const li_api *api, const char *name, const char *number);     /* NULL: it does not exist */
+/* Stores a version that was just added to li_api.layers or changed there, or with NULL that it was removed. */
+li_status lii_layers_save(li_api *api, const char *name, const char *number, const struct cJSON *version, int is_new, li_error *err);
 li_status lii_layers_refresh(li_api *api);           /* in a cluster: reads them from the database again */
 /* The name in NAME or in the ARN of a layer or version. Returns the version's number, or "". */
 const char *lii_layer_name_in(const char *arn, char name[160]);
 void lii_layer_arn(li_engine *engine, const char *name, const char *version, char out[340]);
 li_status lii_layers_open(li_api *api);              /* those of an earlier life; LI_E_CORRUPT and others: nobody knows them */
 void lii_layers_mark(li_api *api);                   /* their code */
-/* The length of a layer's code; -1: there is none of this ARN in this account. */
-int64_t lii_layer_size(li_api *api, const char *arn);
+/* Checks the layers in the attributes of a function, and sets their sizes. Under the lock of changes. */
+li_status lii_layers_check(const lii_request *request, struct cJSON *attributes, li_error *err);
 li_status lii_layer_hash(li_api *api, const char *arn, char out[48]);        /* "" for an unknown layer. It takes li_api.changing */
 
 #endif

@@ -7,7 +7,9 @@
 #include <stdlib.h>
 
 #include "api/lambda/function.h"
+#include "api/lambda/package.h"
 #include "base/error.h"
+#include "base/format/names.h"
 #include "base/shared.h"
 
 enum { DOCUMENT_MAX = 16 << 20 };
@@ -72,11 +74,24 @@ li_status lii_layers_refresh(li_api *api)
     return LI_OK;
 }
 
+int lii_layers_lock(lii_request *request)
+{
+    li_status status;
+
+    pthread_mutex_lock(&request->api->changing);
+    status = lii_layers_refresh(request->api);
+    if (status == LI_OK)
+        return 0;
+    pthread_mutex_unlock(&request->api->changing);
+    lii_reply_status(request, status, NULL);
+    return -1;
+}
+
 /* If another server has published this number first, the write fails with LI_E_CONFLICT. */
-static li_status save_layer_row(const li_store *store, const char *name, const char *number, const cJSON *version, li_error *err)
+static li_status save_layer_row(const li_store *store, const char *name, const char *number, const cJSON *version, int is_new, li_error *err)
 {
     char key[200], *text = version ? cJSON_PrintUnformatted(version) : NULL;
-    li_store_change change = { lii_slice(layer_table, LI_Z), { key, 0 }, lii_slice(text ? text : "{}", LI_Z), 0, version ? LII_ROW_IS_NEW : 0 };
+    li_store_change change = { lii_slice(layer_table, LI_Z), { key, 0 }, lii_slice(text ? text : "{}", LI_Z), 0, is_new ? LII_ROW_IS_NEW : 0 };
     li_status status;
 
     change.key.len = (size_t)snprintf(key, sizeof key, "%.160s:%010lu", name, strtoul(number, NULL, 10));
@@ -119,9 +134,9 @@ static li_status save_layer_file(li_api *api, li_error *err)
     return status;
 }
 
-li_status lii_layers_save(li_api *api, const char *name, const char *number, const cJSON *version, li_error *err)
+li_status lii_layers_save(li_api *api, const char *name, const char *number, const cJSON *version, int is_new, li_error *err)
 {
-    return api->shelf.shared.ops ? save_layer_row(&api->shelf.shared, name, number, version, err) : save_layer_file(api, err);
+    return api->shelf.shared.ops ? save_layer_row(&api->shelf.shared, name, number, version, is_new, err) : save_layer_file(api, err);
 }
 
 void lii_code_mark(li_api *api, const char *hash)
@@ -161,6 +176,11 @@ void lii_layer_arn(li_engine *engine, const char *name, const char *version, cha
              li_engine_get_account(engine), name, version[0] ? ":" : "", version);
 }
 
+cJSON *lii_layer_version(const li_api *api, const char *name, const char *number)
+{
+    return member(member(member(api->layers, name), "Versions"), number);
+}
+
 /* A version of this account; NULL: there is none, or it is another's, and nobody can know. */
 static const cJSON *find_own(li_api *api, const char *arn, int *is_own)
 {
@@ -169,17 +189,58 @@ static const cJSON *find_own(li_api *api, const char *arn, int *is_own)
 
     lii_layer_arn(api->engine, name, number, own);
     *is_own = strcmp(own, arn) == 0;
-    return *is_own ? member(member(member(api->layers, name), "Versions"), number) : NULL;
+    return *is_own ? lii_layer_version(api, name, number) : NULL;
 }
 
-int64_t lii_layer_size(li_api *api, const char *arn)
+/* ---- the layers of a function */
+
+/* A function keeps a layer that was deleted after it was added. A template may name another region's layer, which --layer then supplies. */
+static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t *unzipped, li_error *err)
 {
-    const cJSON *size;
+    const char *arn = lii_body_text(layer, "Arn").ptr, *region = li_engine_get_region(request->engine);
+    cJSON *size = member(layer, "CodeSize");
+    const cJSON *version;
+    lii_arn parts;
     int is_own;
 
-    lii_layers_refresh(api);
-    size = member(find_own(api, arn, &is_own), "CodeSize");
-    return cJSON_IsNumber(size) ? (int64_t)size->valuedouble : is_own ? -1 : 0;
+    if (!arn || !cJSON_IsNumber(size))
+        return LI_OK;
+    version = find_own(request->api, arn, &is_own);
+    if (cJSON_IsNumber(member(version, "CodeUnzipped")))
+        *unzipped += (uint64_t)member(version, "CodeUnzipped")->valuedouble;
+    if (version)
+        cJSON_SetNumberHelper(size, cJSON_GetNumberValue(member(version, "CodeSize")));
+    if (is_own && !version && size->valuedouble <= 0)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Layer version %.300s does not exist.", arn);
+    if (size->valuedouble < 0 && !(request->given.flags & LI_API_OF_HOST) && lii_arn_parse(arn, strlen(arn), &parts) == 0 && parts.region.len > 0 &&
+        !lii_slice_is(parts.region, region))
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z,
+                        "Layers are not in the same region as the function. Layers are expected to be in region %s.", region);
+    if (size->valuedouble < 0)
+        cJSON_SetNumberHelper(size, 0);
+    return LI_OK;
+}
+
+li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_error *err)
+{
+    const char *hash = lii_body_text(attributes, "CodeSha256").ptr;
+    cJSON *layers = member(attributes, "Layers"), *layer;
+    li_status status = LI_OK;
+    uint64_t unzipped = 0;
+
+    if (cJSON_GetArraySize(layers) > 5)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Cannot reference more than 5 layers.");
+    if (layers)
+        lii_layers_refresh(request->api);
+    for (layer = cJSON_IsArray(layers) ? layers->child : NULL; layer && status == LI_OK; layer = layer->next)
+        status = check_layer(request, layer, &unzipped, err);
+    if (status == LI_OK && unzipped > 0 && hash)
+        unzipped += lii_code_unzipped_size(request->api, hash);
+    if (status == LI_OK && unzipped > LII_UNZIPPED_MAX)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z,
+                        "Function code combined with layers exceeds the maximum allowed size of %d bytes. The actual size is %llu bytes.",
+                        LII_UNZIPPED_MAX, (unsigned long long)unzipped);
+    return status;
 }
 
 /* A version never changes, so only one that is unknown makes this ask the database. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "api/lambda/function.h"
-#include "api/members.h"
+#include "api/lambda/model.h"
 #include "api/page.h"
 #include "base/error.h"
 #include "base/time.h"
@@ -12,20 +12,6 @@
 static cJSON *member(const cJSON *object, const char *name)
 {
     return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
-/* Takes li_api.changing, and reads what other servers have published. Returns -1 after it has sent an error. */
-static int lock_layers(lii_request *request)
-{
-    li_status status;
-
-    pthread_mutex_lock(&request->api->changing);
-    status = lii_layers_refresh(request->api);
-    if (status == LI_OK)
-        return 0;
-    pthread_mutex_unlock(&request->api->changing);
-    lii_reply_status(request, status, NULL);
-    return -1;
 }
 
 /* ---- writing */
@@ -50,11 +36,13 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
     lii_layer_arn(request->engine, name, version->string, arn);
     lii_json_member_string(w, "LayerVersionArn", arn, LI_Z);
     lii_json_member_u64(w, "Version", strtoull(version->string, NULL, 10));
+    if (with_content && !member(version, "Description"))
+        lii_json_member_string(w, "Description", "", 0);
     cJSON_ArrayForEach(item, version)
     {
         char *text;
 
-        if (strncmp(item->string, "Code", 4) == 0 || !(text = cJSON_PrintUnformatted(item)))
+        if (strncmp(item->string, "Code", 4) == 0 || strcmp(item->string, "Policy") == 0 || !(text = cJSON_PrintUnformatted(item)))
             continue;
         lii_json_key(w, item->string);
         lii_json_raw(w, text, strlen(text));
@@ -65,9 +53,10 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
 
 /* ---- PublishLayerVersion */
 
-static const lii_member content[] = { { "ZipFile", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL }, LII_MEMBERS_END };
-static const lii_member architecture = { "", LII_WORD_MEMBER, 0, 0, 0, "x86_64, arm64", NULL };
+static const lii_member content[] = { LII_MODEL_PACKAGE_MEMBERS, LII_MEMBERS_END };
+static const lii_member architecture = { "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL };
 static const lii_member runtime = { "", LII_TEXT_MEMBER, 0, 1, 256, NULL, NULL };
+static const lii_member aws_runtime = { "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES, NULL };
 static const lii_member members[] = { { "Description", LII_TEXT_MEMBER, 0, 0, 256, NULL, NULL },
                                       { "Content", LII_OBJECT_MEMBER, 1, 0, 0, NULL, content },
                                       { "CompatibleArchitectures", LII_LIST_MEMBER, 0, 0, 2, NULL, &architecture },
@@ -93,18 +82,17 @@ static cJSON *new_version(cJSON *layers, const char *name)
     return cJSON_AddObjectToObject(member(layer, "Versions"), number);
 }
 
-static li_status publish(lii_request *request, const char *name, const cJSON *body, li_error *err)
+static li_status publish(lii_request *request, const char *name, const cJSON *body, li_slice zip, li_error *err)
 {
-    cJSON *zip = member(member(body, "Content"), "ZipFile"), *version;
     char hash[48], now[LII_TIME_SIZE];
     lii_json_writer w;
     li_status status;
-    size_t len, i;
+    cJSON *version;
+    size_t i;
 
-    if (!cJSON_IsString(zip))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "content", LI_Z,
-                        "This server cannot fetch a layer from S3. Upload it with ZipFile instead.");
-    status = lii_code_keep(request, zip->valuestring, 0, hash, &len, err);
+    if (!zip.ptr)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "content", LI_Z, "Please provide a source for layer content.");
+    status = lii_code_keep(request, zip, 0, hash, err);
     if (status != LI_OK)
         return status;
     version = new_version(request->api->layers, name);
@@ -113,8 +101,9 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
             cJSON_AddItemToObject(version, members[i].name, cJSON_Duplicate(member(body, members[i].name), 1));
     lii_time_offset(li_engine_now_ms(request->engine), now);
     cJSON_AddStringToObject(version, "CreatedDate", now);
-    if (version && cJSON_AddNumberToObject(version, "CodeSize", (double)len) && cJSON_AddStringToObject(version, "CodeSha256", hash))
-        status = lii_layers_save(request->api, name, version->string, version, err);
+    if (version && cJSON_AddNumberToObject(version, "CodeSize", (double)zip.len) && cJSON_AddStringToObject(version, "CodeSha256", hash) &&
+        cJSON_AddNumberToObject(version, "CodeUnzipped", (double)lii_code_unzipped_size(request->api, hash)))
+        status = lii_layers_save(request->api, name, version->string, version, 1, err);
     else
         status = lii_no_memory(err, "a layer");
     if (status != LI_OK) {
@@ -126,38 +115,60 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
     return LI_OK;
 }
 
+/* The table has AWS's list of runtimes only if the request has an unknown one, because the server may know more. */
+static int check_layer_members(lii_request *request, const cJSON *body)
+{
+    lii_member runtimes[] = { { "CompatibleRuntimes", LII_LIST_MEMBER, 0, 0, 0, NULL, &runtime }, LII_MEMBERS_END };
+    const cJSON *one;
+
+    cJSON_ArrayForEach(one, member(body, "CompatibleRuntimes"))
+        if (cJSON_IsString(one) && !(request->given.flags & LI_API_OF_HOST) && !lii_model_is_runtime(request->api, one->valuestring))
+            runtimes[0].inner = &aws_runtime;
+    return lii_members_check(request, body, runtimes, members);
+}
+
 static void publish_layer(lii_request *request)
 {
     li_error err = LI_ERROR_INIT;
     cJSON *body = lii_body(request);
+    lii_upload source;
     li_status status;
     char name[160];
 
-    if (!body)
+    if (!body || check_layer_members(request, body) != 0) {
+        cJSON_Delete(body);
         return;
+    }
     lii_layer_name_in(request->parts[0].ptr, name);
-    if (strlen(name) > 140 || !lii_pattern_fits(request->api, "[a-zA-Z0-9-_]+", name)) {
-        lii_reply_validation(request, "layerName", name, "Member must satisfy regular expression pattern: [a-zA-Z0-9-_]{1,140}");
-    } else if (lii_members_check(request, body, members, NULL) == 0 && lock_layers(request) == 0) {
-        status = publish(request, name, body, &err);
+    status = lii_upload_read(request->engine, member(body, "Content"), &source, &err);
+    if (status != LI_OK) {
+        lii_code_reply(request, 201, status, &err);
+    } else if (lii_layers_lock(request) == 0) {
+        status = publish(request, name, body, source.zip, &err);
         if (status != LI_OK)
             lii_code_released(request->api);
         pthread_mutex_unlock(&request->api->changing);
         lii_code_reply(request, 201, status, &err);
     }
+    lii_buf_fini(&source.download);
     cJSON_Delete(body);
 }
 
 /* ---- one version */
+
+static int check_number(lii_request *request, const char *number)
+{
+    return number[0] && strtoll(number, NULL, 10) < 1 ? lii_reply_invalid(request, "Layer Version Cannot be less than 1") : 0;
+}
 
 static void reply_version(lii_request *request, const char *name, const char *number)
 {
     lii_json_writer w;
     cJSON *version;
 
-    if (lock_layers(request) != 0)
+    if (check_number(request, number) != 0 || lii_layers_lock(request) != 0)
         return;
-    version = member(member(member(request->api->layers, name), "Versions"), number);
+    version = lii_layer_version(request->api, name, number);
     lii_json_begin(&w, &request->out);
     if (version)
         write_version(request, &w, name, version, 1);
@@ -184,12 +195,12 @@ static void delete_layer_version(lii_request *request)
     char name[160];
 
     lii_layer_name_in(request->parts[0].ptr, name);
-    if (lock_layers(request) != 0)
+    if (check_number(request, request->parts[1].ptr) != 0 || lii_layers_lock(request) != 0)
         return;
     versions = member(member(request->api->layers, name), "Versions");
     if (member(versions, request->parts[1].ptr)) {
         cJSON_DeleteItemFromObjectCaseSensitive(versions, request->parts[1].ptr);
-        status = lii_layers_save(request->api, name, request->parts[1].ptr, NULL, &err);
+        status = lii_layers_save(request->api, name, request->parts[1].ptr, NULL, 0, &err);
         lii_code_released(request->api);
     }
     pthread_mutex_unlock(&request->api->changing);
@@ -198,29 +209,63 @@ static void delete_layer_version(lii_request *request)
 
 /* ---- lists, the newest version first */
 
-static const cJSON *before(const cJSON *versions, const cJSON *version)
+typedef struct layer_filter {
+    char runtime[260], architecture[16];         /* "": any */
+} layer_filter;
+
+static int read_filter(lii_request *request, layer_filter *filter)
 {
-    if (!version)
-        return versions && versions->child ? versions->child->prev : NULL;   /* cJSON's first item knows the last */
-    return version == versions->child ? NULL : version->prev;
+    int found;
+
+    memset(filter, 0, sizeof *filter);
+    lii_request_query(request, "CompatibleArchitecture", filter->architecture, sizeof filter->architecture);
+    found = lii_request_query(request, "CompatibleRuntime", filter->runtime, sizeof filter->runtime);
+    if (found == 0 || (found == 1 && (!filter->runtime[0] || lii_model_is_runtime(request->api, filter->runtime))))
+        return 0;
+    lii_reply_validation(request, "compatibleRuntime", found == 1 ? filter->runtime : "",
+                         "Member must satisfy enum value set: [" LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES "]");
+    return -1;
+}
+
+static int is_compatible(const cJSON *list, const char *wanted)
+{
+    const cJSON *one;
+
+    cJSON_ArrayForEach(one, list)
+        if (cJSON_IsString(one) && strcmp(one->valuestring, wanted) == 0)
+            return 1;
+    return !wanted[0];
+}
+
+/* The next older version that passes the filter. With version NULL, it is the newest one. */
+static const cJSON *before(const cJSON *versions, const cJSON *version, const layer_filter *filter)
+{
+    while (versions && version != versions->child) {
+        version = version ? version->prev : versions->child->prev;       /* cJSON's first item knows the last */
+        if (is_compatible(member(version, "CompatibleRuntimes"), filter->runtime) &&
+            is_compatible(member(version, "CompatibleArchitectures"), filter->architecture))
+            return version;
+    }
+    return NULL;
 }
 
 static void list_layer_versions(lii_request *request)
 {
     const cJSON *versions, *version = NULL;
+    layer_filter filter;
     lii_page page;
     char name[160];
     int is_whole;
 
     lii_layer_name_in(request->parts[0].ptr, name);
-    if (lock_layers(request) != 0)
+    if (read_filter(request, &filter) != 0 || lii_layers_lock(request) != 0)
         return;
     pthread_mutex_unlock(&request->api->changing);       /* a reply must not be sent under it */
     if (lii_page_begin(request, &page, "LayerVersions", "layer-versions", 50) != 0)
         return;
     pthread_mutex_lock(&request->api->changing);
     versions = member(member(request->api->layers, name), "Versions");
-    while ((version = before(versions, version)) != NULL)
+    while ((version = before(versions, version, &filter)) != NULL)
         if (lii_page_takes(&page, version->string))
             write_version(request, &page.w, name, version, 0);
     pthread_mutex_unlock(&request->api->changing);
@@ -233,9 +278,10 @@ static void list_all(lii_request *request)
 {
     const cJSON *layer, *newest;
     char arn[340];
+    layer_filter filter;
     lii_page page;
 
-    if (lock_layers(request) != 0)
+    if (read_filter(request, &filter) != 0 || lii_layers_lock(request) != 0)
         return;
     pthread_mutex_unlock(&request->api->changing);
     if (lii_page_begin(request, &page, "Layers", "layers", 50) != 0)
@@ -243,7 +289,7 @@ static void list_all(lii_request *request)
     pthread_mutex_lock(&request->api->changing);
     cJSON_ArrayForEach(layer, request->api->layers)
     {
-        newest = before(member(layer, "Versions"), NULL);
+        newest = before(member(layer, "Versions"), NULL, &filter);
         if (!newest || !lii_page_takes(&page, layer->string))
             continue;
         lii_layer_arn(request->engine, layer->string, "", arn);

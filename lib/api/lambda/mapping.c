@@ -48,6 +48,12 @@ static void reply_exists(lii_request *request, const li_mapping_info *there, con
     const char *inside = strchr(source, '#'), *name = strstr(there->function, "function:");
     int len = (int)strcspn(source, "#");
 
+    if (lii_is_queue_arn(li_z(source))) {
+        lii_reply_error(request, 409, "ResourceConflictException", "User",
+                        "An event source mapping with SQS arn (\" %.*s \") and function (\" %s \") already exists. Please update or delete the "
+                        "existing mapping with UUID %s", len, source, there->function, there->uuid);
+        return;
+    }
     if (!inside || !strchr("MS", lii_source_kind(li_z(source)))) {
         lii_reply_error(request, 409, "ResourceConflictException", "User",
                         "The event source arn (\" %.*s \") and function (\" %s \") provided mapping already exists. Please update or delete the "

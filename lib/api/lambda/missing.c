@@ -16,9 +16,6 @@ const lii_route lii_missing_routes[] = {
     MISSING("DELETE", "/2018-10-31/layers/{}", "DeleteLayer"),
     MISSING("GET", "/2018-10-31/layers/{}", "GetLayer"),
     MISSING("PUT", "/2018-10-31/layers/{}", "UpdateLayer"),
-    MISSING("POST", "/2018-10-31/layers/{}/versions/{}/policy", "AddLayerVersionPermission"),
-    MISSING("GET", "/2018-10-31/layers/{}/versions/{}/policy", "GetLayerVersionPolicy"),
-    MISSING("DELETE", "/2018-10-31/layers/{}/versions/{}/policy/{}", "RemoveLayerVersionPermission"),
     MISSING("POST", "/2020-04-22/code-signing-configs", "CreateCodeSigningConfig"),
     MISSING("GET", "/2020-04-22/code-signing-configs", "ListCodeSigningConfigs"),
     MISSING("DELETE", "/2020-04-22/code-signing-configs/{}", "DeleteCodeSigningConfig"),
@@ -34,8 +31,5 @@ const lii_route lii_missing_routes[] = {
     MISSING("PUT", "/2025-11-30/capacity-providers/{}", "UpdateCapacityProvider"),
     MISSING("GET", "/2025-11-30/capacity-providers/{}/function-versions", "ListFunctionVersionsByCapacityProvider"),
     MISSING("PUT", "/2025-11-30/functions/{}/function-scaling-config", "PutFunctionScalingConfig"),
-    MISSING("DELETE", "/2026-07-09/resource-policy/{}", "DeleteResourcePolicy"),
-    MISSING("GET", "/2026-07-09/resource-policy/{}", "GetResourcePolicy"),
-    MISSING("PUT", "/2026-07-09/resource-policy/{}", "PutResourcePolicy"),
     LII_ROUTES_END
 };

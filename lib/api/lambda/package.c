@@ -17,7 +17,7 @@
 #include "api/digest.h"
 #include "base/intern.h"
 
-enum { ZIPPED_MAX = 52428800, UNZIPPED_MAX = 262144000, FILES_MAX = 100000, NAME = 1024, PIECE = 65536 };
+enum { UNZIPPED_MAX = LII_UNZIPPED_MAX, FILES_MAX = 100000, NAME = 1024, PIECE = 65536 };
 
 /* ---- a zip in memory, as minizip reads files */
 
@@ -230,8 +230,6 @@ li_status lii_package_read(const char *data, size_t len, const lii_package_sink 
     li_status status;
     unzFile zip;
 
-    if (len > ZIPPED_MAX)
-        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "zipFile", LI_Z, "Zipped size must be smaller than %d bytes", ZIPPED_MAX);
     zip = unzOpen2_64(NULL, &functions);
     if (!zip)
         return bad(err, "", "it is not a zip file, or is truncated");
@@ -242,6 +240,24 @@ li_status lii_package_read(const char *data, size_t len, const lii_package_sink 
     lii_intern_fini(&seen.folders);
     unzClose(zip);
     return status;
+}
+
+uint64_t lii_package_unzipped_size(const char *data, size_t len)
+{
+    source s = { data, len, 0 };
+    zlib_filefunc64_def functions = { open_source, read_source, NULL, tell_source, seek_source, end_source, end_source, &s };
+    unzFile zip = unzOpen2_64(NULL, &functions);
+    unz_file_info64 info;
+    uint64_t total = 0;
+    int got;
+
+    if (!zip)
+        return 0;
+    for (got = unzGoToFirstFile(zip); got == UNZ_OK; got = unzGoToNextFile(zip))
+        if (unzGetCurrentFileInfo64(zip, &info, NULL, 0, NULL, 0, NULL, 0) == UNZ_OK)
+            total += info.uncompressed_size;
+    unzClose(zip);
+    return total;
 }
 
 /* nettle uses the processor's SHA instructions, which matters for a large upload. */
@@ -261,6 +277,12 @@ li_status lii_package_read(const char *zip, size_t len, const lii_package_sink *
     (void)zip, (void)len, (void)sink;
     return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, "zipFile", LI_Z,
                     "This server does not accept code uploads: liblambdainvoke-api was built without minizip or nettle");
+}
+
+uint64_t lii_package_unzipped_size(const char *zip, size_t len)
+{
+    (void)zip, (void)len;
+    return 0;
 }
 
 static void hash_package(const char *zip, size_t len, uint8_t hash[LII_SHA256_SIZE])

@@ -5,10 +5,10 @@
 #include <lambdainvoke/status.h>
 #include <sys/types.h>
 
-enum { LII_SHA256_TEXT = 45 };
+enum { LII_SHA256_TEXT = 45, LII_UNZIPPED_MAX = 262144000 };
 
 /* Check that a zip can be unpacked as it says: whole, of bounded size, with names that stay below its folder (REL-81, INV-621).
- * LI_E_TOO_LARGE, LI_E_CORRUPT with a text for the client; LI_E_NOTSUP this library was built without minizip or nettle. */
+ * LI_E_INVALID, LI_E_CORRUPT with a text for the client; LI_E_NOTSUP this library was built without minizip or nettle. */
 li_status lii_package_check(const char *zip, size_t len, li_error *err);
 /* What takes the files of a zip, in its order and piece by piece: at is 0 for the first piece, and an empty file has one without bytes.
  * Of a folder nothing but its first piece comes, of a link its target. 0, or a number of errno.h: the zip is read no further. */
@@ -18,6 +18,8 @@ typedef struct lii_package_sink {
 } lii_package_sink;
 /* The same check, and what is unpacked goes to sink. What came before an error has to be thrown away. */
 li_status lii_package_read(const char *zip, size_t len, const lii_package_sink *sink, li_error *err);
+/* The sum of the sizes of the files in a checked zip. It reads only the central directory. */
+uint64_t lii_package_unzipped_size(const char *zip, size_t len);
 /* The base64 of its SHA-256. */
 void lii_package_hash(const char *zip, size_t len, char out[LII_SHA256_TEXT]);
 

@@ -2,18 +2,28 @@
 #include <cjson/cJSON.h>
 #include <stdio.h>
 
-#include "api/request.h"
+#include "api/lambda/model.h"
 #include "base/format/names.h"
+
+static const lii_member statement_members[] = {
+    { "StatementId", LII_TEXT_MEMBER, 1, 1, 100, "([a-zA-Z0-9-_]+)", NULL },
+    { "Action", LII_TEXT_MEMBER, 1, 0, 10000, "(lambda:[*]|lambda:[a-zA-Z]+|[*])", NULL },
+    { "Principal", LII_TEXT_MEMBER, 1, 0, 2048, "[^\\s]+", NULL },
+    { "SourceAccount", LII_TEXT_MEMBER, 0, 0, 12, "\\d{12}", NULL },
+    { "EventSourceToken", LII_TEXT_MEMBER, 0, 0, 256, "[a-zA-Z0-9._\\-]+", NULL },
+    { "PrincipalOrgID", LII_TEXT_MEMBER, 0, 12, 34, "o-[a-z0-9]{10,32}", NULL },
+    { "FunctionUrlAuthType", LII_WORD_MEMBER, 0, 0, 0, "NONE, AWS_IAM", NULL },
+    LII_MEMBERS_END
+};
 
 /* Of a revision these operations speak in words of their own. */
 static void refuse(lii_request *request, li_status status, const li_error *err)
 {
     if (status == LI_E_PRECONDITION)
         lii_reply_error(request, 412, "PreconditionFailedException", "User",
-                        "The RevisionId provided does not match the latest RevisionId. Call the GetFunction/GetAlias API to "
-                        "retrieve the latest RevisionId");
+                        "The Revision Id provided does not match the latest Revision Id. Call the GetPolicy API to retrieve the latest Revision Id");
     else
-        lii_reply_status(request, status, err);
+        lii_reply_qualified(request, 0, status, err);
 }
 
 /* A document as a text member: that is how both answers have it. */
@@ -57,6 +67,27 @@ static const char *check_principal(lii_request *request, li_slice *principal, ch
     return "The provided principal was invalid. Please check the principal and try again.";
 }
 
+static void ignore(void *user, const char *json, size_t len, const char *revision_id)
+{
+    (void)user, (void)json, (void)len, (void)revision_id;
+}
+
+/* The first statement of a policy may name the revision of the function, version or alias instead. */
+static int is_resource_revision(const lii_request *request, li_slice revision)
+{
+    const char *qualifier = lii_request_qualifier(request);
+    li_slice name = request->parts[0], q = request->qualifier, own = lii_name_in(name.ptr);
+    li_function_info function = { .size = sizeof function };
+    li_alias_info alias = { .size = sizeof alias };
+
+    if (!revision.ptr || li_permission_get(request->engine, name.ptr, name.len, q.ptr, q.len, ignore, NULL, NULL) != LI_E_NOT_FOUND)
+        return 0;
+    if (qualifier[0] && li_alias_get(request->engine, own.ptr, own.len, qualifier, LI_Z, &alias, NULL) == LI_OK)
+        return lii_slice_is(revision, alias.revision_id);
+    return li_function_describe(request->engine, name.ptr, name.len, q.ptr, q.len, &function, NULL) == LI_OK &&
+           lii_slice_is(revision, function.revision_id);
+}
+
 static void add_permission(lii_request *request)
 {
     li_slice name = request->parts[0];
@@ -71,8 +102,10 @@ static void add_permission(lii_request *request)
     li_status status;
     char arn[80];
 
-    if (!body)
+    if (!body || lii_members_check(request, body, statement_members, NULL) != 0) {
+        cJSON_Delete(body);
         return;
+    }
     permission.statement_id = lii_body_text(body, "StatementId");
     permission.action = lii_body_text(body, "Action");
     permission.principal = lii_body_text(body, "Principal");
@@ -88,7 +121,8 @@ static void add_permission(lii_request *request)
     permission.event_source_token = lii_body_text(body, "EventSourceToken");
     permission.principal_org_id = lii_body_text(body, "PrincipalOrgID");
     permission.function_url_auth = lii_body_text(body, "FunctionUrlAuthType");
-    permission.revision_id = lii_body_text(body, "RevisionId");
+    if (!is_resource_revision(request, lii_body_text(body, "RevisionId")))
+        permission.revision_id = lii_body_text(body, "RevisionId");
     url = cJSON_GetObjectItemCaseSensitive(body, "InvokedViaFunctionUrl");
     permission.via_function_url = cJSON_IsBool(url) ? cJSON_IsTrue(url) : -1;
     lii_json_begin(&w, &request->out);
@@ -116,7 +150,7 @@ static void get_policy(lii_request *request)
     lii_json_open(&w, '{');
     status = li_permission_get(request->engine, name.ptr, name.len, qualifier[0] ? qualifier : NULL, LI_Z,
                                write_policy, &w, &err);
-    if (status == LI_E_NOT_FOUND) {
+    if (status == LI_E_NOT_FOUND && err.detail != LI_DETAIL_OTHER_REGION) {
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The resource you requested does not exist.");
         return;
     }
@@ -128,11 +162,6 @@ static void get_policy(lii_request *request)
     lii_reply(request, 200);
 }
 
-static void ignore(void *user, const char *json, size_t len, const char *revision_id)
-{
-    (void)user, (void)json, (void)len, (void)revision_id;
-}
-
 /* What is missing: the function, any policy, or this statement. */
 static void refuse_missing(lii_request *request, const char *qualifier, const li_error *err)
 {
@@ -142,6 +171,8 @@ static void refuse_missing(lii_request *request, const char *qualifier, const li
 
     if (li_function_describe(request->engine, name.ptr, name.len, NULL, 0, &info, &unknown) == LI_E_NOT_FOUND)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "No policy found for: %s", unknown.subject);
+    else if (li_function_describe(request->engine, name.ptr, name.len, qualifier, LI_Z, &info, &unknown) == LI_E_NOT_FOUND)
+        refuse(request, LI_E_NOT_FOUND, &unknown);
     else if (li_permission_get(request->engine, name.ptr, name.len, qualifier, LI_Z, ignore, NULL, NULL) == LI_E_NOT_FOUND)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "No policy is associated with the given resource.");
     else

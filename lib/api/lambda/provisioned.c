@@ -10,16 +10,21 @@ static const char *status_name(int32_t status)
     return status == LI_PROVISIONED_READY ? "READY" : status == LI_PROVISIONED_FAILED ? "FAILED" : "IN_PROGRESS";
 }
 
-static void write_members(lii_json_writer *w, const li_provisioned_info *p)
+/* AWS counts an execution environment as allocated when it is initialized, and takes state.pending_ms for that. */
+static void write_members(li_engine *engine, lii_json_writer *w, const li_provisioned_info *p)
 {
     char modified[LII_TIME_SIZE];
+    int64_t pending_ms = 0;
+    int is_pending;
 
+    li_config_get(engine, "state.pending_ms", &pending_ms);
+    is_pending = li_engine_now_ms(engine) < p->modified_ms + (uint64_t)pending_ms;
     lii_time_offset(p->modified_ms, modified);
     lii_json_member_u64(w, "RequestedProvisionedConcurrentExecutions", p->requested);
-    lii_json_member_u64(w, "AvailableProvisionedConcurrentExecutions", p->available);
-    lii_json_member_u64(w, "AllocatedProvisionedConcurrentExecutions", p->allocated);
-    lii_json_member_string(w, "Status", status_name(p->status), LI_Z);
-    if (p->reason[0])
+    lii_json_member_u64(w, "AvailableProvisionedConcurrentExecutions", is_pending ? 0 : p->available);
+    lii_json_member_u64(w, "AllocatedProvisionedConcurrentExecutions", is_pending ? 0 : p->available);
+    lii_json_member_string(w, "Status", status_name(is_pending ? LI_PROVISIONED_IN_PROGRESS : p->status), LI_Z);
+    if (p->reason[0] && !is_pending)
         lii_json_member_string(w, "StatusReason", p->reason, LI_Z);
     lii_json_member_string(w, "LastModified", modified, LI_Z);
 }
@@ -30,7 +35,7 @@ static void reply_info(lii_request *request, int32_t http, const li_provisioned_
 
     lii_json_begin(&w, &request->out);
     lii_json_open(&w, '{');
-    write_members(&w, p);
+    write_members(request->engine, &w, p);
     lii_json_close(&w, '}');
     lii_reply(request, http);
 }
@@ -56,7 +61,7 @@ static void put_provisioned(lii_request *request)
         return;
     status = li_provisioned_put(request->engine, name.ptr, name.len, q.ptr, q.len, (uint64_t)n, &info, &err);
     if (status != LI_OK) {
-        lii_reply_status(request, status, &err);
+        lii_reply_qualified(request, 0, status, &err);
         return;
     }
     info.available = info.allocated = 0;     /* as the service answers, whatever is there by now */
@@ -84,7 +89,7 @@ static void list_qualifier(listing *l, const char *qualifier)
     snprintf(arn, sizeof arn, "%s:%s", l->arn, qualifier);
     lii_json_open(&l->page.w, '{');
     lii_json_member_string(&l->page.w, "FunctionArn", arn, LI_Z);
-    write_members(&l->page.w, &info);
+    write_members(l->request->engine, &l->page.w, &info);
     lii_json_close(&l->page.w, '}');
 }
 
@@ -142,7 +147,7 @@ static void get_provisioned(lii_request *request)
     if (status == LI_OK)
         reply_info(request, 200, &info);
     else
-        lii_reply_status(request, status, &err);
+        lii_reply_qualified(request, 0, status, &err);
 }
 
 static void delete_provisioned(lii_request *request)
@@ -154,7 +159,7 @@ static void delete_provisioned(lii_request *request)
     if (check_qualifier(request) != 0)
         return;
     status = li_provisioned_remove(request->engine, name.ptr, name.len, q.ptr, q.len, &err);
-    lii_reply_result(request, 204, status, &err);
+    lii_reply_qualified(request, 204, status, &err);
 }
 
 const lii_route lii_provisioned_routes[] = {

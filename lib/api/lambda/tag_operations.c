@@ -4,20 +4,18 @@
 #include "api/lambda/annotations.h"
 #include "api/lambda/mapping.h"
 #include "api/lambda/tags.h"
-#include "base/format/names.h"
 
 /* The function that an ARN names, into the first part of the path. 0, or -1. */
 static int read_resource(lii_request *request, li_function_info *info)
 {
     li_slice arn = request->parts[0];
 
-    if (!lii_looks_like_arn(arn.ptr, arn.len)) {
-        lii_reply_validation(request, "resource", arn.ptr, "Member must satisfy regular expression pattern: arn:(aws[a-zA-Z-]*):lambda:.*");
-        return -1;
-    }
-    if (!strstr(arn.ptr, ":function:")) {
-        lii_reply_error(request, 501, "NotImplementedException", "Service",
-                        "Only functions and event source mappings can be tagged, not %.*s", LII_TEXT_OF(arn));
+    if (!strstr(arn.ptr, ":function:")) {        /* model.c has checked the ARN; the other kinds of resources do not exist here */
+        if (strstr(arn.ptr, ":layer:"))
+            lii_reply_error(request, 501, "NotImplementedException", "Service", "Layers cannot be tagged on this server: %.*s", LII_TEXT_OF(arn));
+        else
+            lii_reply_error(request, 404, "ResourceNotFoundException", "User", "%s not found: %.*s",
+                            strstr(arn.ptr, ":capacity-provider:") ? "Capacity provider" : "Resource", LII_TEXT_OF(arn));
         return -1;
     }
     if (lii_request_qualifier(request)[0]) {

@@ -9,7 +9,8 @@
 
 enum { TAGS_MAX = 50 };
 
-const lii_member lii_tag_members[] = { { "", LII_TEXT_MEMBER, 0, 1, 128, NULL, NULL }, { "", LII_TEXT_MEMBER, 0, 0, 256, NULL, NULL } };
+static const char tag_pattern[] = "([\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]*)";
+const lii_member lii_tag_members[] = { { "", LII_TEXT_MEMBER, 0, 1, 128, tag_pattern, NULL }, { "", LII_TEXT_MEMBER, 0, 0, 256, tag_pattern, NULL } };
 
 /* ---- annotations */
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "api/lambda/annotations.h"
-#include "api/members.h"
+#include "api/lambda/model.h"
 
 static void get_code_signing(lii_request *request)
 {
@@ -58,7 +58,9 @@ static void get_management(lii_request *request)
 
 static const lii_member management_members[] = {
     { "UpdateRuntimeOn", LII_WORD_MEMBER, 1, 0, 0, "Auto, Manual, FunctionUpdate", NULL },
-    { "RuntimeVersionArn", LII_TEXT_MEMBER, 0, 26, 2048, NULL, NULL },
+    { "RuntimeVersionArn", LII_TEXT_MEMBER, 0, 26, 2048,
+      "((arn:(aws[a-zA-Z-]*):lambda:" LII_MODEL_REGION "::runtime:.+)|(arn:(aws[a-zA-Z-]*):lambda:" LII_MODEL_REGION
+      ":\\d{12}:runtime/[A-Za-z0-9_.-]{1,128}/version/[A-Za-z0-9_.-]{1,128}))", NULL },
     LII_MEMBERS_END
 };
 

@@ -49,7 +49,7 @@ static void write_url(const lii_request *request, lii_json_writer *w, const cJSO
     lii_json_member_string(w, "FunctionUrl", url, LI_Z);
 }
 
-/* has_mode 0: InvokeMode is left out, as in answers to requests that did not say it. */
+/* has_mode 0: InvokeMode is left out, as in the response to a CreateFunctionUrlConfig without it. */
 static void write_config(const lii_request *request, lii_json_writer *w, const li_function_info *f, const cJSON *config, int has_mode, int is_new)
 {
     const cJSON *allowed = cJSON_GetObjectItemCaseSensitive(config, "Cors");
@@ -87,8 +87,9 @@ static int read_function(lii_request *request, li_function_info *info, char qual
     const char *given = lii_request_qualifier(request);
     li_error err = LI_ERROR_INIT;
     li_slice name = lii_name_in(request->parts[0].ptr);
-    int is_new = strncmp(request->operation, "Create", 6) == 0, has_alias = is_new && given[0];
+    int needs_config = strncmp(request->operation, "Get", 3) == 0 || strncmp(request->operation, "Delete", 6) == 0;
     li_status status;
+    int is_missing;
 
     snprintf(qualifier, 136, "%s", given);
     if (given[0] && (strcmp(given, "$LATEST") == 0 || strspn(given, "0123456789") == strlen(given))) {
@@ -96,10 +97,13 @@ static int read_function(lii_request *request, li_function_info *info, char qual
         return -1;
     }
     info->size = sizeof *info;
-    status = li_function_describe(request->engine, name.ptr, name.len, has_alias ? given : NULL, has_alias ? LI_Z : 0, info, &err);
-    if (status == LI_OK)
+    status = li_function_describe(request->engine, request->parts[0].ptr, request->parts[0].len, request->qualifier.ptr, request->qualifier.len, info, &err);
+    is_missing = status == LI_E_NOT_FOUND && err.detail == LI_DETAIL_FUNCTION_NOT_FOUND;
+    if (status == LI_OK || (is_missing && needs_config && li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, NULL) == LI_OK))
         return 0;
-    if (status == LI_E_NOT_FOUND && !is_new)
+    if (is_missing && !needs_config)
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "Function does not exist");
+    else if (is_missing)
         reply_missing(request);
     else
         lii_reply_status(request, status, &err);
@@ -193,7 +197,7 @@ static li_status change(lii_request *request, const li_function_info *f, const c
     }
     take_members(config, body, now);
     lii_json_begin(&w, &request->out);
-    write_config(request, &w, f, config, lii_body_text(body, "InvokeMode").ptr != NULL, is_new);
+    write_config(request, &w, f, config, !is_new || lii_body_text(body, "InvokeMode").ptr != NULL, is_new);
     return lii_annotations_set(request->engine, lii_slice(f->name, LI_Z), annotations, err);
 }
 
@@ -283,9 +287,10 @@ static void list_urls(lii_request *request)
     li_function_info info;
     const cJSON *config;
     cJSON *annotations;
+    char qualifier[136];
     lii_page page;
 
-    if (lii_request_function(request, &info) != 0 || lii_page_begin(request, &page, "FunctionUrlConfigs", "urls", 50) != 0)
+    if (read_function(request, &info, qualifier) != 0 || lii_page_begin(request, &page, "FunctionUrlConfigs", "urls", 50) != 0)
         return;
     annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), NULL);
     cJSON_ArrayForEach(config, urls_in(annotations))

@@ -12,6 +12,14 @@ int lii_url_is_host(li_slice name)
     return name.len > LII_URL_ID + sizeof host - 1 && strncasecmp(name.ptr + LII_URL_ID, host, sizeof host - 1) == 0;
 }
 
+/* A function URL ends in a slash, and clients append paths that begin with one. */
+static li_slice with_one_slash(li_slice path)
+{
+    while (path.len > 1 && path.ptr[0] == '/' && path.ptr[1] == '/')
+        path = lii_slice(path.ptr + 1, path.len - 1);
+    return path;
+}
+
 /* The id that a request names, and the target behind it. 0: it is for no URL. */
 static int read_door(const lii_request *request, li_slice *id, li_slice *rest)
 {
@@ -24,13 +32,13 @@ static int read_door(const lii_request *request, li_slice *id, li_slice *rest)
         while (n < target.len && target.ptr[n] != '/' && target.ptr[n] != '?')
             n++;
         *id = lii_slice(target.ptr, n);
-        *rest = lii_slice(target.ptr + n, target.len - n);
+        *rest = with_one_slash(lii_slice(target.ptr + n, target.len - n));
         return 1;
     }
     if (!lii_url_is_host(name))
         return 0;
     *id = lii_slice(name.ptr, LII_URL_ID);
-    *rest = target;
+    *rest = with_one_slash(target);
     return 1;
 }
 

@@ -96,7 +96,7 @@ int http_start(http_server *h)
     h->is_joined = !h->context->is_one_loop && o->n_modules == 0 && !h->context->is_shared;
     h->is_daemon_lenient = strverscmp(MHD_get_version(), "0.9.77") < 0;
     h->no_memory = answer_prepare();
-    if (h->context->is_shared && !h->context->is_one_loop && pools_open(h) != 0)
+    if (pools_open(h) != 0)
         return -1;
     if (tls_read(o, &tls) == 0) {
         pthread_mutex_lock(&h->run_lock);

@@ -1,5 +1,5 @@
 /* pool.c - the threads that call the API in a cluster, where a request may wait for the database. The daemon's thread never does, so it
- * goes on serving the other requests and the health check.
+ * goes on serving the other requests and the health check. A single server uses them only for requests that download code from S3.
  *
  * Invocations, calls of other services and configuration calls have separate threads, so that those which wait cannot hold up the other
  * kinds. Threads start when they are needed. A request's connection stays suspended until the API has returned, because the daemon owns the
@@ -82,9 +82,20 @@ static int kind_of(const request *r)
                : POOL_INVOCATIONS;
 }
 
+static int downloads_code(const request *r)
+{
+    static const char member[] = "\"S3Bucket\"";
+    enum { BODY_MAX = 65536 };   /* a longer body contains the code itself */
+
+    return (starts_with(r->target, "/2015-03-31/functions") || starts_with(r->target, "/2018-10-31/layers")) && kind_of(r) == POOL_CONFIGURATION &&
+           r->len > 0 && r->len <= BODY_MAX && memmem(r->body, r->len, member, sizeof member - 1);
+}
+
 int pools_take(const request *r)
 {
-    return r->http->pools && !starts_with(r->target, "/_lambdainvoke/health");
+    if (!r->http->context->is_shared || r->http->context->is_one_loop)
+        return downloads_code(r);
+    return !starts_with(r->target, "/_lambdainvoke/health");
 }
 
 void pools_run(request *r, const li_api_request *given)

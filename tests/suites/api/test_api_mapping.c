@@ -134,7 +134,7 @@ START_TEST(test_esm_11_the_same_pair_twice_is_a_conflict)
     char text[400];
 
     create("{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\"}");
-    snprintf(text, sizeof text, "The event source arn (\\\" " QUEUE "in \\\") and function (\\\" scripted \\\") provided mapping already exists. "
+    snprintf(text, sizeof text, "An event source mapping with SQS arn (\\\" " QUEUE "in \\\") and function (\\\" scripted \\\") already exists. "
                                 "Please update or delete the existing mapping with UUID %s", uuid);
     ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\"}", 409, text);
 }
@@ -168,7 +168,7 @@ START_TEST(test_esm_37_gs_23_an_update_changes_what_it_says_and_keeps_the_rest)
     ASK("PUT", one, "{\"Enabled\":true,\"ScalingConfig\":{}}", 202, "\"State\":\"Enabling\"");
     check_lacks(got.body, "ScalingConfig");
     ASK("GET", one, NULL, 200, "\"State\":\"Enabled\"");
-    ASK("PUT", MAPPINGS "/nobody", "{\"BatchSize\":3}", 404, "does not exist");
+    ASK("PUT", MAPPINGS "/00000000-0000-0000-0000-000000000000", "{\"BatchSize\":3}", 404, "does not exist");
     ASK("PUT", one, "{\"BatchSize\":50}", 400, "Maximum batch window");
     ASK("GET", one, NULL, 200, "\"BatchSize\":3,");
 }
@@ -307,7 +307,8 @@ START_TEST(test_esm_14_inv_655_mappings_have_tags_by_the_rules_of_functions)
     strcat(tags, "?tagKeys=a");
     ASK("DELETE", tags, NULL, 204, "");
     ASK("GET", tags, NULL, 200, "{\"Tags\":{\"b\":\"2\"}}");
-    ASK("GET", "/2017-03-31/tags/arn:aws:lambda:us-east-1:000000000000:event-source-mapping:x", NULL, 404, "Event source mapping not found: arn:");
+    ASK("GET", "/2017-03-31/tags/arn:aws:lambda:us-east-1:000000000000:event-source-mapping:00000000-0000-0000-0000-000000000000", NULL, 404,
+        "Event source mapping not found: arn:");
 }
 END_TEST
 

@@ -151,7 +151,7 @@ END_TEST
 START_TEST(test_inv_506_what_cors_may_say_is_bounded)
 {
     ASK("POST", URL, "{\"AuthType\":\"NONE\",\"Cors\":{\"MaxAge\":86401,\"AllowMethods\":[\"PROPFIND\"]}}", 400,
-        "2 validation errors detected: Value 'PROPFIND' at 'cors.allowMethods.1.member'");
+        "2 validation errors detected: Value '[PROPFIND]' at 'cors.allowMethods'");
 }
 END_TEST
 

@@ -1,0 +1,129 @@
+/* model.c - checks the parameters in the path and the query of a request against AWS's service model, before the operation runs, and knows the
+ * names of runtimes. The members of a body are checked by each operation. */
+#include <cjson/cJSON.h>
+
+#include "api/lambda/model.h"
+#include "base/log.h"
+
+#define TAGGABLE                                                                                                                      \
+    "arn:(aws[a-zA-Z-]*):lambda:" LII_MODEL_REGION ":\\d{12}:(function:[a-zA-Z0-9-_]+(:(\\$LATEST|[a-zA-Z0-9-_]+))?|"                  \
+    "layer:([a-zA-Z0-9-_]+)|code-signing-config:csc-[a-z0-9]{17}|event-source-mapping:[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-"  \
+    "[0-9a-fA-F]{4}-[0-9a-fA-F]{12}|(capacity-provider|network-connector):[a-zA-Z0-9-_]{1,64})"
+#define WITH_POLICY LII_MODEL_LAMBDA "(function:[a-zA-Z0-9-_]+(:(\\$LATEST(\\.PUBLISHED)?|[a-zA-Z0-9-_])+)?|runtime/[a-zA-Z0-9-_./]+)"
+#define LAYER_NAME "(" LII_MODEL_LAMBDA "layer:[a-zA-Z0-9-_]{1,140}|[a-zA-Z0-9-_]{1,140})"
+#define QUALIFIED_OPERATIONS                                                                                                   \
+    "GetFunction GetFunctionConfiguration DeleteFunction AddPermission RemovePermission GetPolicy PutFunctionEventInvokeConfig " \
+    "UpdateFunctionEventInvokeConfig GetFunctionEventInvokeConfig DeleteFunctionEventInvokeConfig GetRuntimeManagementConfig "   \
+    "PutRuntimeManagementConfig"
+#define URL_OPERATIONS "CreateFunctionUrlConfig GetFunctionUrlConfig UpdateFunctionUrlConfig DeleteFunctionUrlConfig"
+#define SCALING_OPERATIONS "GetFunctionScalingConfig PutFunctionScalingConfig"
+
+enum { IN_QUERY = -1, PARAMETERS_MAX = 8 };
+
+/* Of the rows that fit a request and have the same name, the first one applies. */
+static const struct parameter {
+    const char *operations;      /* their names, or a part of their routes' path */
+    int part;                    /* of the path, or IN_QUERY */
+    lii_member member;
+} parameters[] = {
+    { QUALIFIED_OPERATIONS, IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, LII_MODEL_QUALIFIER, NULL } },
+    { URL_OPERATIONS, IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, "((?!^\\d+$)^[0-9a-zA-Z-_]+$)", NULL } },
+    { SCALING_OPERATIONS, IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, "(\\$LATEST\\.PUBLISHED|[0-9]+)", NULL } },
+    { "/provisioned-concurrency", IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, "(|[a-zA-Z0-9$_-]+)", NULL } },
+    { QUALIFIED_OPERATIONS " ListVersionsByFunction ListFunctionEventInvokeConfigs GetFunctionCodeSigningConfig PutFunctionCodeSigningConfig "
+                           "DeleteFunctionCodeSigningConfig", 0,
+      { "FunctionName", LII_TEXT_MEMBER, 0, 1, 256, LII_MODEL_NAMESPACED, NULL } },
+    { SCALING_OPERATIONS " GetFunctionRecursionConfig PutFunctionRecursionConfig", 0,
+      { "FunctionName", LII_TEXT_MEMBER, 0, 1, 140, LII_MODEL_BEFORE_NAME "([a-zA-Z0-9-_]+)", NULL } },
+    { URL_OPERATIONS " ListFunctionUrlConfigs", 0, { "FunctionName", LII_TEXT_MEMBER, 0, 1, 140, LII_MODEL_URL_FUNCTION, NULL } },
+    { "/functions/{}", 0, { "FunctionName", LII_TEXT_MEMBER, 0, 1, 140, LII_MODEL_FUNCTION, NULL } },
+    { "RemovePermission", 1, { "StatementId", LII_TEXT_MEMBER, 0, 1, 100, "([a-zA-Z0-9-_.]+)", NULL } },
+    { "ListFunctions", IN_QUERY, { "MasterRegion", LII_TEXT_MEMBER, 0, 1, 50, "ALL|" LII_MODEL_REGION, NULL } },
+    { "ListEventSourceMappings", IN_QUERY, { "FunctionName", LII_TEXT_MEMBER, 0, 1, 256, LII_MODEL_NAMESPACED, NULL } },
+    { "ListEventSourceMappings", IN_QUERY, { "EventSourceArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN, NULL } },
+    { "/event-source-mappings/{}", 0, { "UUID", LII_TEXT_MEMBER, 0, 36, 36, NULL, NULL } },
+    { "/layers/{}", 0, { "LayerName", LII_TEXT_MEMBER, 0, 1, 2048, LAYER_NAME, NULL } },
+    { "RemoveLayerVersionPermission", 2, { "StatementId", LII_TEXT_MEMBER, 0, 1, 100, "([a-zA-Z0-9-_]+)", NULL } },
+    { "ListLayers", IN_QUERY, { "Arn", LII_TEXT_MEMBER, 0, 1, 2048, LII_MODEL_LAYER_VERSION, NULL } },
+    { "ListLayers ListLayerVersions", IN_QUERY, { "CompatibleArchitecture", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL } },
+    { "/tags/{}", 0, { "Resource", LII_TEXT_MEMBER, 0, 1, 10000, TAGGABLE, NULL } },
+    { "/resource-policy/{}", 0, { "ResourceArn", LII_TEXT_MEMBER, 0, 0, 512, WITH_POLICY, NULL } },
+    { "DeleteResourcePolicy", IN_QUERY, { "RevisionId", LII_TEXT_MEMBER, 0, 36, 36, LII_MODEL_UUID, NULL } },
+};
+
+static int is_parameter_of(const struct parameter *p, const lii_route *route)
+{
+    return p->operations[0] == '/' ? strstr(route->path, p->operations) != NULL
+                                   : lii_word_place(p->operations, ' ', lii_slice(route->operation, LI_Z)) >= 0;
+}
+
+int lii_model_check_parameters(lii_request *request, const lii_route *route)
+{
+    lii_member members[PARAMETERS_MAX + 1] = { LII_MEMBERS_END };
+    const struct parameter *p;
+    char text[2100];
+    cJSON *given;
+    int result, n = 0;
+
+    /* Invocations and durable executions check their own, without allocating. */
+    if (route->path[1] != '2' || strncmp(route->operation, "Invoke", 6) == 0 || strstr(route->operation, "Durable"))
+        return 0;
+    given = cJSON_CreateObject();
+    for (p = parameters; given && p < parameters + sizeof parameters / sizeof parameters[0] && n < PARAMETERS_MAX; p++) {
+        int found = 1;
+
+        if (!is_parameter_of(p, route) || cJSON_GetObjectItemCaseSensitive(given, p->member.name))
+            continue;
+        if (p->part == IN_QUERY && (found = lii_request_query(request, p->member.name, text, sizeof text)) < 0)
+            memcpy(text, "(invalid)", sizeof "(invalid)");
+        if (found == 0 || (p->part == IN_QUERY && !text[0]))     /* some SDKs send an empty value for one that is not set */
+            continue;
+        cJSON_AddStringToObject(given, p->member.name, p->part == IN_QUERY ? text : request->parts[p->part].ptr);
+        members[n++] = p->member;
+    }
+    result = given ? lii_members_check(request, given, members, NULL) : 0;
+    cJSON_Delete(given);
+    return result;
+}
+
+/* ---- runtimes */
+
+static int is_listed(const char *list, const char *name)
+{
+    size_t len = strlen(name);
+    const char *at;
+
+    for (at = list; len > 0 && !strchr(name, ',') && (at = strstr(at, name)) != NULL; at++)
+        if ((at == list || at[-1] == ' ') && (at[len] == ',' || at[len] == '\0'))
+            return 1;
+    return 0;
+}
+
+static int is_own_runtime(const li_api *api, const char *name)
+{
+    return api->options.has_runtime && api->options.has_runtime(api->options.user, name);
+}
+
+int lii_model_is_runtime(const li_api *api, const char *name)
+{
+    return is_listed(LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES, name) || is_own_runtime(api, name);
+}
+
+/* A template is not refused, because it may be newer than the list. */
+int lii_model_check_runtime(lii_request *request, const char *name)
+{
+    const li_logger *logger = li_engine_get_logger(request->engine);
+
+    if (is_listed(LII_MODEL_RETIRED_RUNTIMES, name))
+        lii_log(logger, LI_LOG_WARN, "AWS has retired the runtime %s, and would refuse to create or update a function with it", name);
+    if (lii_model_is_runtime(request->api, name) || strncmp(name, "arn:", 4) == 0)
+        return 0;
+    if (request->given.flags & LI_API_OF_HOST) {
+        lii_log(logger, LI_LOG_WARN, "The runtime %s is not among AWS's runtimes that this version knows", name);
+        return 0;
+    }
+    lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                    "Value %s at 'runtime' failed to satisfy constraint: Member must satisfy enum value set: [" LII_MODEL_RUNTIMES "] or be a valid ARN",
+                    name);
+    return -1;
+}
