@@ -124,6 +124,36 @@ const stories = {
     assert.deepEqual(saved.Environment.Variables, Variables, "all else is as it was");
     assert.equal(await page.$("img"), null);
   },
+  async "an invocation is found, its payloads and its log stay text, and it runs again"() {
+    const big = "12345678901234567890",
+      headers = { "X-Amzn-Trace-Id": `Root=${markup}` };
+    await fetch(host + "/2015-03-31/functions/echo/invocations", { method: "POST", headers, body: `{"text":"${markup}","n":${big}}` });
+    await page.setRequestInterception(true);
+    const with_log = async (r) =>
+      /invocations\/\d+$/.test(r.url()) ? r.respond({ body: JSON.stringify({ ...(await (await fetch(r.url())).json()), Log: markup }) }) : r.continue();
+    page.on("request", with_log);
+    await open("echo/invocations");
+    await click("#invocations a");
+    for (const part of ["Event", "Response", "Log"]) await sees(`#timeline pre[aria-label=${part}]`, markup);
+    await sees("#timeline pre", big);
+    assert.equal(await page.$("img"), null);
+    page.off("request", with_log);
+    await page.setRequestInterception(false);
+    await click("button.rerun");
+    await sees("#timeline summary", "Run again");
+    await sees("#timeline pre[aria-label=Log]", "REPORT RequestId");
+  },
+  async "the diagram counts invocations as they happen, and leads to them"() {
+    const calls = (await ask("GET", "/_lambdainvoke/functions")).Functions.find((f) => f.FunctionName === "echo").Invocations,
+      node = "a.node[href='#/echo/invocations']";
+    await click("#pages a");
+    await sees(node, `${calls} calls`);
+    await ask("POST", "/2015-03-31/functions/echo/invocations", {});
+    await sees(node, `${calls + 1} calls`);
+    await click(node);
+    await sees("#invocations", "Run again");
+    await open("echo/settings");
+  },
   async "a function gets a URL, which has an origin of its own"() {
     await click("#view section + section form button.main");
     const { href } = await (await page.waitForSelector("#url")).evaluate((a) => ({ href: a.href }));

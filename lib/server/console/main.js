@@ -8,6 +8,12 @@ const VIEWS = {
   events: ["Events", events_view],
   settings: ["Settings", settings_view],
   versions: ["Versions", versions_view],
+  invocations: ["Invocations", invocations_view],
+};
+// The views that are not about one function. In the address, ALL stands where the name of a function would.
+const PAGES = {
+  application: ["Application", application_view],
+  invocations: ["Invocations", invocations_view],
 };
 
 async function qualifiers(name) {
@@ -53,7 +59,7 @@ function list_functions() {
         el(
           "a",
           {
-            href: `#/${f.FunctionName}/${state.view}`,
+            href: `#/${f.FunctionName}/${state.view in VIEWS ? state.view : "test"}`,
             title: f.FunctionName,
             tabIndex: i === current ? 0 : -1, // Tab passes the list in one step, arrows go through it
             "aria-current": f.FunctionName === state.name ? "page" : undefined,
@@ -134,8 +140,15 @@ async function draw() {
     main = $("#main"),
     name = state.name;
   document.body.classList.toggle("inside", name !== "");
-  document.title = (name ? name + " · " : "") + "lambdainvoked";
+  document.title = (name ? (name === ALL ? PAGES[state.view][0] : name) + " · " : "") + "lambdainvoked";
   list_functions();
+  for (const a of $("#pages").children) a.ariaCurrent = a.hash === `#/${name}/${state.view}` ? "page" : null;
+  if (name === ALL) {
+    const [title, view] = PAGES[state.view],
+      content = await view();
+    if (mine === drawn) fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("h1", {}, title), el("div", { id: "view" }, content));
+    return;
+  }
   if (name === "+" || state.functions.length === 0)
     return fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("div", { id: "view" }, new_view()));
   if (!name) return fill(main, quiet("Select a function on the left, or press / to search by name."));
@@ -158,11 +171,12 @@ async function draw() {
 }
 
 function go() {
-  const [, name = "", view = "", detail = ""] = location.hash.split("/"),
+  const [, name = "", view = "", detail = "", item = ""] = location.hash.split("/"),
     same = name === state.name && view === state.view;
   state.name = name;
-  state.view = view in VIEWS ? view : "test";
+  state.view = name === ALL ? (view in PAGES ? view : "application") : view in VIEWS ? view : "test";
   state.detail = detail;
+  state.item = item;
   if (!same) $("#main").scrollTop = 0;
   list_journal();
   const drawing = draw();
@@ -205,7 +219,7 @@ async function clock() {
 // ---- the journal
 
 function list_journal() {
-  const all = $("#all").checked || !state.name;
+  const all = $("#all").checked || !state.name || state.name === ALL;
   fill(
     $("#journal"),
     state.journal
@@ -256,6 +270,7 @@ async function look() {
     await clock();
     is_stale = (await journal()) || is_stale;
     $("#gone").hidden = true;
+    if (!is_held) for (const e of document.querySelectorAll("[data-polled]")) await e.poll();
     if (!is_stale || is_held) return;
     is_stale = false;
     list_journal();
@@ -274,7 +289,9 @@ for (const name of ["pointerup", "pointercancel"]) addEventListener(name, () => 
 const KEYS = [
   ["/", "Find a function"],
   ["↓ ↑", "Move to the next or previous function"],
-  ["1 … 6", "Switch tabs: Test, Code, Triggers, Events, Settings, Versions"],
+  ["1 … 7", "Switch tabs: Test, Code, Triggers, Events, Settings, Versions, Invocations"],
+  ["a", "Show the application diagram"],
+  ["i", "Show the invocations of all functions"],
   ["Ctrl Enter", "Invoke the function, or submit the form"],
   ["n", "Advance the virtual clock to the next timer"],
   ["Esc", "Leave the input field"],
@@ -309,7 +326,9 @@ document.addEventListener("keydown", (e) => {
   else if (e.key === "/") $("#find").focus();
   else if (e.key === "?") keys();
   else if (e.key === "n") $("#next")?.click();
-  else if (state.name && names[e.key - 1]) location.hash = `#/${state.name}/${names[e.key - 1]}`;
+  else if (e.key === "a") location.hash = `#/${ALL}/application`;
+  else if (e.key === "i") location.hash = `#/${ALL}/invocations`;
+  else if (state.name && state.name !== ALL && names[e.key - 1]) location.hash = `#/${state.name}/${names[e.key - 1]}`;
   else return;
   e.preventDefault();
 });

@@ -1,0 +1,201 @@
+// diagram.js - the Application view. It draws the sources, functions and destinations as a graph with live counts. Events flow from the top
+// down, and each connected part of the application is a drawing of its own.
+
+const NODE = { width: 176, height: 44, gap_x: 20, gap_y: 36, lane: 24, most: 300 };
+const SERVICES = { sqs: "SQS", sns: "SNS", s3: "S3", dynamodb: "DynamoDB", kinesis: "Kinesis", events: "EventBridge", "execute-api": "API Gateway" };
+const LINK_LABELS = { "on-success": "on success", "on-failure": "on failure", "dead-letter": "dead letters" };
+
+// ---- the graph
+
+// The node of a function name or an ARN. An emulator has an account of its own, so the account is not part of the key.
+function node_of(graph, target, label) {
+  const service = target.startsWith("arn:") ? target.split(":")[2] : label ? "" : "lambda";
+  let name = service === "execute-api" ? target.split(":")[5].split("/")[0] : resource_name(target);
+  if (service === "lambda") name = name.split(":")[0];
+  const key = `${service} ${target.includes(":rule/") ? "rule " : ""}${name}`;
+  if (!graph.nodes.has(key)) graph.nodes.set(key, { key, service, name, target, label: SERVICES[service] ?? label ?? service, ins: [], outs: [] });
+  return graph.nodes.get(key);
+}
+
+function edge_of(from, to) {
+  let edge = from.outs.find((e) => e.to === to);
+  if (!edge) {
+    edge = { from, to, count: 0, failures: 0, labels: new Set() };
+    from.outs.push(edge);
+    to.ins.push(edge);
+  }
+  return edge;
+}
+
+function application_graph({ functions, triggers, links, queues }) {
+  const graph = { nodes: new Map() };
+  for (const f of functions) node_of(graph, f.FunctionName).counts = f;
+  for (const t of triggers) {
+    const target = t.FunctionName || t.Options.targetArn;
+    if (!target) continue;
+    const source = node_of(graph, t.SourceArn || t.Id, label_of(t.Kind)),
+      edge = edge_of(source, node_of(graph, target));
+    edge.count += t.Deliveries;
+    edge.failures += t.Failures;
+    if (t.State === "DISABLED") edge.labels.add("disabled");
+    if (t.Kind.endsWith("authorizer")) edge.labels.add("authorizer");
+    source.note = t.Options.schedule ?? t.Options.expression;
+    if (t.Kind === "events" && !source.note) edge_of(node_of(graph, "arn::events:::" + resource_name(t.Options.bus ?? "default")), source);
+  }
+  for (const link of links.sort((a, b) => (a.From + a.To + a.Kind).localeCompare(b.From + b.To + b.Kind))) {
+    const edge = edge_of(node_of(graph, link.From), node_of(graph, link.To));
+    edge.count += link.Count;
+    if (link.Kind in LINK_LABELS) edge.labels.add(LINK_LABELS[link.Kind]);
+  }
+  for (const q of queues) {
+    const node = graph.nodes.get("sqs " + q.Name);
+    if (node) node.note = plural(q.Messages, "message");
+  }
+  return [...graph.nodes.values()];
+}
+
+// The connected parts, largest first.
+function connected_parts(nodes) {
+  const seen = new Set(),
+    parts = [];
+  for (const start of nodes) {
+    if (seen.has(start)) continue;
+    const part = new Set([start]);
+    for (const node of part) for (const e of [...node.ins, ...node.outs]) part.add(e.from).add(e.to);
+    part.forEach((node) => seen.add(node));
+    parts.push([...part]);
+  }
+  return parts.sort((a, b) => b.length - a.length);
+}
+
+// ---- the layout
+
+// Each node gets a level below all that send to it. An edge that closes a cycle is marked, and is left out of that.
+function assign_levels(nodes) {
+  const order = [];
+  const visit = (node) => {
+    node.is_visited = node.is_open = true;
+    for (const e of node.outs) {
+      e.is_back = e.to.is_open;
+      if (!e.to.is_visited) visit(e.to);
+    }
+    node.is_open = false;
+    order.unshift(node);
+  };
+  for (const node of [...nodes].sort((a, b) => a.ins.length - b.ins.length)) if (!node.is_visited) visit(node);
+  for (const node of order) node.level = Math.max(0, ...node.ins.filter((e) => !e.is_back).map((e) => e.from.level + 1));
+  for (const node of order) if (node.ins.length === 0 && node.outs.length > 0) node.level = Math.min(...node.outs.map((e) => e.to.level)) - 1;
+  return order;
+}
+
+// Sets x and y of the nodes, and the points of the edges. An edge gets a narrow lane of its own on each level that it passes.
+function lay_out(nodes) {
+  const levels = [],
+    put = (item) => ((levels[item.level] ??= []).push(item), item);
+  for (const node of assign_levels(nodes).reverse()) put(Object.assign(node, { width: NODE.width, above: [] }));
+  for (const e of nodes.flatMap((node) => node.outs).filter((e) => !e.is_back)) {
+    e.points = [e.from];
+    for (let level = e.from.level + 1; level < e.to.level; level++) e.points.push(put({ level, width: NODE.lane, above: [e.points.at(-1)] }));
+    e.to.above.push(e.points.at(-1));
+    e.points.push(e.to);
+  }
+  const mean = (list) => list.reduce((sum, x) => sum + x, 0) / list.length;
+  levels.forEach((items, level) => {
+    const placed = items.filter((item) => item.above.length > 0);
+    for (const item of placed) item.wanted = mean(item.above.map((a) => a.x));
+    for (const item of items) item.wanted ??= Math.max(0, ...placed.map((p) => p.wanted)) + 1;
+    let free = -Infinity;
+    for (const item of items.sort((a, b) => a.wanted - b.wanted)) {
+      item.x = Math.max(item.wanted, free + item.width / 2);
+      item.y = level * (NODE.height + NODE.gap_y);
+      free = item.x + item.width / 2 + NODE.gap_x;
+    }
+    const shift = mean((placed.length > 0 ? placed : items).map((item) => item.x - item.wanted));
+    for (const item of items) item.x -= shift;
+  });
+  const all = levels.flat(),
+    left = Math.min(...all.map((item) => item.x - item.width / 2));
+  for (const item of all) item.x -= left;
+  return { width: Math.max(...all.map((item) => item.x + item.width / 2)), height: levels.length * (NODE.height + NODE.gap_y) - NODE.gap_y };
+}
+
+// ---- the drawing
+
+// The line of an edge, its arrowhead, and the position of its label. An edge back up goes around the right side of the drawing.
+function edge_shape(e, width) {
+  if (e.is_back) {
+    const [from_x, to_x, from_y, to_y] = [e.from.x + NODE.width / 2, e.to.x + NODE.width / 2, e.from.y + 30, e.to.y + 14];
+    return [`M${from_x} ${from_y}H${width + 20}V${to_y}H${to_x}`, `M${to_x + 6} ${to_y - 4}l-6 4l6 4`, width + 20, (from_y + to_y) / 2];
+  }
+  const toward = (node, other) => node.x + Math.max(-70, Math.min(70, (other.x - node.x) / 3)),
+    last = e.points.length - 1,
+    xs = e.points.map((p, i) => (i === 0 ? toward(p, e.points[1]) : i === last ? toward(p, e.points[i - 1]) : p.x));
+  const curves = e.points.slice(1).map((p, i) => {
+    const top = p.y - NODE.gap_y;
+    return `${i === 0 ? `M${xs[0]} ${top}` : `V${top}`}C${xs[i]} ${top + 18} ${xs[i + 1]} ${p.y - 24} ${xs[i + 1]} ${p.y}`;
+  });
+  return [curves.join(""), `M${xs[last] - 4} ${e.to.y - 6}l4 6l4 -6`, (xs[0] + xs[1]) / 2, e.points[1].y - NODE.gap_y / 2 - 2];
+}
+
+function node_box(node) {
+  const f = node.counts,
+    counts = f && [
+      plural(f.Invocations, "call"),
+      f.Errors > 0 && el("span", { className: "bad" }, ` · ${plural(f.Errors, "error")}`),
+      f.Waiting > 0 && el("span", { className: "warn" }, ` · ${f.Waiting} waiting`),
+      f.Throttles > 0 && el("span", { className: "warn" }, ` · ${f.Throttles} throttled`),
+    ];
+  const box = el(
+    f ? "a" : "div",
+    { className: "node" + (f?.Errors > 0 ? " failing" : ""), href: f && `#/${node.name}/invocations` },
+    el("b", {}, node.name),
+    small(counts ?? [node.label, node.note && ` · ${node.note}`]),
+  );
+  box.title = [node.name, box.lastChild.textContent, ...node.outs.map((e) => `sends to ${e.to.name}`)].join("\n");
+  box.style.left = node.x - NODE.width / 2 + "px";
+  box.style.top = node.y + "px";
+  return box;
+}
+
+function draw_part(nodes) {
+  const { width, height } = lay_out(nodes),
+    svg = $("svg", $("#drawing").content).cloneNode(true),
+    blank = svg.removeChild(svg.firstChild),
+    edges = nodes.flatMap((node) => node.outs);
+  const labels = edges.map((e) => {
+    const [curve, tip, x, y] = edge_shape(e, width),
+      kind = e.labels.has("on failure") || e.labels.has("dead letters") ? "failure " : "",
+      words = [...e.labels, e.count > 0 && e.count.toLocaleString("en")].filter(Boolean).join(" · ");
+    for (const [d, more] of [[curve, e.count > 0 ? "" : "idle"], [tip, "tip"]]) {
+      const path = svg.appendChild(blank.cloneNode());
+      path.setAttribute("d", d);
+      path.setAttribute("class", kind + more);
+    }
+    const label = small(words, e.failures > 0 && el("span", { className: "bad" }, ` · ${e.failures} failed`));
+    Object.assign(label.style, { left: x + "px", top: y + "px" });
+    return label.textContent !== "" && label;
+  });
+  const part = el("div", { className: "graph" }, svg, labels, [...nodes].sort((a, b) => a.y - b.y || a.x - b.x).map(node_box));
+  Object.assign(part.style, { width: width + (edges.some((e) => e.is_back) ? 60 : 0) + "px", height: height + "px" });
+  return part;
+}
+
+async function application_view() {
+  const load = async () => {
+    const [{ Triggers: triggers }, { Links: links }, { Queues: queues }] = await Promise.all(["triggers", "links", "queues"].map((p) => get(own + p)));
+    return { functions: state.functions, triggers, links, queues };
+  };
+  const diagram = polled(el("div", { id: "diagram" }), load, (data) => {
+    const nodes = application_graph(data);
+    let n = 0;
+    const parts = connected_parts(nodes).filter((part) => n + part.length <= NODE.most && (n += part.length));
+    fill(
+      diagram,
+      parts.map(draw_part),
+      nodes.length === 0 && quiet("There are no functions yet."),
+      n < nodes.length && quiet(`The diagram is limited to ${NODE.most} functions and resources, so ${nodes.length - n} are not shown.`),
+    );
+  });
+  await diagram.poll();
+  return [line(small("Select a function to see its invocations. An arrow for a call in a function's code appears once the function has made that call.")), diagram];
+}
