@@ -77,13 +77,12 @@ static void cut(li_invocation *inv, size_t len, size_t limit)
     inv->log.len -= n;
 }
 
-li_status li_invocation_log(li_invocation *inv, const char *text, size_t text_len)
+static li_status log_record(li_invocation *inv, const char *text, size_t text_len)
 {
     const lii_code *code = inv->code;
     li_status status = LI_OK;
     size_t limit = (size_t)LII_CONFIG(inv->engine, log_bytes);
 
-    text_len = lii_len(text, text_len);
     if (code->log_format == LI_LOG_FORMAT_JSON && level_of(text, text_len) < code->application_level)
         return LI_OK;
     if (text_len > 0 && inv->engine->logger)
@@ -104,6 +103,24 @@ li_status li_invocation_log(li_invocation *inv, const char *text, size_t text_le
             status = lii_buf_add_byte(&inv->log, '\n');      /* each is a record of its own */
     }
     lii_guard_unlock(inv);
+    return status;
+}
+
+/* Several lines of a process can arrive in one call, and in the JSON format each has its own level. */
+li_status li_invocation_log(li_invocation *inv, const char *text, size_t text_len)
+{
+    li_status status = LI_OK;
+    const char *end;
+    size_t n;
+
+    text_len = lii_len(text, text_len);
+    if (inv->code->log_format != LI_LOG_FORMAT_JSON || text_len == 0 || lii_json_check(text, text_len, LII_JSON_DEPTH, NULL) == 0)
+        return log_record(inv, text, text_len);
+    for (; text_len > 0 && status == LI_OK; text += n, text_len -= n) {
+        end = memchr(text, '\n', text_len);
+        n = end ? (size_t)(end - text) + 1 : text_len;
+        status = log_record(inv, text, n);
+    }
     return status;
 }
 

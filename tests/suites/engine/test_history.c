@@ -76,6 +76,27 @@ START_TEST(test_an_invocation_has_its_event_its_log_and_its_response_and_init_ou
 }
 END_TEST
 
+static int32_t log_two_levels(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment, (void)user;
+    li_invocation_log(invocation, "{\"level\":\"DEBUG\"}\n{\"level\":\"ERROR\"}\n", LI_Z);
+    return LI_DONE;
+}
+
+START_TEST(test_json_lines_that_arrive_together_are_filtered_by_their_own_levels)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z("json");
+    spec.handler = log_two_levels;
+    spec.log_format = LI_LOG_FORMAT_JSON;
+    spec.system_log_level = LI_LEVEL_WARN;
+    ck_assert_int_eq(li_function_register(w.engine, &spec, NULL, NULL), LI_OK);
+    call("json", "{}");
+    ck_assert_str_eq(entries(1 << LI_HISTORY_LOG), "{\"level\":\"ERROR\"}|");
+}
+END_TEST
+
 START_TEST(test_nothing_is_stored_while_the_history_is_off)
 {
     call("echo", "1");
@@ -203,6 +224,7 @@ Suite *suite_history(void)
     tcase_set_timeout(t, 60);
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_an_invocation_has_its_event_its_log_and_its_response_and_init_output_precedes_start);
+    tcase_add_test(t, test_json_lines_that_arrive_together_are_filtered_by_their_own_levels);
     tcase_add_test(t, test_nothing_is_stored_while_the_history_is_off);
     tcase_add_test(t, test_an_event_has_its_retries_and_its_delivery);
     tcase_add_test(t, test_a_payload_is_truncated_at_a_whole_character);
