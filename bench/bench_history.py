@@ -25,7 +25,7 @@ Resources:
 
 
 def median_us(server: Host, history_bytes: int, size: int) -> float:
-    status, _, body = server.call("PUT", "/_lambdainvoke/limits", {"history.bytes": history_bytes})
+    status, _, body = server.call("POST", "/_lambdainvoke/limits", {"history.bytes": history_bytes})
     assert status == 200, body
     event = json.dumps({"text": "x" * (size - 12)}).encode()
     request = b"POST /2015-03-31/functions/Echo/invocations HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s" % (len(event), event)
