@@ -160,6 +160,7 @@ static void write_step(history_search *s, const li_history_entry *e, const histo
     lii_json_member_string(s->steps, "Step", e->what, LI_Z);
     write_field(s->steps, "Resource", lii_slice(e->resource, LI_Z));
     if (row) {
+        lii_json_member_u64(s->steps, "InvocationId", row->sequence);
         write_field(s->steps, "FunctionName", lii_slice(e->function, LI_Z));
         write_field(s->steps, "Reason", e->text);
     } else {

@@ -149,7 +149,6 @@ static void published(void *user, const li_trigger_answer *answer)
     if (answer->refusal != LI_OK) {
         note_failure(p, answer->refusal);
     } else {
-        lii_aws_record_send(&p->call, p->trace, p->topic, li_z(lii_aws_text(p->entry, "Message")));
         lii_json_open(w, '{');
         if (p->is_batch)
             lii_json_member_string(w, "Id", lii_aws_text(p->entry, "Id"), LI_Z);
@@ -173,6 +172,7 @@ static li_status publish_entry(publishing *p)
     if (status != LI_OK)
         return status;
     lii_aws_new_id(&p->call, p->id);
+    lii_aws_record_send(&p->call, p->trace, p->topic, li_z(lii_aws_text(p->entry, "Message")));
     lii_buf_init(&occurrence, &lii_malloc_allocator);
     lii_json_begin(&w, &occurrence);
     write_occurrence(p, &w);

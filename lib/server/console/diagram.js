@@ -40,7 +40,10 @@ function application_graph({ functions, triggers, links, queues }) {
     if (t.State === "DISABLED") edge.labels.add("disabled");
     if (t.Kind.endsWith("authorizer")) edge.labels.add("authorizer");
     source.note = t.Options.schedule ?? t.Options.expression;
-    if (t.Kind === "events" && !source.note) edge_of(node_of(graph, "arn::events:::" + resource_name(t.Options.bus ?? "default")), source);
+    if (t.Kind === "events" && !source.note) {
+      const match = edge_of(node_of(graph, "arn::events:::" + resource_name(t.Options.bus ?? "default")), source);
+      match.count = Math.max(match.count, t.Deliveries); // each target of a rule gets the same events
+    }
   }
   for (const link of links.sort((a, b) => (a.From + a.To + a.Kind).localeCompare(b.From + b.To + b.Kind))) {
     const edge = edge_of(node_of(graph, link.From), node_of(graph, link.To));
@@ -122,10 +125,10 @@ function lay_out(nodes) {
 // ---- the drawing
 
 // The line of an edge, its arrowhead, and the position of its label. An edge back up goes around the right side of the drawing.
-function edge_shape(e, width) {
+function edge_shape(e, lane_x) {
   if (e.is_back) {
     const [from_x, to_x, from_y, to_y] = [e.from.x + NODE.width / 2, e.to.x + NODE.width / 2, e.from.y + 30, e.to.y + 14];
-    return [`M${from_x} ${from_y}H${width + 20}V${to_y}H${to_x}`, `M${to_x + 6} ${to_y - 4}l-6 4l6 4`, width + 20, (from_y + to_y) / 2];
+    return [`M${from_x} ${from_y}H${lane_x}V${to_y}H${to_x}`, `M${to_x + 6} ${to_y - 4}l-6 4l6 4`, lane_x, (from_y + to_y) / 2];
   }
   const toward = (node, other) => node.x + Math.max(-70, Math.min(70, (other.x - node.x) / 3)),
     last = e.points.length - 1,
@@ -161,9 +164,10 @@ function draw_part(nodes) {
   const { width, height } = lay_out(nodes),
     svg = $("svg", $("#drawing").content).cloneNode(true),
     blank = svg.removeChild(svg.firstChild),
-    edges = nodes.flatMap((node) => node.outs);
+    edges = nodes.flatMap((node) => node.outs),
+    back = edges.filter((e) => e.is_back);
   const labels = edges.map((e) => {
-    const [curve, tip, x, y] = edge_shape(e, width),
+    const [curve, tip, x, y] = edge_shape(e, width + NODE.lane * (back.indexOf(e) + 1)),
       kind = e.labels.has("on failure") || e.labels.has("dead letters") ? "failure " : "",
       words = [...e.labels, e.count > 0 && e.count.toLocaleString("en")].filter(Boolean).join(" · ");
     for (const [d, more] of [[curve, e.count > 0 ? "" : "idle"], [tip, "tip"]]) {
@@ -176,7 +180,7 @@ function draw_part(nodes) {
     return label.textContent !== "" && label;
   });
   const part = el("div", { className: "graph" }, svg, labels, [...nodes].sort((a, b) => a.y - b.y || a.x - b.x).map(node_box));
-  Object.assign(part.style, { width: width + (edges.some((e) => e.is_back) ? 60 : 0) + "px", height: height + "px" });
+  Object.assign(part.style, { width: width + NODE.lane * back.length + "px", height: height + "px" });
   return part;
 }
 

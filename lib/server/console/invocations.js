@@ -193,7 +193,7 @@ function moment_cells(m, axis) {
   const from = m.StartMs ?? m.TimeMs,
     offset = small("+" + span(from - axis.start));
   if (m.Step) {
-    const text = STEP_TEXTS[m.Step]?.(m) ?? `${m.Step} ${resource_name(m.Resource ?? "")}`;
+    const text = STEP_TEXTS[m.Step]?.(m) ?? `${m.Step} to ${resource_name(m.Resource ?? "")}`;
     return [
       el("span", { className: "mute" + (m.Message ? " folder" : ""), title: m.Resource ?? text }, text),
       el("small", { className: /dropped|failed|expired|recursion/.test(m.Step) ? "bad" : "" }, m.Step !== "delivering" && m.Reason),
@@ -214,15 +214,15 @@ function moment_cells(m, axis) {
 // Each row is indented below the invocation that caused it. A step of an event stands at the depth of the event's invocations.
 function depths_of(moments) {
   const by_segment = new Map(),
-    by_function = new Map(),
+    by_id = new Map(),
     depths = new Map();
   for (const m of moments.filter((m) => !m.Step)) {
     depths.set(m, (by_segment.get(m.ParentId) ?? -1) + 1);
     by_segment.set(m.SegmentId, depths.get(m));
-    if (!by_function.has(m.FunctionName)) by_function.set(m.FunctionName, depths.get(m));
+    by_id.set(m.Id, depths.get(m));
   }
   for (const m of moments.filter((m) => m.Step))
-    depths.set(m, m.FunctionName ? (by_function.get(m.FunctionName.split(":")[0]) ?? 0) : (by_segment.get(m.ParentId) ?? -1) + 1);
+    depths.set(m, m.InvocationId ? (by_id.get(m.InvocationId) ?? 0) : (by_segment.get(m.ParentId) ?? -1) + 1);
   return depths;
 }
 
