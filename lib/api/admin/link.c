@@ -74,7 +74,7 @@ static void link_function(void *user, const li_function_info *info)
     link_search *s = user;
 
     s->from = info->name;
-    add_link(s, "dead-letter", lii_slice(info->name, LI_Z), info->dead_letter_target, 0);
+    add_link(s, "dead-letter", lii_piece(info->name, strlen(info->name)), info->dead_letter_target, 0);
     li_event_config_each(s->engine, info->name, LI_Z, link_destinations, s, NULL);
 }
 
