@@ -9,6 +9,8 @@
 
 #include "server/server.h"
 
+enum { HISTORY_BYTES = 16 << 20 };
+
 static void generations_switch(server *s, generation *g)
 {
     pthread_mutex_lock(&s->context.lock);
@@ -198,6 +200,9 @@ static li_status furnish(server *s, generation *g, li_error *err)
         status = li_durable_add(g->engine, err);
     li_config_set(g->engine, "local_queues.auto", 1, NULL);
     li_config_set(g->engine, "local_sources.store", s->context.options.data != NULL, NULL);
+    li_config_set(g->engine, "history.bytes", HISTORY_BYTES, NULL);
+    if (!s->context.options.admin)       /* only the admin routes show payloads */
+        li_config_set(g->engine, "history.payload_bytes", 0, NULL);
     li_config_set(g->engine, "journal.steps", s->context.options.admin, NULL);
     if (status == LI_OK)
         status = settings_apply(&s->context.options, g, err);

@@ -180,12 +180,12 @@ li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, 
                             (unsigned long long)options.max_message_bytes);
     send.attributes = attributes;
     send.trace = trace.value.ptr ? trace.value : li_z(lii_aws_trace(call, header));
+    if (call)                    /* before the send, which can start a consumer at once */
+        lii_aws_record_send(call, lii_aws_trace(call, header),
+                            lii_sqs_arn(call->request->engine, lii_slice(li_local_queue_get_name(queue), LI_Z), arn), send.body);
     status = li_local_queue_send_message(queue, &send);
     if (status != LI_OK)
         return status == LI_E_VALIDATION ? LI_E_INVALID : status;        /* *error is not filled */
-    if (call)
-        lii_aws_record_send(call, lii_aws_trace(call, header),
-                            lii_sqs_arn(call->request->engine, lii_slice(li_local_queue_get_name(queue), LI_Z), arn), send.body);
     li_id_format(&send.id, text);
     lii_json_member_string(w, "MessageId", text, LI_Z);
     lii_sqs_write_md5(w, "MD5OfMessageBody", send.body);

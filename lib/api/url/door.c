@@ -68,6 +68,8 @@ static void invoke(lii_request *request, const lii_url *url, li_slice rest)
     lii_buf_init(&event, &lii_malloc_allocator);
     lii_url_event(request, url, rest, &options.request_id, &event);
     lii_url_cors(request, url);
+    li_history_add(request->engine, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_CAUSE, .id = options.request_id,
+                                                         .what = "function-url" });
     if (event.status == LI_OK && url->is_streamed)
         status = lii_url_stream(request, lii_slice(url->function, LI_Z), lii_slice(event.data, event.len), &options);
     else if (event.status == LI_OK)

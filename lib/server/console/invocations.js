@@ -191,7 +191,7 @@ const end_of = (v) => v.EndMs ?? Math.max(v.StartMs, state.clock.now_ms);
 // The cells of a row: what it is, how it ended, when it began, and its bar.
 function moment_cells(m, axis) {
   const from = m.StartMs ?? m.TimeMs,
-    offset = small("+" + span(from - axis.start));
+    offset = small("+" + (from - axis.start < 1e4 ? `${from - axis.start} ms` : span(from - axis.start)));
   if (m.Step) {
     const text = STEP_TEXTS[m.Step]?.(m) ?? `${m.Step} to ${resource_name(m.Resource ?? "")}`;
     return [
