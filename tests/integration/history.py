@@ -256,7 +256,7 @@ def check_access():
         threading.Thread(target=emulator.serve_forever, daemon=True).start()
         with serve("--allow-code", "--endpoint", f"logs=http://127.0.0.1:{emulator.server_port}", admin=False) as host:
             host.invoke("echo")
-            assert len(messages(client(host), "/aws/lambda/echo")) == 3 and messages(client(host), "/other") == ["of the emulator"]
+            assert messages(client(host), "/aws/lambda/echo")[1] == "echo" and messages(client(host), "/other") == ["of the emulator"]
             for method, path in ("GET", "invocations"), ("GET", "invocations/1"), ("POST", "invocations/1/rerun"), ("GET", "links"):
                 assert "--admin" in str(admin(host, path, method, 404))
         emulator.shutdown()
