@@ -5,7 +5,16 @@
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 
+#ifdef _WIN32
+#ifdef __cplusplus
+extern "C"
+#endif
+__declspec(dllimport) void __stdcall Sleep(unsigned long ms);
+#define LI_CH_SLEEP_MS(ms) Sleep(ms)
+#else
 #include <poll.h>
+#define LI_CH_SLEEP_MS(ms) poll(NULL, 0, ms) /* strict C has no nanosleep */
+#endif
 
 #include <lambdainvoke/contract/queue_world.h>
 
@@ -42,7 +51,7 @@ static inline int li_ch_wait(uint32_t *left_ms)
     if (*left_ms < 5)
         return 0;
     *left_ms -= 5;
-    poll(NULL, 0, 5);              /* strict C has no nanosleep */
+    LI_CH_SLEEP_MS(5);
     return 1;
 }
 

@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <nettle/sha2.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unzip.h>
 
 #include "api/digest.h"

@@ -3,7 +3,8 @@
 #define LII_API_LAMBDA_PACKAGE_H
 
 #include <lambdainvoke/status.h>
-#include <sys/types.h>
+
+#include "base/os.h"
 
 enum { LII_SHA256_TEXT = 45, LII_UNZIPPED_MAX = 262144000 };
 
