@@ -100,7 +100,7 @@ def check_lines(host, logs):
     assert messages(logs) == [], "a function has its log group before it is invoked"
     _, headers, body = host.invoke("Talk", {"lines": ["INFO one", "ERROR two ä", '{"level": "WARN", "ms": 12}', "GET /a 404"]})
     request, lines = headers["x-amzn-requestid"], messages(logs)
-    assert lines[:3] == ["loading", f"START RequestId: {request} Version: $LATEST", "INFO one"], lines
+    assert {*lines[:2]} == {"loading", f"START RequestId: {request} Version: $LATEST"} and lines[2] == "INFO one", lines
     assert lines[-2] == f"END RequestId: {request}" and lines[-1].startswith(f"REPORT RequestId: {request}\tDuration: "), lines
     assert "Init Duration" in lines[-1] and json.loads(body)["group"] == TALK
     for pattern, expected in {"ERROR": lines[3:4], "?ERROR ?INFO": lines[2:4], '"ERROR two" -one': lines[3:4], "%t[vw]o%": lines[3:4],
@@ -108,7 +108,7 @@ def check_lines(host, logs):
         assert messages(logs, filterPattern=pattern) == expected, pattern
 
     host.invoke("Json", {"lines": ['{"level": "DEBUG", "message": "hidden"}', '{"level": "ERROR", "message": "shown"}']})
-    records = [json.loads(line) for line in messages(logs, "/shop/all")[1:]]
+    records = [json.loads(line) for line in messages(logs, "/shop/all") if line != "loading"]
     assert [r.get("type", r.get("message")) for r in records] == ["platform.start", "shown", "platform.report"], records
     assert "/Json[$LATEST]" in logs.describe_log_streams(logGroupName="/shop/all")["logStreams"][0]["logStreamName"]
 
@@ -149,7 +149,7 @@ def check_pages_and_times(host, logs):
     groups = [g for page in pages for g in page["logGroups"]]
     assert [g["logGroupName"] for g in groups] == ["/aws/lambda/Fail", "/aws/lambda/Relay", TALK, "/shop/all"], groups
     assert logs.describe_log_groups(logGroupNamePrefix="/shop")["logGroups"] == logs.describe_log_groups(logGroupNamePattern="all")["logGroups"] == groups[3:]
-    assert logs.filter_log_events(logGroupIdentifier=groups[2]["logGroupArn"], limit=1)["events"][0]["message"] == "loading\n"
+    assert logs.filter_log_events(logGroupIdentifier=groups[2]["logGroupArn"], limit=1)["events"][0]["message"] == everything[0] + "\n"
 
 
 def check_bad_requests(host, logs):

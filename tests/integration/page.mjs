@@ -128,17 +128,17 @@ const stories = {
     const big = "12345678901234567890",
       headers = { "X-Amzn-Trace-Id": `Root=${markup}` };
     await fetch(host + "/2015-03-31/functions/echo/invocations", { method: "POST", headers, body: `{"text":"${markup}","n":${big}}` });
-    await page.setRequestInterception(true);
-    const with_log = async (r) =>
-      /invocations\/\d+$/.test(r.url()) ? r.respond({ body: JSON.stringify({ ...(await (await fetch(r.url())).json()), Log: markup }) }) : r.continue();
-    page.on("request", with_log);
+    await page.evaluate((Log) => {
+      const real = (window.real_fetch = window.fetch); // the handler does not log its event, so the markup is put into its log here
+      window.fetch = async (url, options) =>
+        /invocations\/\d+$/.test(url) ? Response.json({ ...(await (await real(url, options)).json()), Log }) : real(url, options);
+    }, markup);
     await open("echo/invocations");
     await click("#invocations a");
     for (const part of ["Event", "Response", "Log"]) await sees(`#timeline pre[aria-label=${part}]`, markup);
     await sees("#timeline pre", big);
     assert.equal(await page.$("img"), null);
-    page.off("request", with_log);
-    await page.setRequestInterception(false);
+    await page.evaluate(() => void (window.fetch = window.real_fetch));
     await click("button.rerun");
     await sees("#timeline summary", "Run again");
     await sees("#timeline pre[aria-label=Log]", "REPORT RequestId");
