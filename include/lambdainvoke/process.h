@@ -23,6 +23,13 @@ extern "C" {
 typedef struct li_processes li_processes; /* a set of children that one thread watches */
 typedef struct li_process li_process;     /* one child, with its descendants */
 
+enum {
+    /* The child only starts the real program and waits for it, as bubblewrap does. li_process_end sends SIGTERM to that program instead, and an
+     * exit status of 128 plus the number of a fatal signal, such as SIGSEGV, is reported as that signal. */
+    LI_PROCESS_LAUNCHER = 1,
+    LI_PROCESS_NO_SIGTERM = 2       /* li_process_end only arranges for SIGKILL, because the child is told in another way */
+};
+
 /* The options of a child. Its callbacks are called one at a time, from the watching thread or from li_process_read. They delay all other
  * children, so they should be quick. They may call any function of this header except li_processes_free. */
 typedef struct li_process_options {
@@ -37,8 +44,9 @@ typedef struct li_process_options {
     void *user;
     int32_t input;                  /* a descriptor for its standard input, such as a socket; 0: /dev/null */
     uint32_t reserved;              /* 0 */
+    uint64_t flags;                 /* LI_PROCESS_*. Since 0.3 */
 } li_process_options;
-#define LI_PROCESS_OPTIONS_INIT { sizeof(li_process_options), NULL, NULL, NULL, 0u, NULL, NULL, NULL, 0, 0u }
+#define LI_PROCESS_OPTIONS_INIT { sizeof(li_process_options), NULL, NULL, NULL, 0u, NULL, NULL, NULL, 0, 0u, 0u }
 LI_API li_status li_process_options_init(li_process_options *options, size_t size);
 
 /* Create an empty set of children. This starts the watching thread and the guard process.

@@ -31,6 +31,22 @@ static int open_file(pid_t pid, const char *name)
     return open(path, O_RDONLY | O_CLOEXEC);
 }
 
+pid_t lii_family_first_child(pid_t pid)
+{
+    char text[40];
+    int file;
+    ssize_t n;
+
+    snprintf(text, sizeof text, "task/%d/children", (int)pid);
+    file = open_file(pid, text);
+    if (file < 0)
+        return 0;
+    n = read(file, text, sizeof text - 1);
+    close(file);
+    text[n > 0 ? n : 0] = '\0';
+    return (pid_t)strtol(text, NULL, 10);
+}
+
 /* ---- memory */
 
 uint64_t lii_family_resident(pid_t pid)

@@ -295,6 +295,14 @@ li_status li_process_start(li_processes *all, const li_process_options *given, l
 
 /* ---- its end */
 
+static void ask_to_end(const li_process *process)
+{
+    pid_t program = process->options.flags & LI_PROCESS_LAUNCHER ? lii_family_first_child(process->pid) : 0;
+
+    if (!(process->options.flags & LI_PROCESS_NO_SIGTERM))
+        kill(program > 0 ? program : -process->pid, SIGTERM);
+}
+
 /* Its id is its own until the thread has reaped it, which it does under this lock. */
 static void end(li_process *process, uint64_t grace_ms, int is_free)
 {
@@ -303,7 +311,7 @@ static void end(li_process *process, uint64_t grace_ms, int is_free)
 
     pthread_mutex_lock(&all->locked.lock);
     if (!process->state.is_reaped && process->state.kill_at == LI_NEVER && grace_ms > 0)
-        kill(-process->pid, SIGTERM);
+        ask_to_end(process);
     if (kill_at < process->state.kill_at && !(is_free && process->state.kill_at != LI_NEVER))
         process->state.kill_at = kill_at;
     process->state.is_free |= is_free;

@@ -30,7 +30,7 @@ struct li_process {
     uint64_t number;             /* in the mark of what it starts */
     _Atomic pid_t pid;           /* 0: it does not run yet */
     int pid_fd;                  /* readable when it has ended */
-    li_process_options options;  /* callbacks, user and memory_bytes alone */
+    li_process_options options;  /* callbacks, user, memory_bytes and flags alone */
     _Atomic uint64_t memory;     /* the most that was seen */
     uint64_t memory_now;         /* the thread's: of the look that is under way */
     int32_t is_out_of_memory;    /* the thread's */
@@ -73,6 +73,7 @@ void lii_guard_end(lii_guard *guard);                                /* nothing 
 
 /* ---- family.c: walks over all processes of the machine */
 uint64_t lii_family_resident(pid_t pid);                             /* bytes of one process in memory; 0: it has ended */
+pid_t lii_family_first_child(pid_t pid);                             /* 0: it has none, or the kernel does not say */
 void lii_family_measure(li_process *first);                          /* sets memory_now of all that run */
 /* Kill what ended programs have left: how many that were, plus the processes that need another look.
  * newest: the last that was in the list when first was; later ones are left alone. */

@@ -53,6 +53,18 @@ static li_process *first_of(li_processes *all, uint64_t *newest)
 
 /* ---- an end */
 
+/* Programs also choose statuses above 128 themselves, so only the signals of a crash or a kill are recognized. */
+static int32_t status_behind_launcher(int32_t status)
+{
+    static const int fatal[] = { SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGKILL, SIGSEGV, SIGTERM };
+    size_t i;
+
+    for (i = 0; i < sizeof fatal / sizeof fatal[0]; i++)
+        if (status == 128 + fatal[i])
+            return -fatal[i];
+    return status;
+}
+
 /* How a program has ended; 0 if the application has asked before us. Its group goes first, since the id may be another's afterwards. */
 static int32_t reap(li_process *process)
 {
@@ -79,6 +91,8 @@ static void finish(li_process *process)
     if (process->is_ended)
         return;
     status = reap(process);
+    if (process->options.flags & LI_PROCESS_LAUNCHER)
+        status = status_behind_launcher(status);
     lii_guard_tell(&process->all->guard, '-', process->pid);
     process->is_ended = 1;
     process->all->sweep_at = 0;
