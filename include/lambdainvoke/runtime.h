@@ -1,6 +1,6 @@
 /* runtime.h - serve the Lambda Runtime API, through which AWS's runtime clients for Python, Node, Go, Java and Rust fetch invocations.
  *
- * The library implements the protocol without sockets. You provide the HTTP server and start the runtime processes.
+ * The library implements that protocol and the Extensions API without sockets. You provide the HTTP server and start the runtime processes.
  *
  * li_runtimes_new creates the executor for all functions that are bound to "proc:", which include those created through the Lambda API. For each
  * new execution environment, it calls you to start a process. That process finds your server through AWS_LAMBDA_RUNTIME_API=HOST:PORT. Give each
@@ -98,6 +98,54 @@ LI_API void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_ou
 LI_API void li_runtime_log(li_runtime *runtime, const char *text, size_t len);
 /* Report the peak memory of the process, for Max Memory Used in the REPORT line. Threads: any, also inside drain. Since 0.2. */
 LI_API void li_runtime_set_memory_used(li_runtime *runtime, uint64_t bytes);
+
+/* Extract a zip file as the API extracts code, for example a layer of another account that the user has downloaded.
+ *   folder  must not exist. It is created with all of its contents, or not at all
+ * Errors: LI_E_CORRUPT or LI_E_INVALID the zip file is damaged, or has an unsafe path; LI_E_NOTSUP the library was built without minizip;
+ *         LI_E_IO, LI_E_NOSPC, LI_E_NOMEM. Threads: any. Since 0.3. */
+LI_API li_status li_code_unpack(const char *zip, size_t len, const char *folder, li_error *err);
+
+/* ---- extensions: they send their requests to the port of their runtime */
+
+enum { LI_SUBSCRIBE_TELEMETRY = 1, LI_SUBSCRIBE_LOGS = 2 };
+
+/* The external extensions of an execution environment, whose processes you start, and the callbacks for all of its extensions. Callbacks may
+ * be NULL. They are called from any thread until release, which includes the time after stop. */
+typedef struct li_extension_options {
+    size_t size;
+    const char *const *names; /* the file names of the external extensions, ending in NULL; copied; may be NULL */
+    /* All external extensions have registered, so start the runtime's process now. It is not called if there are none. */
+    void (*registered)(void *user);
+    /* An extension subscribes to LI_SUBSCRIBE_TELEMETRY or LI_SUBSCRIBE_LOGS. json is the object that it has sent. You deliver the events. The text of an
+     * error goes to the extension. NULL: the extension is told that these APIs are not supported. */
+    li_status (*subscribe)(void *user, const char *name, int32_t api, const char *json, size_t len, li_error *err);
+    /* Receives each platform event, such as "platform.start", with its `record` member. "platform.end" is meant only for the Logs API. It is
+     * called only for an environment that has an extension, and must not call the library. */
+    void (*record)(void *user, const char *type, const char *json, size_t len);
+    /* After li_runtime_shut_down_extensions, this external extension has nothing left to do, so its process can be killed. */
+    void (*finished)(void *user, const char *name);
+    /* The runtime is freed. It must not call the library. */
+    void (*release)(void *user);
+    void *user;
+} li_extension_options;
+#define LI_EXTENSION_OPTIONS_INIT { sizeof(li_extension_options), NULL, NULL, NULL, NULL, NULL, NULL, NULL }
+LI_API li_status li_extension_options_init(li_extension_options *options, size_t size); /* Since 0.3. */
+
+/* Declare the extensions of a runtime. The initialization then ends only when each of them has registered and asked for an event, and an
+ * invocation waits until they have finished with the previous one. Without this call, only internal extensions can register.
+ * Errors: LI_E_INVALID it was called before; LI_E_NOMEM. release is not called after an error.
+ * Threads: inside start, before you start a process. Spec: INV-430..434, INV-440, INV-441. Since 0.3. */
+LI_API li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li_extension_options *options, li_error *err);
+/* Send the SHUTDOWN event to the external extensions that have registered for it. Call it once, when the runtime's process has exited or
+ * will never start, and keep serving the port until the extensions have exited.
+ *   deadline_ms  when you will kill them, in Unix milliseconds
+ * Threads: any. Spec: INV-334, INV-431. Since 0.3. */
+LI_API void li_runtime_shut_down_extensions(li_runtime *runtime, uint64_t deadline_ms);
+/* Report that the process of an external extension has exited. Unless the environment was ending anyway, its initialization or its current
+ * invocation fails with Extension.Crash, and the next invocation starts a new environment.
+ *   status  the exit status, or minus the signal that killed it
+ * Threads: any. Spec: INV-432. Since 0.3. */
+LI_API void li_runtime_extension_exited(li_runtime *runtime, const char *name, int32_t status);
 
 #ifdef __cplusplus
 }

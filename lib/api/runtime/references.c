@@ -1,5 +1,5 @@
 /* references.c - allocation and reference counts of runtimes, which the engine, the server and open requests all hold. */
-#include "api/runtime/runtime.h"
+#include "api/runtime/extension.h"
 
 li_runtime *lii_runtime_new(li_runtimes *runtimes)
 {
@@ -24,6 +24,7 @@ void li_runtime_release(li_runtime *runtime)
     /* release pairs with the acquire of the last one */
     if (!runtime || atomic_fetch_sub_explicit(&runtime->refs, 1, memory_order_acq_rel) != 1)
         return;
+    lii_extensions_free(runtime->extensions);
     lii_buf_fini(&runtime->log);
     lii_free(&lii_malloc_allocator, runtime->function);
     lii_runtimes_release(runtime->runtimes);

@@ -1,9 +1,8 @@
 /* request.c - a request of a runtime, from its head to its answer (INV-402..412). */
 #include <stdio.h>
-#include <strings.h>
 
 #include "api/request.h"
-#include "api/runtime/runtime.h"
+#include "api/runtime/extension.h"
 #include "base/base64.h"
 
 static void accept(li_runtime_request *request)
@@ -14,16 +13,6 @@ static void accept(li_runtime_request *request)
 }
 
 /* ---- the head */
-
-static li_slice header(const li_api_header *headers, size_t n, const char *name)
-{
-    size_t i, len = strlen(name);
-
-    for (i = 0; i < n; i++)
-        if (lii_measured(headers[i].name).len == len && strncasecmp(headers[i].name.ptr, name, len) == 0)
-            return lii_measured(headers[i].value);
-    return lii_slice(NULL, 0);
-}
 
 /* The rest of a path behind this. 0: it begins otherwise. */
 static int skip(li_slice *path, const char *text)
@@ -40,10 +29,8 @@ static int skip(li_slice *path, const char *text)
 /* What is asked for, and with which method. *id: of the invocation that it names. */
 static int32_t read_path(li_slice path, const char **method, li_slice *id)
 {
-    const char *end = memchr(path.ptr, '?', path.len);
+    const char *end;
 
-    if (end)
-        path.len = (size_t)(end - path.ptr);
     skip(&path, "/2018-06-01");
     *method = "GET";
     if (lii_slice_is(path, "/runtime/invocation/next"))
@@ -75,7 +62,7 @@ static void refuse_cut(li_runtime_request *request)
 }
 
 /* With the lock: an answer begins, if one is due. It keeps its invocation from now on. */
-static void begin_answer_locked(li_runtime_request *request, li_slice id, int is_streamed)
+static void begin_answer_locked(li_runtime_request *request, li_slice id, int is_stream)
 {
     li_runtime *runtime = request->runtime;
     int is_response = request->what == LII_ASKS_RESPONSE;
@@ -92,7 +79,7 @@ static void begin_answer_locked(li_runtime_request *request, li_slice id, int is
     runtime->answer = request;
     request->invocation = runtime->invocation;
     li_invocation_retain(request->invocation);
-    request->is_streamed = is_response && request->ready && is_streamed;
+    request->is_streamed = is_response && request->ready && is_stream;
 }
 
 /* A type that is no name of an error is none (INV-407). */
@@ -114,19 +101,35 @@ static int is_for_us(li_slice host)
     return !host.ptr || lii_access_is_local(host) || !memchr(host.ptr, '.', host.len);
 }
 
+/* AWS's client for Go never sends the response mode, and sends every response in chunks. Its content type is JSON unless the handler has
+ * returned a reader. */
+static int is_streamed(const li_api_request *head, li_slice mode, li_slice type)
+{
+    if (mode.len > 0)
+        return lii_slice_is(mode, "streaming");
+    return lii_slice_is(type, "application/vnd.awslambda.http-integration-response") ||
+           (type.len > 0 && !skip(&type, "application/json") && lii_ask_header(head->headers, head->n_headers, "Trailer").ptr);
+}
+
 static void read_head(li_runtime_request *request, const li_api_request *head)
 {
     li_slice method = lii_measured(head->method), id = { NULL, 0 };
-    li_slice mode = header(head->headers, head->n_headers, "Lambda-Runtime-Function-Response-Mode");
-    li_slice type = header(head->headers, head->n_headers, "Content-Type"), host = header(head->headers, head->n_headers, "Host");
+    li_slice mode = lii_ask_header(head->headers, head->n_headers, "Lambda-Runtime-Function-Response-Mode");
+    li_slice type = lii_ask_header(head->headers, head->n_headers, "Content-Type"), path = lii_measured(head->target);
+    li_slice host = lii_ask_header(head->headers, head->n_headers, "Host");
+    const char *query = memchr(path.ptr, '?', path.len);
     int64_t limit = 0;
     const char *right;
 
-    request->what = read_path(lii_measured(head->target), &right, &id);
-    if (header(head->headers, head->n_headers, "Origin").ptr || !is_for_us(host)) {
+    if (query)
+        path.len = (size_t)(query - path.ptr);
+    request->what = read_path(path, &right, &id);
+    if (lii_ask_header(head->headers, head->n_headers, "Origin").ptr || !is_for_us(host)) {
         lii_ask_refuse(request, 403, "Forbidden", "The Runtime API only accepts requests from local runtimes, not from web pages.");
         return;
     }
+    if (request->what == LII_ASKS_REFUSED && lii_extension_read_head(request, head, path))
+        return;
     if (request->what == LII_ASKS_REFUSED || !lii_slice_is(method, right)) {
         lii_ask_refuse(request, request->what == LII_ASKS_REFUSED ? 404 : 405, "InvalidRequest", "The Runtime API has no %.*s %.*s",
                        LII_TEXT_OF(method), LII_TEXT_OF(lii_measured(head->target)));
@@ -134,15 +137,13 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
     }
     if (request->what < LII_ASKS_RESPONSE || request->what > LII_ASKS_INIT_ERROR)
         return;
-    keep_error_type(request, header(head->headers, head->n_headers, "Lambda-Runtime-Function-Error-Type"));
+    keep_error_type(request, lii_ask_header(head->headers, head->n_headers, "Lambda-Runtime-Function-Error-Type"));
     li_config_get(request->runtime->runtimes->engine, "limits.sync_response_bytes", &limit);
     request->limit = (size_t)limit;
     if (request->what == LII_ASKS_INIT_ERROR)
         return;
     pthread_mutex_lock(&request->runtime->runtimes->lock);
-    /* AWS's client for Go never sends the mode, but only a streamed response has this content type. */
-    begin_answer_locked(request, id, lii_slice_is(mode, "streaming") ||
-                                         (mode.len == 0 && lii_slice_is(type, "application/vnd.awslambda.http-integration-response")));
+    begin_answer_locked(request, id, is_streamed(head, mode, type));
     pthread_mutex_unlock(&request->runtime->runtimes->lock);
     if (!request->invocation || request->what != LII_ASKS_RESPONSE)
         return;
@@ -220,7 +221,7 @@ li_status li_runtime_add(li_runtime_request *request, const char *data, size_t l
 {
     size_t room = request->limit + 1 - request->body.len;
 
-    if (request->what < LII_ASKS_RESPONSE || request->what > LII_ASKS_INIT_ERROR || request->is_dropped || len == 0)
+    if (request->what < LII_ASKS_RESPONSE || request->what == LII_ASKS_PING || request->is_dropped || len == 0)
         return LI_OK;
     if (request->is_streamed)
         return give(request, data, len);
@@ -248,6 +249,10 @@ static li_invocation *take(li_runtime_request *request)
         runtime->state = LII_RUNTIME_SENT;
         runtime->sent_ms = li_engine_now_ms(runtime->runtimes->engine);
         inv = lii_runtime_take_locked(runtime);
+        if (request->what == LII_ASKS_ERROR)
+            lii_platform_runtime_done_locked(runtime, "error", request->texts.data, request->body.len);
+        else
+            lii_platform_runtime_done_locked(runtime, "success", NULL, request->body.len);
     }
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (!inv)
@@ -267,8 +272,8 @@ static void fail(const li_runtime_request *request, li_invocation *inv, const ch
 /* A handler that fails in the middle says so behind the body; its document is in base64 (INV-410). 1: it has. */
 static int fails_behind(li_runtime_request *request, li_invocation *inv, const li_api_header *trailers, size_t n)
 {
-    li_slice type = header(trailers, n, "Lambda-Runtime-Function-Error-Type");
-    li_slice body = header(trailers, n, "Lambda-Runtime-Function-Error-Body");
+    li_slice type = lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Type");
+    li_slice body = lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Body");
     lii_buf text;
     size_t len;
 
@@ -350,6 +355,7 @@ static void end_init_error(li_runtime_request *request)
     if (runtime->state != LII_RUNTIME_STARTED) {
         refuse_state(request, "InitError");
     } else {
+        lii_platform_init_end_locked(runtime, "error", request->texts.data);
         runtime->init = NULL;
         runtime->state = LII_RUNTIME_INIT_ERROR;
         if (init && li_init_fail_document(init, request->body.data, request->body.len) != LI_OK)
@@ -381,9 +387,7 @@ static int end_next(li_runtime_request *request)
         runtime->parked = request;
         runtime->state = LII_RUNTIME_READY;
         waits = 1;
-        if (runtime->init)
-            li_init_complete(runtime->init, LI_DONE);
-        runtime->init = NULL;
+        lii_runtime_advance_locked(runtime);
     }
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (before) {
@@ -402,11 +406,15 @@ void li_runtime_end(li_runtime_request *request, const li_api_header *trailers, 
     switch (request->what) {
     case LII_ASKS_NEXT:
         li_runtime_retain(runtime);
+        lii_runtime_drain_init(runtime);
         if (end_next(request))
             lii_runtime_meet(runtime);
         else
             lii_ask_answer(request);
         li_runtime_release(runtime);
+        return;
+    case LII_ASKS_EXTENSION:
+        lii_extension_end(request);
         return;
     case LII_ASKS_RESPONSE:
         end_response(request, trailers, n_trailers, is_whole);

@@ -1,9 +1,27 @@
 /* response.c - responses to a runtime's requests. request.c sends most of them; runtime.c sends the one to a waiting `next`. */
 #include <stdarg.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "api/runtime/runtime.h"
 #include "json/write.h"
+
+li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name)
+{
+    size_t i, len = strlen(name);
+
+    for (i = 0; i < n; i++)
+        if (lii_measured(headers[i].name).len == len && strncasecmp(headers[i].name.ptr, name, len) == 0)
+            return lii_measured(headers[i].value);
+    return lii_slice(NULL, 0);
+}
+
+void lii_ask_set_header(li_runtime_request *request, const char *name, const char *value)
+{
+    lii_buf_clear(&request->texts);
+    lii_buf_add(&request->texts, name, strlen(name) + 1);
+    lii_buf_add(&request->texts, value, strlen(value) + 1);
+}
 
 void lii_ask_refuse(li_runtime_request *request, int32_t status, const char *type, const char *format, ...)
 {
@@ -45,6 +63,10 @@ void lii_ask_answer(li_runtime_request *request)
         response.body = LII_S(lost);
     } else if (request->what == LII_ASKS_NEXT) {
         response.n_headers = lii_event_headers(request, headers);
+    } else if (request->what == LII_ASKS_EXTENSION && request->texts.len > 0) {
+        headers[1].name = lii_slice(request->texts.data, LI_Z);
+        headers[1].value = lii_slice(request->texts.data + headers[1].name.len + 1, LI_Z);
+        response.n_headers = 2;
     } else if (request->what == LII_ASKS_PING) {
         headers[0].value = LII_S("text/plain; charset=utf-8");
     }

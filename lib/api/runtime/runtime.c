@@ -1,7 +1,7 @@
 /* runtime.c - a runtime: what it does, its program, and what that prints. */
 #include <stdio.h>
 
-#include "api/runtime/runtime.h"
+#include "api/runtime/extension.h"
 #include "base/log.h"
 
 enum { IDLE_LOG = 4096,          /* bytes of the output between two invocations that are kept for the next */
@@ -49,7 +49,7 @@ static li_runtime_request *match_locked(li_runtime *runtime)
     const li_runtimes_options *o = &runtime->runtimes->options;
     li_runtime_request *request = runtime->parked;
 
-    if (!request || !runtime->invocation || runtime->state != LII_RUNTIME_READY)
+    if (!request || !runtime->invocation || runtime->state != LII_RUNTIME_READY || !lii_extensions_are_ready_locked(runtime))
         return NULL;
     if (o->is_there && !o->is_there(o->user, request->user)) {
         runtime->parked = NULL;
@@ -69,17 +69,37 @@ static li_runtime_request *match_locked(li_runtime *runtime)
         li_invocation_extend(runtime->invocation, HOUR_MS);
     lii_event_write(request, runtime->invocation);
     runtime->state = LII_RUNTIME_RUNNING;
+    if (lii_has_extensions(runtime))
+        lii_extensions_invoke_locked(runtime, runtime->invocation);
     return request;
+}
+
+void lii_runtime_advance_locked(li_runtime *runtime)
+{
+    if (runtime->state != LII_RUNTIME_READY || !lii_extensions_are_ready_locked(runtime))
+        return;
+    lii_platform_report_locked(runtime);
+    if (!runtime->init)
+        return;
+    if (lii_has_extensions(runtime))
+        lii_extensions_log_states_locked(runtime);
+    lii_platform_init_end_locked(runtime, "success", NULL);
+    li_init_complete(runtime->init, LI_DONE);
+    runtime->init = NULL;
 }
 
 void lii_runtime_meet(li_runtime *runtime)
 {
     li_runtime_request *request;
+    int has_extensions;
 
     do {
         pthread_mutex_lock(&runtime->runtimes->lock);
         request = match_locked(runtime);
+        has_extensions = lii_has_extensions(runtime);
         pthread_mutex_unlock(&runtime->runtimes->lock);
+        if (request && has_extensions)
+            lii_extensions_flush(runtime);
         if (request)
             lii_ask_answer(request);
     } while (request);
@@ -96,63 +116,99 @@ li_invocation *lii_runtime_take_locked(li_runtime *runtime)
 
 /* ---- its program */
 
-/* What the service says of a process that was killed for its memory (INV-145). */
-static void fail_for_memory(li_invocation *inv)
+/* The error of a runtime that was killed for its memory (INV-145), or whose extension has failed. Returns NULL if it has just exited. */
+static const char *find_failure_locked(const li_runtime *runtime, const char **message)
 {
-    char text[200];
+    if (runtime->extensions && runtime->extensions->failure_type[0]) {
+        *message = runtime->extensions->failure;
+        return runtime->extensions->failure_type;
+    }
+    *message = "Error: Runtime exited with error: signal: killed";
+    return runtime->is_out_of_memory ? "Runtime.OutOfMemory" : NULL;
+}
 
-    snprintf(text, sizeof text,
-             "{\"errorType\":\"Runtime.OutOfMemory\",\"errorMessage\":\"RequestId: %s Error: Runtime exited with error: signal: killed\"}",
-             li_invocation_get_request_id(inv));
-    li_invocation_fail_document(inv, text, LI_Z, 0);
+static void fail_with(li_invocation *inv, const char *type, const char *message)
+{
+    char text[500];
+    lii_json_writer w;
+    lii_buf document;
+
+    snprintf(text, sizeof text, "RequestId: %s %s", li_invocation_get_request_id(inv), message);
+    lii_buf_init(&document, &lii_malloc_allocator);
+    lii_json_begin(&w, &document);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "errorType", type, LI_Z);
+    lii_json_member_string(&w, "errorMessage", text, LI_Z);
+    lii_json_close(&w, '}');
+    if (document.status == LI_OK)
+        li_invocation_fail_document(inv, document.data, document.len, 0);
+    else
+        li_invocation_fail(inv, type, text);
+    lii_buf_fini(&document);
 }
 
 void lii_runtime_fail_unlock(li_runtime *runtime)
 {
-    int status = runtime->exit_status, is_out_of_memory = runtime->is_out_of_memory;
+    int status = runtime->exit_status;
+    const char *message, *type = find_failure_locked(runtime, &message);
     li_invocation *inv = runtime->is_giving ? NULL : lii_runtime_take_locked(runtime);
 
+    if (inv)
+        lii_platform_runtime_done_locked(runtime, "failure", type ? type : "Runtime.ExitError", 0);
+    lii_platform_report_locked(runtime);
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (!inv)
         return;
-    if (is_out_of_memory)
-        fail_for_memory(inv);
+    if (type)
+        fail_with(inv, type, message);
     else
         li_invocation_exit(inv, status);
     lii_ask_ready(runtime->runtimes, inv);
     li_invocation_release(inv);
 }
 
-void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_memory)
+void lii_runtime_end_unlock(li_runtime *runtime)
 {
-    li_runtimes *runtimes = runtime->runtimes;
-    li_init *init;
-    int is_ours = 0;
+    li_init *init = runtime->init;
+    const char *message, *type = find_failure_locked(runtime, &message);
+    int is_ours;
 
-    pthread_mutex_lock(&runtimes->lock);
-    init = runtime->init;
-    runtime->init = NULL;
-    runtime->has_exited = 1;
-    runtime->exit_status = status;
-    runtime->is_out_of_memory = is_out_of_memory != 0;
+    runtime->has_exited = runtime->is_over ? LII_EXITED_WHEN_OVER : LII_EXITED_FIRST;
     flush_log_locked(runtime);
     if (runtime->invocation && runtime->is_deferred) {
         li_invocation_resume(runtime->invocation, LI_GONE);
-        pthread_mutex_unlock(&runtimes->lock);
+        pthread_mutex_unlock(&runtime->runtimes->lock);
         return;
     }
     if (!init) {
         lii_runtime_fail_unlock(runtime);
         return;
     }
-    if (is_out_of_memory)
-        li_init_fail(init, "Runtime.OutOfMemory", "Runtime exited with error: signal: killed");
+    if (lii_has_extensions(runtime))
+        lii_extensions_log_states_locked(runtime);
+    lii_platform_init_end_locked(runtime, "error", type ? type : "Runtime.ExitError");
+    runtime->init = NULL;
+    if (type)
+        li_init_fail(init, type, message);
     else
-        li_init_exit(init, status);
+        li_init_exit(init, runtime->exit_status);
     is_ours = li_init_complete(init, LI_FAILED);
-    pthread_mutex_unlock(&runtimes->lock);
+    pthread_mutex_unlock(&runtime->runtimes->lock);
     if (is_ours)
         lii_runtime_over(runtime, LI_RETIRE_FAILURE);
+}
+
+void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_memory)
+{
+    pthread_mutex_lock(&runtime->runtimes->lock);
+    if (runtime->has_exited && !runtime->function) {     /* an extension has ended the environment before */
+        flush_log_locked(runtime);
+        pthread_mutex_unlock(&runtime->runtimes->lock);
+        return;
+    }
+    runtime->exit_status = status;
+    runtime->is_out_of_memory = is_out_of_memory != 0;
+    lii_runtime_end_unlock(runtime);
 }
 
 /* Stop the program of a runtime that is over, once. Opens the lock. */
@@ -186,15 +242,30 @@ void lii_runtime_drain(li_runtime *runtime)
     stop_unlock(runtime);
 }
 
+void lii_runtime_drain_init(li_runtime *runtime)
+{
+    int is_initializing;
+
+    pthread_mutex_lock(&runtime->runtimes->lock);
+    is_initializing = runtime->init != NULL;
+    pthread_mutex_unlock(&runtime->runtimes->lock);
+    if (is_initializing)
+        lii_runtime_drain(runtime);
+}
+
 void lii_runtime_over(li_runtime *runtime, int32_t reason)
 {
     li_runtimes *runtimes = runtime->runtimes;
     li_runtime_request *parked;
     li_invocation *inv;
-    int was_over;
+    int was_over, has_extensions;
 
     pthread_mutex_lock(&runtimes->lock);
     flush_log_locked(runtime);
+    lii_platform_report_locked(runtime);
+    has_extensions = lii_has_extensions(runtime);
+    if (has_extensions)
+        lii_extensions_over_locked(runtime);
     was_over = runtime->is_over;
     parked = runtime->parked;
     inv = lii_runtime_take_locked(runtime);
@@ -202,6 +273,8 @@ void lii_runtime_over(li_runtime *runtime, int32_t reason)
     runtime->stop_reason = reason;
     runtime->parked = NULL;
     stop_unlock(runtime);
+    if (has_extensions)
+        lii_extensions_flush(runtime);
     if (parked) {
         lii_ask_refuse(parked, 500, "InternalServerError", "The execution environment has been shut down.");
         lii_ask_answer(parked);
@@ -219,6 +292,8 @@ void li_runtime_set_memory_used(li_runtime *runtime, uint64_t bytes)
     pthread_mutex_lock(&runtime->runtimes->lock);
     if (runtime->invocation)
         li_invocation_set_memory_used(runtime->invocation, bytes);
+    if (runtime->extensions)
+        runtime->extensions->report.memory_bytes = bytes;
     pthread_mutex_unlock(&runtime->runtimes->lock);
 }
 

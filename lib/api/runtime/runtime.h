@@ -6,6 +6,7 @@
  *   runtime.c   one of them: its states, its program, its log
  *   request.c   the HTTP side: a request from its head to its answer
  *   event.c     an event as the answer to `next`
+ *   extension.h the Extensions API and the Telemetry API
  *
  * All runtimes of an engine share one lock, held for a few stores and, when an event goes out, for a copy of it. The engine is asked
  * with it for what calls nothing back: log lines, and the end of an initialisation. */
@@ -34,12 +35,18 @@
 enum { LII_RUNTIME_STATES(LII_RUNTIME_ENUM) };
 #undef LII_RUNTIME_ENUM
 
+/* li_runtime.has_exited. The process of a runtime that is over was told to exit. */
+enum { LII_EXITED_FIRST = 1, LII_EXITED_WHEN_OVER };
+
+typedef struct lii_extensions lii_extensions;
+
 struct li_runtimes {
     li_engine *engine;
     li_runtimes_options options;
     atomic_uint refs;            /* the host's, and one of each runtime */
-    uint32_t reserved;
+    char account[16];            /* the engine's, which an attached runtime may outlive */
     pthread_mutex_t lock;        /* of what follows, and of all runtimes */
+    uint32_t n_registrations;    /* of extensions, for their identifiers */
     li_runtime *attached;
     li_runtime_request *waiting; /* for the readers of streamed answers */
 };
@@ -67,6 +74,7 @@ struct li_runtime {
     li_runtime *deputy;          /* an attached one that works on our invocation */
     uint64_t sent_ms;            /* when it has answered */
     lii_buf log;                 /* printed between two invocations, and kept for the next */
+    lii_extensions *extensions;  /* NULL: the server has set none, and none has registered */
     li_runtime *next;            /* attached ones */
     char *function;              /* of an attached one; NULL: it is an environment */
     char id[LI_ID_TEXT_SIZE];    /* of the event that it has, or had last; "": of none */
@@ -74,7 +82,7 @@ struct li_runtime {
 };
 
 /* What is asked. */
-enum { LII_ASKS_REFUSED, LII_ASKS_NEXT, LII_ASKS_RESPONSE, LII_ASKS_ERROR, LII_ASKS_INIT_ERROR, LII_ASKS_PING };
+enum { LII_ASKS_REFUSED, LII_ASKS_NEXT, LII_ASKS_RESPONSE, LII_ASKS_ERROR, LII_ASKS_INIT_ERROR, LII_ASKS_PING, LII_ASKS_EXTENSION };
 
 struct li_runtime_request {
     li_runtime *runtime;
@@ -88,7 +96,8 @@ struct li_runtime_request {
     uint8_t is_streamed;          /* pieces go out as they come */
     uint8_t is_dropped;           /* nobody wants the rest of the body */
     uint8_t is_too_large;
-    uint8_t reserved[5];
+    uint8_t extension_route;     /* for LII_ASKS_EXTENSION: a row of the table in extension_request.c */
+    uint8_t reserved[4];
     size_t limit;                /* of the body, in bytes */
     lii_buf body;                /* what came; then what is answered */
     lii_buf texts;               /* the error type of the head; then values of the answer's headers */
@@ -106,15 +115,23 @@ const char *lii_runtime_state_name(const li_runtime *runtime);
 void lii_runtime_over(li_runtime *runtime, int32_t reason);
 /* Have all of its output that is there now. */
 void lii_runtime_drain(li_runtime *runtime);
+/* The same if it is initializing, so that the output of the initialization precedes the START line. */
+void lii_runtime_drain_init(li_runtime *runtime);
 /* Take the invocation out of its hands, for who settles it. NULL: it has none. */
 li_invocation *lii_runtime_take_locked(li_runtime *runtime);
 /* Tell the engine that the program has ended, if it has not been told yet. Opens the lock. */
 void lii_runtime_fail_unlock(li_runtime *runtime);
+/* The runtime's process or one of its extensions has ended: fail the initialization or the invocation. Opens the lock. */
+void lii_runtime_end_unlock(li_runtime *runtime);
+/* End the initialization or the last invocation, if the runtime and all extensions have asked for their next event. */
+void lii_runtime_advance_locked(li_runtime *runtime);
 /* Give the event that waits to the `next` that waits, if both are there. */
 void lii_runtime_meet(li_runtime *runtime);
 
 /* ---- response.c */
 
+li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name);       /* ptr is NULL if there is none */
+void lii_ask_set_header(li_runtime_request *request, const char *name, const char *value);       /* of the response to an extension */
 void lii_ask_answer(li_runtime_request *request);        /* with its status, headers and body; it is gone afterwards */
 void lii_ask_refuse(li_runtime_request *request, int32_t status, const char *type, const char *format, ...)
     __attribute__((format(printf, 4, 5)));               /* what lii_ask_answer will say */

@@ -1,7 +1,7 @@
 /* runtimes.c - the runtimes of an engine: the executor of functions that are bound to "proc:". */
 #include <stdio.h>
 
-#include "api/runtime/runtime.h"
+#include "api/runtime/extension.h"
 #include "base/error.h"
 #include "base/options.h"
 
@@ -128,6 +128,9 @@ static void cancel_init(void *self, li_init *init, void *environment)
     (void)init;
     lii_runtime_drain(runtime);
     pthread_mutex_lock(&runtimes->lock);
+    if (lii_has_extensions(runtime))
+        lii_extensions_log_states_locked(runtime);
+    lii_platform_init_end_locked(runtime, "timeout", NULL);
     runtime->init = NULL;
     pthread_mutex_unlock(&runtimes->lock);
     lii_runtime_over(runtime, LI_RETIRE_TIMEOUT);
@@ -140,7 +143,7 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
 
     pthread_mutex_lock(&runtimes->lock);
     own->deputy = find_attached_locked(runtimes, li_invocation_get_function_name(inv));
-    worker = own->deputy ? own->deputy : own->has_program && !own->has_exited ? own : NULL;
+    worker = own->deputy ? own->deputy : own->has_program && !own->has_exited && !lii_extensions_are_late_locked(own) ? own : NULL;
     if (worker) {
         li_invocation_retain(inv);
         worker->invocation = inv;
@@ -167,6 +170,7 @@ static void cancel(void *self, li_invocation *inv, void *environment)
     if (worker->invocation == inv) {
         taken = lii_runtime_take_locked(worker);
         worker->id[0] = '\0';
+        lii_platform_runtime_done_locked(worker, "timeout", NULL, 0);
     }
     pthread_mutex_unlock(&runtimes->lock);
     lii_ask_ready(runtimes, inv);
@@ -214,6 +218,7 @@ li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options,
     pthread_mutex_init(&runtimes->lock, NULL);
     atomic_init(&runtimes->refs, 1);
     runtimes->engine = engine;
+    snprintf(runtimes->account, sizeof runtimes->account, "%s", li_engine_get_account(engine));
     runtimes->options = o;
     status = li_executor_register(engine, "proc", LI_Z, &executor, err);
     if (status == LI_OK)
