@@ -72,8 +72,10 @@ typedef struct li_apply_options {
     void *user;
     uint32_t flags;              /* LI_APPLY_* */
     uint32_t reserved;           /* 0 */
+    /* Returns whether you have a copy of a layer that is not in the templates. Any other such layer is left out, with a warning. */
+    int32_t (*has_layer)(void *user, const char *arn);
 } li_apply_options;
-#define LI_APPLY_OPTIONS_INIT { sizeof(li_apply_options), NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 0u, 0u }
+#define LI_APPLY_OPTIONS_INIT { sizeof(li_apply_options), NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 0u, 0u, NULL }
 LI_API li_status li_apply_options_init(li_apply_options *options, size_t size);
 
 /* Create a stack. The engine needs li_services_add, and li_durable_add for durable functions.

@@ -61,6 +61,8 @@ static int start(server *s)
     for (i = 0; i < o->n_modules; i++)
         if (module_load(o->modules[i], &s->modules[i]) != 0)
             return -1;
+    if (o->template || o->allow_code)
+        mounts_probe(&s->runtimes);
     if (clock_start(s) != 0 || runtimes_start(&s->runtimes) != 0)
         return -1;
     if (!generation_new(s) || http_start(&s->http) != 0)
@@ -124,6 +126,7 @@ int main(int argc, char **argv)
     if (start(&s) != 0)
         return 1;
     print_banner(o);
+    mounts_print_summary(&s.runtimes);
     if (o->template)
         project_print_summary(&s.project, 0);
     notify("READY=1");
@@ -134,7 +137,7 @@ int main(int argc, char **argv)
     http_stop(&s.http);
     if (s.context.relay.free)
         s.context.relay.free(s.context.relay.self);
-    if (generation_free(&s, s.context.current, left_ms))
+    if (generation_free(&s, s.context.current, left_ms) && processes_wait_for_extensions(&s.runtimes))
         runtimes_stop(&s.runtimes);
     workers_free(&s.runtimes);
     processes_close(&s.runtimes);

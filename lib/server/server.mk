@@ -33,10 +33,10 @@ $(O)/console.h: $(CONSOLE)/page.html $(CONSOLE)/page.css $(CONSOLE_JS) lib/serve
 	    echo "#define CONSOLE_TAG \"$$(sha256sum < $(O)/console.html | cut -c 1-16)\""; \
 	    echo 'static const unsigned char console[] = {'; od -An -v -tu1 $(O)/console.html | sed 's/ *\([0-9][0-9]*\)/\1,/g'; echo '};'; } > $@
 
-# The scripts that replay a durable function in Python and Node are embedded in the server.
-REPLAY := $(sort $(wildcard lib/server/runtime/replay.*[!ch]))
-$(call objects,lib/server/runtime/command.c): MORE_CPPFLAGS += -I$(O)
-$(call objects,lib/server/runtime/command.c): $(O)/replay.h
-$(O)/replay.h: $(REPLAY) lib/server/server.mk
-	$(Q)mkdir -p $(@D) && for f in $(REPLAY); do echo "static const char replay_$${f##*.}[] = {"; od -An -v -tu1 $$f | sed 's/ *\([0-9][0-9]*\)/\1,/g'; \
-	    echo '0 };'; done > $@
+# The runtime clients and the other scripts that start Python and Node.js functions are embedded in the server.
+SCRIPTS := $(sort $(wildcard $(addprefix lib/server/runtime/scripts/*.,py cjs mjs)))
+$(call objects,lib/server/runtime/scratch.c): MORE_CPPFLAGS += -I$(O)
+$(call objects,lib/server/runtime/scratch.c): $(O)/scripts.h
+$(O)/scripts.h: $(SCRIPTS) lib/server/server.mk
+	$(Q)mkdir -p $(@D) && { echo 'static const struct { const char *name; size_t len; const unsigned char *text; } scripts[] = {'; for f in $(SCRIPTS); do \
+	    echo "{ \"$${f##*/}\", $$(wc -c < $$f), (const unsigned char[]){"; od -An -v -tu1 $$f | sed 's/ *\([0-9][0-9]*\)/\1,/g'; echo '} },'; done; echo '};'; } > $@

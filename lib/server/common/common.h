@@ -52,6 +52,9 @@ typedef struct server_options {
     int allow_code;              /* 1: code that came over the API is run */
     const char *runtimes[MAX_RUNTIMES]; /* NAME=COMMAND */
     int n_runtimes;
+    const char *layers[MAX_PARAMETERS];  /* ARN=PATH */
+    int n_layers;
+    int no_mounts;               /* 1: functions run without bubblewrap */
     int admin;                   /* 1: all of /_lambdainvoke/ is served */
     int no_auth;                 /* 1: an address beyond loopback is allowed */
     int is_signed;               /* 1: signatures are checked, by the keys in the file */

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "server/common/common.h"
 
 /* In sections, because C99 limits a string literal to 4095 bytes. */
@@ -37,6 +39,8 @@ static const char *const help[] = {
     "Run and debug functions:\n"
     "  --allow-code             run code that is uploaded through the Lambda API\n"
     "  --runtime NAME=COMMAND * shell command that starts a runtime; NAME may be a pattern such as java*\n"
+    "  --layer ARN=PATH *       a folder or zip file with the contents of another account's layer\n"
+    "  --no-mounts              run functions in their own folders, without /var/task, /opt and a private /tmp\n"
     "  --attach NAME=PORT *     let a runtime that you start, for example in a debugger, serve the function NAME;\n"
     "                           start it with AWS_LAMBDA_RUNTIME_API=127.0.0.1:PORT\n"
     "  --programs N             maximum number of concurrent runtime processes (default: 1000)\n"
@@ -102,7 +106,7 @@ static const char *const help[] = {
     NULL
 };
 
-enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, ATTACH, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ENDPOINT, EMULATOR, ENDPOINT_KEYS, HELP, VERSION, NUMBER };
+enum { LISTEN = 256, PORT, PORT_FILE, HANDLERS, RUNTIME, LAYER, ATTACH, CLOCK, QUEUE, DATA, ACCOUNT, REGION, SET, LOG, LOG_LEVEL, AUTH, CREDENTIALS, TLS_CERT, TLS_KEY, NAMES, TEMPLATE, PARAMETER, API_LISTEN, ENV_VARS, CONFIG_ENV, CODE, ENDPOINT, EMULATOR, ENDPOINT_KEYS, HELP, VERSION, NUMBER };
 
 /* Options that are a number: NUMBER and its place here. */
 static const struct number {
@@ -162,7 +166,7 @@ static int is_misplaced_uri(int option, const char *value)
 {
     int is_input = option == HANDLERS || option == TEMPLATE || option == ENV_VARS || option == CREDENTIALS || option == ENDPOINT_KEYS ||
                    option == TLS_CERT || option == TLS_KEY || option == ACCOUNT || option == REGION || option == CONFIG_ENV;
-    int is_other = option == DATA || option == PORT_FILE || option == CODE || option == NAMES || option == ATTACH;
+    int is_other = option == DATA || option == PORT_FILE || option == CODE || option == LAYER || option == NAMES || option == ATTACH;
     char given[2000], text[sizeof given];
 
     if (!is_input && !(is_other && strstr(value, "://")))
@@ -260,6 +264,16 @@ static int take_repeated(const char **values, int *n, int most, const char *opti
     return refuse(text, *n == most ? NULL : value);
 }
 
+static int take_layer(server_options *o, const char *value)
+{
+    const char *path = strchr(value, '=');
+    struct stat info;
+
+    if (path && (path == value || stat(path + 1, &info) != 0 || !(S_ISDIR(info.st_mode) || lii_file_begins_with(path + 1, "PK"))))
+        return refuse("--layer must be ARN=PATH, where PATH is a folder or a zip file that exists, but is", value);
+    return take_repeated(o->layers, &o->n_layers, MAX_PARAMETERS, "--layer", "ARN=PATH", value);
+}
+
 /* An option that has a value: 0, or the exit status. */
 static int take(server_options *o, int option, const char *value)
 {
@@ -281,6 +295,8 @@ static int take(server_options *o, int option, const char *value)
         return take_repeated(o->modules, &o->n_modules, MAX_MODULES, "--handlers", NULL, value);
     case RUNTIME:
         return take_repeated(o->runtimes, &o->n_runtimes, MAX_RUNTIMES, "--runtime", "NAME=COMMAND", value);
+    case LAYER:
+        return take_layer(o, value);
     case TEMPLATE:
         o->template = value;
         return 0;
@@ -462,12 +478,14 @@ static int check(const server_options *o)
 
 int options_read(server_options *o, int argc, char **argv)
 {
-    struct option table[48 + N_NUMBERS] = {
+    struct option table[56 + N_NUMBERS] = {
         { "listen", required_argument, NULL, LISTEN },
         { "port", required_argument, NULL, PORT },
         { "port-file", required_argument, NULL, PORT_FILE },
         { "handlers", required_argument, NULL, HANDLERS },
         { "runtime", required_argument, NULL, RUNTIME },
+        { "layer", required_argument, NULL, LAYER },
+        { "no-mounts", no_argument, &o->no_mounts, 1 },
         { "attach", required_argument, NULL, ATTACH },
         { "template", required_argument, NULL, TEMPLATE },
         { "parameter", required_argument, NULL, PARAMETER },

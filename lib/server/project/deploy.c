@@ -92,7 +92,7 @@ static li_status read_zip(deployment *d, li_stack_code *code, li_error *err)
 
 static li_status allow_key(const deployment *d, const char *key)
 {
-    const local_code code = { d->location.folder, d->location.packages, d->location.missing, d->location.path, 0 };
+    const local_code code = { d->location.folder, d->location.packages, d->location.missing, d->location.path, 0, 0 };
 
     return local_code_add(d->proj->runtimes, key, &code) == 0 ? LI_OK : LI_E_NOMEM;
 }
@@ -177,6 +177,11 @@ static li_status allow_code(void *user, const li_stack_resource *resource)
     return allow_key(user, resource->id);
 }
 
+static int32_t has_layer(void *user, const char *arn)
+{
+    return layer_given(&((deployment *)user)->proj->context->options, arn) != NULL;
+}
+
 static const char *find_api_url(void *user, const char *api)
 {
     const api_port *port = api_ports_find(((deployment *)user)->proj->http, api);
@@ -223,6 +228,7 @@ static li_status apply(project *proj, li_stack *stack, int is_trial, li_error *e
     options.api_url = proj->context->is_shared ? NULL : find_api_url;
     options.service = is_trial || proj->context->options.n_endpoints == 0 ? NULL : call_service;
     options.report = report;
+    options.has_layer = has_layer;
     options.user = d;
     options.flags = proj->is_recreating ? LI_APPLY_RECREATE : 0;
     status = li_project_apply(proj->templates, stack, &options, err);

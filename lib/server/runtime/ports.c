@@ -301,13 +301,17 @@ static int32_t start(void *user, li_runtime *runtime, li_init *init, void **proc
     return verdict;
 }
 
+static void close_port(void *port)
+{
+    port_free(port);
+}
+
 static void stop(void *user, void *process, int32_t reason)
 {
     runtime_port *port = process;
 
     (void)user;
-    process_stop(port->process, reason);
-    port_free(port);
+    process_stop(port->process, reason, close_port, port);
 }
 
 static void drain(void *user, void *process)
@@ -364,6 +368,7 @@ li_status runtimes_open(runtimes *all, generation *g, li_error *err)
 {
     li_runtimes_options options = LI_RUNTIMES_OPTIONS_INIT;
 
+    all->n_generations++;
     options.start = start;
     options.stop = stop;
     options.drain = drain;

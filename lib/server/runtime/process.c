@@ -1,46 +1,179 @@
-/* process.c - finds the code of a function, starts its process, passes on its output and exit status, and stops it. ports.c calls it once
- * for each execution environment. */
+/* process.c - starts and stops the processes of an execution environment, and passes on their output and exit status. ports.c calls it.
+ *
+ * External extensions start first, and the runtime starts once they have registered. The end goes the other way (INV-334): the runtime
+ * exits, the last telemetry is delivered, and then the extensions get their SHUTDOWN event and have two seconds to exit. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include <lambdainvoke/history.h>
+
 #include "server/runtime/runtime.h"
 
-enum { GRACE_MS = 300 }; /* to end in good order (INV-334) */
+enum { GRACE_MS = 300, EXTENSION_GRACE_MS = 2000 };
 
-typedef struct runtime_process {
-    li_runtime *runtime;         /* retained */
-    li_process *process;
+typedef struct child {
+    struct environment *environment;
+    const char *name;            /* of an extension; NULL for the runtime */
+    li_process *process;         /* set before any of its callbacks */
+    _Atomic int is_started;
+} child;
+
+typedef struct environment {
+    runtimes *all;
+    li_runtime *runtime;         /* retained while there is a user. The library frees this struct together with it */
+    _Atomic int n_users;         /* the port until process_stop, each running process, and the telemetry until it is flushed */
     process_code code;
-    int wants_advice;            /* it runs Node, and none was given yet */
-    _Atomic int n_users;         /* whoever will say stop, and the process */
-} runtime_process;
+    telemetry telemetry;
+    char **names;                /* of the external extensions */
+    size_t n_extensions;
+    uint16_t web_port;
+    int wants_advice;
+    void (*close_port)(void *port);
+    void *port;
+    process_command command;     /* of the runtime, until it is started */
+    li_process_options options;
+    char folder[PATH_TEXT];
 
-void process_close_code(process_code *code)
+    pthread_mutex_t lock;        /* guards the following, and is held while a process is started. The library is not called under it */
+    int is_ending;               /* the runtime must not be started any more */
+    int is_closed;               /* the handles of the processes are freed */
+    child children[];            /* the runtime, and then the extensions */
+} environment;
+
+static void free_environment(void *user)
 {
-    int i;
+    environment *e = user;
 
-    li_api_code_close(code->code);
-    for (i = 0; i < MAX_LAYERS; i++)
-        li_api_code_close(code->layers[i]);
+    telemetry_fini(&e->telemetry);
+    command_free(&e->command);
+    list_free(e->names);
+    pthread_mutex_destroy(&e->lock);
+    free(e);
 }
 
-static void release(runtime_process *p)
+static void release(environment *e)
 {
-    if (atomic_fetch_sub(&p->n_users, 1) > 1)
+    runtimes *all = e->all;
+    int is_lingering = e->n_extensions > 0;
+    size_t i;
+
+    if (atomic_fetch_sub(&e->n_users, 1) > 1)
         return;
-    li_process_free(p->process);
-    li_runtime_release(p->runtime);
-    process_close_code(&p->code);
-    free(p);
+    pthread_mutex_lock(&e->lock);
+    e->is_closed = 1;
+    pthread_mutex_unlock(&e->lock);
+    for (i = 0; i <= e->n_extensions; i++)
+        li_process_free(e->children[i].process);
+    if (e->close_port)
+        e->close_port(e->port);
+    extensions_release_web_port(e->web_port);
+    process_close_code(all, &e->code);
+    li_runtime_release(e->runtime);
+    all->n_lingering -= (unsigned)is_lingering;
+}
+
+/* ---- the end */
+
+/* Kill an extension after grace_ms; all of them if name is NULL. */
+static void end_extensions(environment *e, const char *name, uint32_t grace_ms)
+{
+    size_t i;
+
+    pthread_mutex_lock(&e->lock);
+    for (i = 1; i <= e->n_extensions && !e->is_closed; i++)
+        if (e->children[i].is_started && (!name || strcmp(name, e->children[i].name) == 0))
+            li_process_end(e->children[i].process, grace_ms);
+    pthread_mutex_unlock(&e->lock);
+}
+
+static void on_extension_finished(void *user, const char *name)
+{
+    end_extensions(user, name, 0);
+}
+
+static void on_telemetry_flushed(void *user)
+{
+    environment *e = user;
+
+    end_extensions(e, NULL, EXTENSION_GRACE_MS);
+    li_runtime_shut_down_extensions(e->runtime, clock_ms(CLOCK_REALTIME) + EXTENSION_GRACE_MS);
+    release(e);
+}
+
+/* The rest follows when the runtime has exited, or now if it was never started. */
+static void end_runtime(environment *e, uint32_t grace_ms)
+{
+    int was_ending, is_started;
+
+    pthread_mutex_lock(&e->lock);
+    was_ending = e->is_ending;
+    is_started = e->children[0].is_started;
+    e->is_ending = 1;
+    if (is_started && !e->is_closed)
+        li_process_end(e->children[0].process, grace_ms);
+    pthread_mutex_unlock(&e->lock);
+    if (!was_ending && !is_started)
+        telemetry_close(&e->telemetry, on_telemetry_flushed, e);
+}
+
+void process_stop(void *of, int32_t reason, void (*close_port)(void *port), void *port)
+{
+    environment *e = of;
+    int is_orderly = reason == LI_RETIRE_SPINDOWN || reason == LI_RETIRE_UPDATED;
+
+    if (!is_orderly)
+        temp_folder_keep(e->all, e->code.temp);
+    end_runtime(e, is_orderly ? GRACE_MS : 0);
+    if (e->n_extensions == 0) {
+        close_port(port);
+    } else {
+        e->close_port = close_port;
+        e->port = port;
+    }
+    release(e);
+}
+
+int processes_wait_for_extensions(runtimes *all)
+{
+    const struct timespec pause = { 0, 5000000 };
+    uint64_t end_ms = clock_ms(CLOCK_MONOTONIC) + 5 * (uint64_t)EXTENSION_GRACE_MS;
+
+    while (all->n_lingering > 0 && clock_ms(CLOCK_MONOTONIC) < end_ms)
+        nanosleep(&pause, NULL);
+    return all->n_lingering == 0;
+}
+
+void processes_close(runtimes *all)
+{
+    li_processes_free(all->processes);
+    all->processes = NULL;
+    if (all->n_lingering == 0)
+        scratch_free(all);
+}
+
+/* ---- what the processes do */
+
+/* The scripts of scripts/ begin their output with lines that are meant for the server's own log. Returns their length. */
+static size_t take_notices(environment *e, const char *text, size_t len)
+{
+    static const char mark[] = "\x1elambdainvoke ";
+    const char *at = text, *end, *words;
+    char line[1000];
+
+    while ((size_t)(text + len - at) > sizeof mark && memcmp(at, mark, sizeof mark - 1) == 0 && (end = memchr(at, '\n', (size_t)(text + len - at))) != NULL) {
+        snprintf(line, sizeof line, "%.*s", (int)(end - at), at);
+        words = strchr(line + sizeof mark - 1, ' ');
+        machine_notice(e->all, line[sizeof mark - 1] == 'w' ? LI_LOG_WARN : LI_LOG_INFO, words ? words + 1 : "");
+        at = end + 1;
+    }
+    return (size_t)(at - text);
 }
 
 /* AWS's clients send texts of several lines with carriage returns between them, which are ends of lines in the service's log. */
-static void on_output(void *user, const char *text, size_t len)
+static void log_output(environment *e, const char *text, size_t len)
 {
-    runtime_process *p = user;
-    const char *advice = p->wants_advice ? command_advice(text, len) : NULL;
     char *lines = memchr(text, '\r', len) ? malloc(len) : NULL;
     size_t i, n = 0;
 
@@ -49,284 +182,236 @@ static void on_output(void *user, const char *text, size_t len)
             lines[n++] = text[i];
         else if (i + 1 == len || text[i + 1] != '\n')
             lines[n++] = '\n';
-    li_runtime_log(p->runtime, lines ? lines : text, lines ? n : len);
+    li_runtime_log(e->runtime, lines ? lines : text, lines ? n : len);
     free(lines);
-    if (advice) {
-        p->wants_advice = 0;
-        log_line(LI_LOG_WARN, "%s", advice);
-    }
 }
 
-static void tell_memory(const runtime_process *p)
+static void on_output(void *user, const char *text, size_t len)
 {
-    li_runtime_set_memory_used(p->runtime, li_process_get_memory(p->process));
+    const child *c = user;
+    environment *e = c->environment;
+    const char *advice = !c->name && e->wants_advice && memmem(text, len, "Error", 5) ? command_advice(text, len) : NULL, *notice;
+
+    while (len > 0) {
+        size_t n = take_notices(e, text, len);
+
+        if (n == 0) {
+            notice = memchr(text + 1, '\x1e', len - 1);
+            n = notice && notice[-1] == '\n' ? (size_t)(notice - text) : len;
+            telemetry_add_output(&e->telemetry, c->name ? TELEMETRY_EXTENSION : TELEMETRY_FUNCTION, text, n);
+            log_output(e, text, n);
+        }
+        text += n;
+        len -= n;
+    }
+    if (advice)
+        machine_notice(e->all, LI_LOG_WARN, advice);
+}
+
+static void tell_memory(const environment *e)
+{
+    uint64_t bytes = 0;
+    size_t i;
+
+    for (i = 0; i <= e->n_extensions; i++)
+        if (e->children[i].is_started)
+            bytes += li_process_get_memory(e->children[i].process);
+    li_runtime_set_memory_used(e->runtime, bytes);
+}
+
+void process_drain(void *of)
+{
+    environment *e = of;
+    size_t i;
+
+    for (i = 0; i <= e->n_extensions; i++)
+        if (e->children[i].is_started)
+            li_process_read(e->children[i].process);
+    tell_memory(e);
 }
 
 static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
 {
-    runtime_process *p = user;
+    const child *c = user;
+    environment *e = c->environment;
 
-    if (is_out_of_memory && p->process)
-        tell_memory(p);
-    li_runtime_exited(p->runtime, status, is_out_of_memory);
-    release(p);
+    pthread_mutex_lock(&e->lock);                /* waits until is_started is set */
+    e->is_ending |= !c->name;
+    pthread_mutex_unlock(&e->lock);
+    if (is_out_of_memory)
+        tell_memory(e);
+    if (c->name) {
+        li_runtime_extension_exited(e->runtime, c->name, status);
+        end_runtime(e, 0);
+    } else {
+        li_runtime_exited(e->runtime, status, is_out_of_memory);
+        telemetry_close(&e->telemetry, on_telemetry_flushed, e);
+    }
+    release(e);
 }
 
-/* ---- code that a template names */
+/* ---- the start */
 
-static const char *append(char **room, const char *text)
-{
-    const char *copy = *room;
-
-    *room = stpcpy(*room, text) + 1;
-    return copy;
-}
-
-int local_code_add(runtimes *all, const char *key, const local_code *code)
-{
-    li_status status = LI_OK;
-    local_code *c = malloc(sizeof *c + strlen(key) + strlen(code->folder) + strlen(code->packages) + strlen(code->missing) + strlen(code->path) + 5);
-    local_code *known;
-    char *room;
-
-    if (!c)
-        return -1;
-    room = (char *)(c + 1);
-    key = append(&room, key);
-    c->folder = append(&room, code->folder);
-    c->packages = append(&room, code->packages);
-    c->missing = append(&room, code->missing);
-    c->path = append(&room, code->path);
-    pthread_mutex_lock(&all->process_lock);
-    known = lii_table_get(&all->local_codes, key, strlen(key));          /* a package names its folder, so equal keys have equal folders */
-    (known ? known : c)->epoch = all->code_epoch;
-    if (known || (status = lii_table_put(&all->local_codes, key, strlen(key), c, NULL)) != LI_OK)
-        free(c);
-    pthread_mutex_unlock(&all->process_lock);
-    return status == LI_OK ? 0 : -1;
-}
-
-const local_code *local_code_find(runtimes *all, const char *key)
-{
-    const local_code *c;
-
-    pthread_mutex_lock(&all->process_lock);
-    c = lii_table_get(&all->local_codes, key, strlen(key));
-    pthread_mutex_unlock(&all->process_lock);
-    return c;
-}
-
-static int has_own_folder(const runtimes *all, const local_code *named)
-{
-    return named && named->folder[0] && named->epoch == all->code_epoch;
-}
-
-/* In a cluster, another server may have applied a newer version of the template. */
-static int is_of_shared_template(const runtimes *all, const cJSON *attributes)
-{
-    const char *hash = member_text(attributes, "TemplateCodeSha256");
-
-    return all->context->options.template && hash[0] && strcmp(hash, member_text(attributes, "CodeSha256")) == 0;
-}
-
-/* ---- start */
-
-static int32_t refuse(li_init *init, const char *why)
-{
-    li_init_fail(init, "Runtime.InvalidEntrypoint", why);
-    return LI_FAILED;
-}
-
-li_processes *processes_get(runtimes *all, li_error *err)
-{
-    pthread_mutex_lock(&all->process_lock);
-    if (!all->processes)
-        li_processes_new(&all->processes, err);
-    pthread_mutex_unlock(&all->process_lock);
-    return all->processes;
-}
-
-static li_status open_code(runtimes *all, const char *sha256, li_api_code **code, li_error *err)
-{
-    generation *g = generation_take(all->context);
-    li_status status;
-
-    status = li_api_code_open(g->api, sha256, LI_Z, code, err);
-    g->n_requests--;
-    return status;
-}
-
-/* The folder with all code goes with this process, also when that is killed. */
-static void clean(runtimes *all, const char *folder)
-{
-    char parent[PATH_TEXT];
-    int is_new;
-
-    snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(folder, '/') - folder), folder);
-    pthread_mutex_lock(&all->process_lock);
-    is_new = strcmp(all->code_folder, parent) != 0;
-    memcpy(all->code_folder, parent, sizeof parent);
-    pthread_mutex_unlock(&all->process_lock);
-    if (is_new)
-        li_processes_clean(all->processes, parent, NULL);
-}
-
-li_process_options process_options(const process_spec *of, const process_command *command, char **variables)
+li_process_options process_options(const process_spec *of, const process_command *command)
 {
     li_process_options options = LI_PROCESS_OPTIONS_INIT;
 
-    options.arguments = command->arguments;
-    options.environment = (const char *const *)variables;
+    options.arguments = (const char *const *)command->arguments;
+    options.environment = (const char *const *)command->variables;
     options.directory = of->folder;
     options.memory_bytes = (uint64_t)of->info.memory_mb << 20;
+    options.flags = of->temp[0] ? LI_PROCESS_LAUNCHER : 0;
     return options;
 }
 
-static int32_t run(runtimes *all, runtime_process *p, const process_spec *of, li_init *init)
+/* Does nothing if the environment is ending. */
+static li_status start_child(child *c, li_process_options options, li_error *err)
 {
-    li_process_options options;
-    li_error err = LI_ERROR_INIT;
-    li_processes *processes = processes_get(all, &err);
-    process_command command;
-    char why[PATH_TEXT], **variables;
-    li_status status = LI_E_NOMEM;
+    environment *e = c->environment;
+    li_status status = LI_OK;
 
-    if (!processes)
-        return refuse(init, err.text);
-    if (command_make(of, &command, why, sizeof why) != 0)
-        return refuse(init, why);
-    variables = variables_make(of);
-    options = process_options(of, &command, variables);
-    p->wants_advice = strncmp(of->runtime, "nodejs", 6) == 0;
     options.on_output = on_output;
     options.on_end = on_end;
-    options.user = p;
-    if (variables)
-        status = li_process_start(processes, &options, &p->process, &err);
-    variables_free(variables);
-    if (status == LI_OK)
-        return LI_DONE;
-    snprintf(why, sizeof why, "Error: fork/exec %s", err.text);
-    return refuse(init, why);
-}
-
-/* Those of AWS and of other accounts are not here: the log says so, and the function may do without. Any other error is returned. */
-static li_status open_layers(runtimes *all, process_code *code, process_spec *of, li_runtime *log, li_error *err)
-{
-    const local_code *named;
-    const cJSON *layer;
-    li_status status;
-
-    cJSON_ArrayForEach(layer, cJSON_GetObjectItemCaseSensitive(of->attributes, "Layers"))
-    {
-        if (of->n_layers == MAX_LAYERS)
-            break;
-        named = local_code_find(all, member_text(layer, "Arn"));
-        if (has_own_folder(all, named)) {
-            of->layers[of->n_layers++] = named->folder;
-            continue;
-        }
-        status = open_code(all, member_text(layer, "Arn"), &code->layers[of->n_layers], err);
-        if (status == LI_OK) {
-            of->layers[of->n_layers] = li_api_code_get_path(code->layers[of->n_layers]);
-            of->n_layers++;
-        } else if (status != LI_E_NOT_FOUND) {
-            return status;
-        } else if (log) {
-            li_runtime_log(log, err->text, strlen(err->text));
-        }
+    options.user = c;
+    options.flags |= c->name ? LI_PROCESS_NO_SIGTERM : 0;
+    pthread_mutex_lock(&e->lock);
+    if (!e->is_ending) {
+        status = li_process_start(e->all->processes, &options, &c->process, err);
+        e->n_users += status == LI_OK;
+        c->is_started = status == LI_OK;
     }
-    return LI_OK;
+    pthread_mutex_unlock(&e->lock);
+    return status;
 }
 
-const char *process_find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
+static li_status start_runtime(environment *e, li_error *err)
 {
-    const local_code *named = local_code_find(all, member_text(of->attributes, "CodeSha256"));
-    int is_local = has_own_folder(all, named);
+    li_status status = start_child(&e->children[0], e->options, err);
 
-    of->context = all->context;
-    of->ca_bundle = all->ca_bundle;
-    of->runtime = member_text(of->attributes, "Runtime");
-    of->handler = member_text(of->attributes, "Handler");
-    if (!all->context->options.allow_code && !named && !is_of_shared_template(all, of->attributes))
-        return "Running uploaded code is disabled: start lambdainvoked with --allow-code";
-    if (named && named->missing[0])
-        return named->missing;
-    if (strcmp(member_text(of->attributes, "PackageType"), "Image") == 0)
-        return "Container images are not supported: deploy the function as a zip file";
-    if (!is_local && open_code(all, member_text(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
-        return err->text;
-    of->folder = is_local ? named->folder : li_api_code_get_path(code->code);
-    if (code->code && processes_get(all, err))
-        clean(all, of->folder);
-    of->packages = is_local ? named->packages : "";
-    of->is_of_template = named || is_of_shared_template(all, of->attributes);
-    return open_layers(all, code, of, log, err) == LI_OK ? NULL : err->text;
+    command_free(&e->command);
+    return status;
 }
 
-/* The package of a template's folder only names that folder (project/deploy.c). */
-static int is_placeholder(const char *folder)
+static void log_start_error(const environment *e, const char *why)
 {
-    char path[PATH_TEXT], text[sizeof PLACEHOLDER_TEXT] = "";
-    FILE *file;
+    char text[PATH_TEXT + 30];
 
-    snprintf(path, sizeof path, "%s/README", folder);
-    file = fopen(path, "re");
-    if (!file)
-        return 0;
-    text[fread(text, 1, sizeof text - 1, file)] = '\0';
-    fclose(file);
-    return strcmp(text, PLACEHOLDER_TEXT) == 0;
+    snprintf(text, sizeof text, "Error: fork/exec %s\n", why);
+    li_runtime_log(e->runtime, text, LI_Z);
 }
 
-/* A container image or a package without its executable would fail on every server, so this one takes the events and lets them fail. */
-int32_t process_can_run(void *user, const li_function_info *function, const char *json, size_t len, li_error *why)
+static void on_extensions_registered(void *user)
 {
-    cJSON *attributes = cJSON_ParseWithLength(json, len);
-    process_spec of = { .attributes = attributes, .address = "", .initialization = "", .info = *function };
-    process_code code = { .code = NULL };
+    environment *e = user;
+    li_error err = LI_ERROR_INIT;
+
+    if (start_runtime(e, &err) == LI_OK)
+        return;
+    log_start_error(e, err.text);
+    li_runtime_exited(e->runtime, 127, 0);
+}
+
+/* A failure is reported like an exit, because the extensions that run already have to be stopped in the usual way. */
+static void start_extension(environment *e, const process_spec *of, child *c)
+{
     li_error err = LI_ERROR_INIT;
     process_command command;
-    char text[PATH_TEXT];
-    const char *reason = NULL;
 
-    if (strcmp(member_text(attributes, "PackageType"), "Image") != 0)
-        reason = process_find_code(user, &of, &code, NULL, &err);
-    if (!reason && of.folder && code.code && is_placeholder(of.folder))
-        reason = "Its code is a folder of a template that this server was not started with";
-    else if (!reason && of.folder && !command_is_in_package(of.runtime) && command_make(&of, &command, text, sizeof text) != 0)
-        reason = text;
-    snprintf(why->text, sizeof why->text, "%.*s", (int)sizeof why->text - 1, reason ? reason : "");
-    process_close_code(&code);
-    cJSON_Delete(attributes);
-    return reason == NULL;
+    if (command_make(of, c->name, &command, err.text, sizeof err.text) != 0 || start_child(c, process_options(of, &command), &err) != LI_OK) {
+        log_start_error(e, err.text);
+        li_runtime_extension_exited(e->runtime, c->name, 127);
+    }
+    command_free(&command);
 }
 
-static int32_t start(runtimes *all, li_runtime *runtime, li_init *init, const char *address, const cJSON *attributes, runtime_process **out)
+static li_status on_subscribe(void *user, const char *name, int32_t api, const char *json, size_t len, li_error *err)
 {
-    process_spec of = { .attributes = attributes, .address = address };
-    runtime_process *p = calloc(1, sizeof *p);
-    li_error err = LI_ERROR_INIT;
-    const char *why;
+    return telemetry_subscribe(&((environment *)user)->telemetry, name, api, json, len, err);
+}
 
-    if (!p)
-        return refuse(init, "Out of memory while starting the runtime process");
-    of.info.size = sizeof of.info;
-    li_init_describe(init, &of.info);
-    of.initialization = li_init_get_initialization_type(init);
-    li_runtime_retain(runtime);
-    p->runtime = runtime;
-    why = process_find_code(all, &of, &p->code, runtime, &err);
-    p->n_users = 2;
-    if (why)
-        refuse(init, why);
-    else if (run(all, p, &of, init) == LI_DONE) {
-        *out = p;
-        return LI_DONE;
+static void on_platform_event(void *user, const char *type, const char *json, size_t len)
+{
+    telemetry_add_platform(&((environment *)user)->telemetry, type, json, len);
+}
+
+/* Takes code and names, unless it returns NULL. */
+static environment *environment_new(const process_spec *of, const process_code *code, char **names, li_runtime *runtime, li_init *init)
+{
+    li_extension_options options = { sizeof options, (const char *const *)names, on_extensions_registered, on_subscribe, on_platform_event,
+                                     on_extension_finished, free_environment, NULL };
+    environment *e;
+    size_t n = 0, i;
+
+    while (names[n])
+        n++;
+    e = options.user = calloc(1, sizeof *e + (n + 1) * sizeof e->children[0]);
+    if (!e)
+        return NULL;
+    pthread_mutex_init(&e->lock, NULL);
+    telemetry_init(&e->telemetry, of->info.log_format == LI_LOG_FORMAT_JSON);
+    if (li_runtime_set_extensions(runtime, init, &options, NULL) != LI_OK) {
+        free_environment(e);
+        return NULL;
     }
-    p->n_users = 1;
-    release(p);
+    li_runtime_retain(runtime);
+    e->all = of->all;
+    e->runtime = runtime;
+    e->n_users = 2;
+    e->code = *code;
+    e->names = names;
+    e->n_extensions = n;
+    e->wants_advice = strncmp(of->runtime, "nodejs", 6) == 0 || strncmp(of->runtime, "python", 6) == 0;
+    for (i = 0; i <= n; i++)
+        e->children[i] = (child){ e, i > 0 ? names[i - 1] : NULL, NULL, 0 };
+    e->all->n_lingering += n > 0;
+    return e;
+}
+
+/* Returns 0, or -1 with the reason in why. No process runs then. */
+static int environment_start(environment *e, process_spec *of, char why[PATH_TEXT])
+{
+    li_error err = LI_ERROR_INIT;
+    size_t i;
+
+    e->web_port = extensions_reserve_web_port(of, e->names);
+    if (command_make(of, NULL, &e->command, why, PATH_TEXT) != 0)
+        return -1;
+    snprintf(e->folder, sizeof e->folder, "%s", of->folder);
+    e->options = process_options(of, &e->command);
+    e->options.directory = e->folder;
+    for (i = 1; i <= e->n_extensions; i++)
+        start_extension(e, of, &e->children[i]);
+    if (e->n_extensions > 0 || start_runtime(e, &err) == LI_OK)
+        return 0;
+    snprintf(why, PATH_TEXT, "Error: fork/exec %s", err.text);
+    return -1;
+}
+
+static int32_t refuse(li_init *init, const char *type, const char *why)
+{
+    li_init_fail(init, type, why);
     return LI_FAILED;
+}
+
+static int32_t start(runtimes *all, li_runtime *runtime, li_init *init, process_spec *of, void **out)
+{
+    char text[PATH_TEXT] = "Out of memory while starting the runtime process", **names = NULL;
+    li_error err = LI_ERROR_INIT;
+    process_code code = { .code = NULL };
+    const char *why = process_open_code(all, of, &code, runtime, &err), *type = why ? NULL : extensions_list(of, &names, text, sizeof text);
+    environment *e = why || type ? NULL : environment_new(of, &code, names, runtime, init);
+
+    if (!e) {
+        list_free(names);
+        process_close_code(all, &code);
+        return refuse(init, type ? type : "Runtime.InvalidEntrypoint", why ? why : text);
+    }
+    *out = e;
+    if (environment_start(e, of, text) == 0)
+        return LI_DONE;
+    end_runtime(e, 0);
+    release(e);
+    return refuse(init, "Runtime.InvalidEntrypoint", text);
 }
 
 int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const char *address, void **out)
@@ -334,32 +419,12 @@ int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const c
     size_t len;
     const char *json = li_init_get_attributes(init, &len);
     cJSON *attributes = cJSON_ParseWithLength(json, len);
-    runtime_process *started = NULL;
-    int32_t verdict = start(all, runtime, init, address, attributes, &started);
+    process_spec of = { .attributes = attributes, .address = address, .initialization = li_init_get_initialization_type(init), .info.size = sizeof of.info };
+    int32_t verdict;
 
+    li_init_describe(init, &of.info);
+    of.log_stream = li_init_get_log_stream(init);
+    verdict = start(all, runtime, init, &of, out);
     cJSON_Delete(attributes);
-    *out = started;
     return verdict;
-}
-
-/* ---- end */
-
-void process_stop(void *of, int32_t reason)
-{
-    runtime_process *p = of;
-
-    li_process_end(p->process, reason == LI_RETIRE_SPINDOWN || reason == LI_RETIRE_UPDATED ? GRACE_MS : 0);
-    release(p);
-}
-
-void process_drain(void *of)
-{
-    li_process_read(((runtime_process *)of)->process);
-    tell_memory(of);
-}
-
-void processes_close(runtimes *all)
-{
-    li_processes_free(all->processes);
-    all->processes = NULL;
 }

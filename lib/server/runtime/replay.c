@@ -1,6 +1,6 @@
 /* replay.c - replays the history of a durable execution against a Python or Node function, for `lambdainvoke durable replay`. It runs
- * replay.py or replay.mjs in a process outside the engine. That script reads the history from the file on its standard input, and
- * overwrites the file with the operations that the function called. */
+ * one of the replay scripts of scripts/ in a process outside the engine. The script reads the history from the file on its standard input,
+ * and overwrites the file with the operations that the function called. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +40,7 @@ static void on_output(void *user, const char *text, size_t len)
         len--;
         text++;
     }
-    if (len > 0)
+    if (len > 0 && text[0] != '\x1e')    /* that would be a notice for the server */
         snprintf(r->last, sizeof r->last, "%.*s", (int)(len < sizeof r->last ? len : sizeof r->last), text);
 }
 
@@ -110,23 +110,22 @@ static li_status read_answer(replay *r, int file, li_slice *answer, li_error *er
 
 static li_status start(replay *r, const process_spec *of, int file, li_process **process, li_error *err)
 {
-    li_processes *processes = processes_get(r->all, err);
     li_process_options options;
-    char **variables = processes ? variables_make(of) : NULL, why[PATH_TEXT];
-    li_status status = LI_E_NOMEM;
     process_command command;
+    char why[PATH_TEXT];
+    li_status status;
 
-    if (variables && command_make(of, &command, why, sizeof why) != 0) {
+    if (command_make(of, NULL, &command, why, sizeof why) != 0) {
         status = fail(err, LI_E_NOTSUP, why);
-    } else if (variables) {
-        options = process_options(of, &command, variables);
+    } else {
+        options = process_options(of, &command);
         options.on_output = on_output;
         options.on_end = on_end;
         options.user = r;
         options.input = file;
-        status = li_process_start(processes, &options, process, err);
+        status = li_process_start(processes_get(r->all, err), &options, process, err);
     }
-    variables_free(variables);
+    command_free(&command);
     return status;
 }
 
@@ -134,9 +133,9 @@ static li_status start(replay *r, const process_spec *of, int file, li_process *
 static li_status run(void *user, li_slice event, li_slice *answer, li_error *err)
 {
     replay *r = user;
-    process_spec of = { .attributes = r->attributes, .address = "", .initialization = "on-demand", .is_replay = 1 };
+    process_spec of = { .attributes = r->attributes, .address = "", .initialization = "on-demand", .log_stream = "replay", .is_replay = 1 };
     int file = memfd_create("replay", MFD_CLOEXEC);
-    process_code code = { NULL, { NULL } };
+    process_code code = { .code = NULL };
     li_process *process = NULL;
     unsigned seconds;
     li_status status;
@@ -147,7 +146,7 @@ static li_status run(void *user, li_slice event, li_slice *answer, li_error *err
     status = li_function_describe(r->g->engine, r->function, r->function_len, NULL, 0, &of.info, err);
     if (status == LI_OK && (file < 0 || pwrite(file, event.ptr, event.len, 0) != (ssize_t)event.len))
         status = fail(err, LI_E_IO, strerror(errno));
-    if (status == LI_OK && (why = process_find_code(r->all, &of, &code, NULL, err)) != NULL)
+    if (status == LI_OK && (why = process_open_code(r->all, &of, &code, NULL, err)) != NULL)
         status = why == err->text ? LI_E_INVALID : fail(err, LI_E_NOTSUP, why);
     if (status == LI_OK)
         status = start(r, &of, file, &process, err);
@@ -159,7 +158,7 @@ static li_status run(void *user, li_slice event, li_slice *answer, li_error *err
             snprintf(r->last, sizeof r->last, "the process did not finish within %u seconds", seconds);
         status = read_answer(r, file, answer, err);
     }
-    process_close_code(&code);
+    process_close_code(r->all, &code);
     if (file >= 0)
         close(file);
     return status;

@@ -1,5 +1,8 @@
 /* runtime.h - runs functions in processes, and serves the Lambda Runtime API to them. This folder uses only common/.
  *
+ * An execution environment is the runtime's process (process.c) and those of its extensions. Before they start, code.c finds the function's
+ * code, layers.c merges its layers, command.c builds the command line, and mounts.c puts bubblewrap in front of it.
+ *
  * Each runtime gets a loopback port of its own, because runtime clients drop any path from AWS_LAMBDA_RUNTIME_API. One thread serves all
  * of these ports. Where possible it also runs the HTTP daemon, so that a runtime's response reaches the caller without waking another
  * thread. That is not possible with C handlers, which run on the daemon's thread and may wait for a runtime.
@@ -12,6 +15,7 @@
 
 #include <lambdainvoke/process.h>
 
+#include "base/buf.h"
 #include "server/common/common.h"
 
 typedef struct runtime_connection runtime_connection;
@@ -20,7 +24,10 @@ typedef struct runtime_connection runtime_connection;
 typedef struct local_code {
     const char *folder, *packages, *missing, *path;      /* as in code_location of project/project.h */
     _Atomic unsigned epoch;                              /* of runtimes, when it was last added */
+    _Atomic int has_outside_link;                        /* a link in the folder leads out of it; -1: not known yet */
 } local_code;
+
+enum { MAX_LAYERS = 5, PATH_TEXT = 4096 };
 
 typedef struct runtimes {
     server_context *context;
@@ -51,7 +58,16 @@ typedef struct runtimes {
     li_processes *processes;                     /* NULL: no process has been started yet */
     lii_table local_codes;                       /* by key; they are never freed */
     _Atomic unsigned code_epoch;                 /* raised when folders may have changed: a local_code of an older one runs from its package */
-    char code_folder[4096];                      /* the folder of unpacked code that is removed when the server exits */
+    char code_folder[PATH_TEXT];                 /* the folder of unpacked code that is removed when the server exits */
+    char scratch_folder[PATH_TEXT];              /* see scratch.c; "": it does not exist yet */
+    struct temp_folder *spare_folders;           /* the /tmp folders of failed environments, newest first */
+    struct layer_tree *layer_trees;              /* most recently used first */
+    cJSON *remembered;                           /* the notices that were printed, and the results of probes */
+
+    _Atomic unsigned n_generations;              /* layer versions are numbered anew after a reset */
+    _Atomic unsigned n_lingering;                /* environments that have extensions, and have not ended yet */
+    char bubblewrap[PATH_TEXT];                  /* its path; "": functions run without mounts. Set before any function runs */
+    char why_no_mounts[300];
 
     struct worker_kind *worker_kinds;            /* handlers of --handlers-in-processes; only the main loop uses the list */
 } runtimes;
@@ -70,10 +86,20 @@ void runtimes_serve_daemon(runtimes *all);       /* makes the thread call it soo
 int runtimes_step_aside(runtimes *all);
 void runtimes_come_back(runtimes *all);
 
-/* ---- process.c */
+/* ---- code.c */
 int local_code_add(runtimes *all, const char *key, const local_code *code);      /* copies both; -1: out of memory */
 const local_code *local_code_find(runtimes *all, const char *key);       /* NULL: no template names it */
+
+/* ---- process.c */
+int processes_wait_for_extensions(runtimes *all);        /* after all engines are freed; 0: some have not ended in time */
 void processes_close(runtimes *all);             /* stops all processes, after all engines are freed */
+
+/* ---- mounts.c */
+void mounts_probe(runtimes *all);                /* finds out whether bubblewrap works here */
+void mounts_print_summary(const runtimes *all);
+
+/* ---- layers.c */
+const char *layer_given(const server_options *o, const char *arn);       /* the path that --layer gives for a layer, or NULL */
 
 /* ---- command.c: the command that --runtime gives for a runtime, or NULL */
 const char *command_given(const server_options *o, const char *runtime);
@@ -115,60 +141,169 @@ size_t runtime_trailers_read(const char *text, size_t size, li_api_header *heade
 /* Returns the length of the line before a chunk, including CR LF; 0: incomplete; SIZE_MAX: malformed. */
 size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size);
 
-/* ---- process.c */
-
-enum { MAX_LAYERS = 5, PATH_TEXT = 4096 };
+/* ---- the execution environment */
 
 /* The function that a process is to run, and where its code is. */
 typedef struct process_spec {
+    runtimes *all;
     const server_context *context;
     const char *ca_bundle;
     li_function_info info;
     const cJSON *attributes;     /* {"Runtime":…,"Handler":…,"Environment":…} */
     const char *runtime, *handler; /* "": none */
-    const char *address, *initialization;
-    const char *folder;
-    const char *packages;        /* a second folder on the module path; "": none */
+    const char *address, *initialization, *log_stream;
     int is_of_template;
     int is_replay;               /* it runs once, against a history (replay.c) */
-    const char *layers[MAX_LAYERS]; /* folders */
+
+    /* Paths as the server sees them. */
+    const char *folder;
+    const char *packages;        /* a second folder on the module path; "": none */
+    const char *layers[MAX_LAYERS]; /* folders, or zip files of --layer */
+    const char *layer_arns[MAX_LAYERS];
     int n_layers;
+    const char *merged;          /* the layers as one tree; "": there are none */
+    const char *temp;            /* the folder that the process sees as /tmp; "": it runs without mounts */
+    const char *scripts;         /* the folder with the files of scripts/ */
+    int needs_surroundings;      /* the code works only in its own place, so /var/task is a link to it */
+
+    /* The same paths as the process sees them. */
+    const char *task_root, *opt, *runtime_dir;
+    char web_port[8];            /* replaces the Web Adapter's port; "": that is free */
 } process_spec;
 
-/* The unpacked code that a process holds open. */
+/* The files that an execution environment holds on to. */
 typedef struct process_code {
     li_api_code *code, *layers[MAX_LAYERS];      /* code is NULL if the function runs from a folder of the project */
+    struct layer_tree *tree;
+    struct temp_folder *temp;
+    char scripts[PATH_TEXT];
 } process_code;
 
+/* Lists of strings end in NULL, and own their strings. A list becomes NULL when memory runs out, and then stays so. */
 typedef struct process_command {
-    const char *arguments[12];   /* ends in NULL */
-    char executable[PATH_TEXT];  /* storage for one of them */
+    char **arguments, **variables;               /* variables are "NAME=VALUE" */
 } process_command;
 
-/* Start the process of a runtime, which will connect to address ("127.0.0.1:PORT"), without waiting for it. Its output and its exit are
- * reported to `runtime`. Returns LI_DONE, or LI_FAILED after li_init_fail. */
+/* ---- list.c */
+char **list_new(void);
+char **list_add(char **list, const char *format, ...) __attribute__((format(printf, 2, 3)));
+char **list_add_all(char **list, char *const *more);     /* more may be NULL, as after running out of memory */
+void list_free(char **list);
+
+/* ---- code.c */
 #define PLACEHOLDER_TEXT "This is run from "            /* how the README in the package of a template's folder begins */
 int32_t process_can_run(void *all, const li_function_info *function, const char *attributes, size_t len, li_error *why);
+/* Find the code by the function's attributes, merge its layers and create its /tmp. Returns NULL, or why the function cannot run. Missing
+ * layers are logged to `log`, if given. */
+const char *process_open_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err);
+void process_close_code(runtimes *all, process_code *code);
+
+/* ---- process.c */
+/* Start the processes of an environment, which will connect to address ("127.0.0.1:PORT"), without waiting for them. Their output and their
+ * exit are reported to `runtime`. Returns LI_DONE, or LI_FAILED after li_init_fail. */
 int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const char *address, void **process);
-void process_stop(void *process, int32_t reason);        /* with all its children; does not wait. reason: LI_RETIRE_* */
+/* Stop them with all their children, without waiting. reason is LI_RETIRE_*. close_port(port) is called once they no longer need the port. */
+void process_stop(void *process, int32_t reason, void (*close_port)(void *port), void *port);
 void process_drain(void *process);                       /* passes on the output so far */
+/* The result borrows command. The caller adds the callbacks. */
+li_process_options process_options(const process_spec *of, const process_command *command);
+
+/* ---- scratch.c */
+typedef struct temp_folder temp_folder;
 li_processes *processes_get(runtimes *all, li_error *err);       /* starts the supervisor on first use; NULL: see err */
-/* Find the code by the function's attributes. Returns NULL, or why the function cannot run. Missing layers are logged to `log`, if given. */
-const char *process_find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err);
-void process_close_code(process_code *code);
-/* The result borrows command and variables. The caller adds the callbacks. */
-li_process_options process_options(const process_spec *of, const process_command *command, char **variables);
+const char *scratch_get(runtimes *all, li_error *err);           /* the server's temporary folder, created on first use; NULL: see err */
+void scratch_free(runtimes *all);
+void scratch_remove(const char *path);                           /* a folder with all that is in it */
+temp_folder *temp_folder_take(runtimes *all, const process_spec *of, li_error *err);     /* NULL: see err */
+const char *temp_folder_path(const temp_folder *folder);
+void temp_folder_keep(runtimes *all, temp_folder *folder);       /* for the function's next environment, since this one has failed */
+void temp_folder_release(runtimes *all, temp_folder *folder);    /* NULL is allowed */
+
+/* ---- layers.c */
+typedef struct layer_tree layer_tree;
+layer_tree *layer_tree_take(runtimes *all, const process_spec *of, li_error *err);       /* NULL: see err */
+const char *layer_tree_path(const layer_tree *tree);
+void layer_tree_release(runtimes *all, layer_tree *tree);        /* NULL is allowed */
+void layer_trees_free(runtimes *all);
+
+/* ---- machine.c: the programs of this machine */
+/* The path of a program in one of the folders of PATH. Returns its length, or 0. */
+size_t machine_find(const char *name, char out[PATH_TEXT]);
+/* Run a program to its end. out receives the first line of its output. Returns 0 if it succeeded. */
+int machine_run(char *const *arguments, char *out, size_t size);
+/* Replace the path of a version manager's shim by that of the Python that it starts. Returns 0 if it starts none. */
+int machine_resolve_python(runtimes *all, char path[PATH_TEXT]);
+const char *machine_check_program(const char *path);             /* NULL, or why execve would refuse the file */
+void machine_notice(runtimes *all, int level, const char *text); /* logs it, unless that was done before */
 
 /* ---- command.c */
 int command_is_in_package(const char *runtime);          /* the function brings its own executable */
-int command_make(const process_spec *of, process_command *command, char *why, size_t size);      /* 0, or -1 with the reason in why */
-/* The node_modules folder that holds the Node runtime client, or "". The AWS SDK can be installed beside it, as it is on AWS. */
-void command_find_packages(const process_spec *of, char out[PATH_TEXT]);
-/* Advice on an error that the Node runtime client prints without explaining it; NULL: the output has no such error. */
+/* Returns 0, or -1 with the reason in why. The caller frees *arguments in both cases. */
+int command_make_arguments(const process_spec *of, char ***arguments, char *why, size_t size);
+/* The whole command of the runtime, or that of an extension if its file name is given. The caller frees it in both cases. */
+int command_make(const process_spec *of, const char *extension, process_command *command, char *why, size_t size);
+void command_free(process_command *command);
+/* Advice on an error that a runtime client prints without explaining it; NULL: the output has no such error. */
 const char *command_advice(const char *output, size_t len);
 
+/* ---- command_python.c, command_node.c, command_java.c: as command_make_arguments, which has created the list */
+int command_python(const process_spec *of, char ***arguments, char *why, size_t size);
+int command_node(const process_spec *of, char ***arguments, char *why, size_t size);
+int command_java(const process_spec *of, char ***arguments, char *why, size_t size);
+/* The folder of globally installed Node.js packages, or "". The AWS SDK can be installed there, as it is a part of AWS's runtime. */
+void command_node_packages(const process_spec *of, char out[PATH_TEXT]);
+
+/* ---- mounts.c */
+void mounts_wrap(const process_spec *of, process_command *command);      /* does nothing without mounts */
+int mounts_has_outside_link(const char *folder);
+int mounts_needs_parent_packages(const char *folder);    /* Node.js finds packages, or the module type, above the folder */
+
 /* ---- variables.c */
-char **variables_make(const process_spec *of);   /* "NAME=VALUE", ending in NULL; NULL: out of memory */
-void variables_free(char **variables);
+char **variables_make(const process_spec *of, int is_extension);
+const char *variables_given(const process_spec *of, const char *name);   /* the value of one of the function's own; "": none */
+
+/* ---- extensions.c */
+/* List the files in /opt/extensions, in order. Returns NULL, or the error type with its message in why. */
+const char *extensions_list(const process_spec *of, char ***names, char *why, size_t size);
+/* Reserve the port of the Web Adapter's application, or another if it is taken. Returns 0 if the function has no Web Adapter. */
+uint16_t extensions_reserve_web_port(process_spec *of, char *const *names);
+void extensions_release_web_port(uint16_t port);
+
+/* ---- telemetry.c: the events of one environment on their way to its extensions. Any thread may call these. */
+
+enum { TELEMETRY_PLATFORM = 1, TELEMETRY_FUNCTION = 2, TELEMETRY_EXTENSION = 4 };
+
+typedef struct telemetry {
+    _Atomic int is_on;           /* the environment has an extension */
+    int is_json;                 /* its LogFormat */
+    pthread_mutex_t lock;        /* guards the following */
+    pthread_cond_t changed;
+    struct telemetry_subscriber *subscribers;
+    lii_buf early;               /* the events of the initialization, for extensions that have not subscribed yet */
+    int is_initialized, is_closing;
+    unsigned n_threads;
+    void (*flushed)(void *user);
+    void *user;
+} telemetry;
+
+void telemetry_init(telemetry *t, int is_json);
+void telemetry_fini(telemetry *t);               /* after `flushed`, or if nobody has subscribed */
+li_status telemetry_subscribe(telemetry *t, const char *name, int32_t api, const char *json, size_t len, li_error *err);
+void telemetry_add_platform(telemetry *t, const char *type, const char *record, size_t len);
+void telemetry_add_output(telemetry *t, int kind, const char *text, size_t len);
+void telemetry_close(telemetry *t, void (*flushed)(void *user), void *user);     /* delivers what is left, without waiting; call it once */
+
+/* ---- telemetry_send.c */
+
+typedef struct telemetry_destination {
+    int fd;                      /* a TCP destination keeps its connection; -1: there is none */
+    int is_tcp;
+    uint16_t port;
+    char method[8], path[512];
+} telemetry_destination;
+
+const char *telemetry_read_destination(const cJSON *given, telemetry_destination *to);   /* NULL, or what is wrong */
+int telemetry_send(telemetry_destination *to, char *lines, size_t len);  /* one JSON object on each line; 0: not delivered */
+void telemetry_disconnect(telemetry_destination *to);
 
 #endif

@@ -3,8 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
-#include <time.h>
 
 #include "server/common/cluster_url.h"
 #include "server/runtime/runtime.h"
@@ -32,7 +30,7 @@ static char **set(char **variables, const char *name, const char *value)
     grown = !text ? NULL : variables[n] ? variables : realloc(variables, (n + 2) * sizeof *variables);
     if (!grown) {
         free(text);
-        variables_free(variables);
+        list_free(variables);
         return NULL;
     }
     sprintf(text, "%s=%s", name, value);
@@ -44,27 +42,77 @@ static char **set(char **variables, const char *name, const char *value)
     return grown;
 }
 
-/* Folders to look in: two of each layer, the last one first, the function's own and one in it, and what the server has. */
-static char **set_folders(const process_spec *of, char **variables, const char *name, const char *const in_layers[2], const char *own,
-                          const char *standard)
+static char **unset(char **variables, const char *name)
 {
-    char text[(2 * MAX_LAYERS + 5) * PATH_TEXT] = "";
-    const char *ours = getenv(name);
-    size_t len = 0;
-    int i;
+    size_t n = variables ? find(variables, name) : 0;
 
-    if (of->packages[0] && name[0] != 'L' && strcmp(name, "PATH") != 0)
-        len += (size_t)snprintf(text, PATH_TEXT, "%s:", of->packages);
+    if (variables && variables[n]) {
+        free(variables[n]);
+        for (; variables[n]; n++)
+            variables[n] = variables[n + 1];
+    }
+    return variables;
+}
 
-    for (i = 2 * of->n_layers - 1; i >= 0; i--)
-        if (in_layers[i % 2])
-            len += (size_t)snprintf(text + len, PATH_TEXT, "%s/%s:", of->layers[i / 2], in_layers[i % 2]);
-    if (own)
-        len += (size_t)snprintf(text + len, 2 * PATH_TEXT, "%s:%s%s:", of->folder, of->folder, own);
-    len += (size_t)snprintf(text + len, 2 * PATH_TEXT - 1, "%.8000s", ours && ours[0] ? ours : standard);
-    if (len > 0 && text[len - 1] == ':')
-        text[len - 1] = '\0';
-    return text[0] ? set(variables, name, text) : variables;
+/* Append a folder to a search path, unless its base is "". */
+static void add_folder(lii_buf *path, const char *base, const char *below)
+{
+    if (base && base[0])
+        lii_buf_addf(path, "%s%s%s", path->len > 0 ? ":" : "", base, below);
+}
+
+/* An empty search path sets nothing. */
+static char **set_path(char **variables, const char *name, lii_buf *path)
+{
+    if (lii_buf_add_byte(path, '\0') != LI_OK) {
+        list_free(variables);
+        return NULL;
+    }
+    return --path->len > 0 ? set(variables, name, path->data) : variables;
+}
+
+static char **set_paths(const process_spec *of, char **variables)
+{
+    const char *opt = of->merged[0] ? of->opt : "";
+    int is_node = strncmp(of->runtime, "nodejs", 6) == 0, is_python = strncmp(of->runtime, "python", 6) == 0;
+    char versioned[100], packages[PATH_TEXT] = "";
+    lii_buf path;
+
+    lii_buf_init(&path, &lii_malloc_allocator);
+    add_folder(&path, opt, "/bin");
+    add_folder(&path, getenv("PATH") ? getenv("PATH") : "/usr/local/bin:/usr/bin:/bin", "");
+    variables = set_path(variables, "PATH", &path);
+
+    lii_buf_clear(&path);
+    add_folder(&path, of->task_root, "");
+    add_folder(&path, of->task_root, "/lib");
+    add_folder(&path, opt, "/lib");
+    add_folder(&path, getenv("LD_LIBRARY_PATH"), "");
+    variables = set_path(variables, "LD_LIBRARY_PATH", &path);
+
+    lii_buf_clear(&path);
+    snprintf(versioned, sizeof versioned, "/python/lib/%.60s/site-packages", of->runtime);
+    add_folder(&path, is_python ? of->packages : "", "");
+    add_folder(&path, is_python ? opt : "", versioned);
+    add_folder(&path, opt, "/python");
+    if (is_python && !command_given(&of->context->options, of->runtime))
+        variables = set_path(variables, "_LAMBDAINVOKE_SITE_DIRS", &path);       /* scripts/bootstrap.py reads their .pth files */
+    add_folder(&path, getenv("PYTHONPATH"), "");
+    variables = set_path(variables, "PYTHONPATH", &path);
+
+    lii_buf_clear(&path);
+    snprintf(versioned, sizeof versioned, "/nodejs/node%d/node_modules", is_node ? atoi(of->runtime + 6) : 0);
+    add_folder(&path, is_node ? of->packages : "", "");
+    add_folder(&path, is_node ? opt : "", versioned);
+    add_folder(&path, opt, "/nodejs/node_modules");
+    if (is_node)
+        command_node_packages(of, packages);
+    add_folder(&path, getenv("NODE_PATH"), "");
+    add_folder(&path, packages, "");
+    add_folder(&path, is_node ? of->task_root : "", "");
+    variables = set_path(variables, "NODE_PATH", &path);
+    lii_buf_fini(&path);
+    return variables;
 }
 
 /* Where --endpoint says that a service is, as AWS's SDKs ask for it: AWS_ENDPOINT_URL_DYNAMODB. */
@@ -97,19 +145,11 @@ static char **set_endpoints(const process_spec *of, char **variables)
 /* Defaults that a function may change. */
 static char **set_defaults(const process_spec *of, char **variables)
 {
-    char python[100], node[60], packages[PATH_TEXT];
-
-    command_find_packages(of, packages);
-    snprintf(python, sizeof python, "python/lib/%.60s/site-packages", of->runtime);
-    snprintf(node, sizeof node, "nodejs/node%d/node_modules", strncmp(of->runtime, "nodejs", 6) == 0 ? atoi(of->runtime + 6) : 0);
     variables = set(variables, "LANG", "en_US.UTF-8");
     variables = set(variables, "TZ", ":UTC");
     variables = set(variables, "AWS_XRAY_CONTEXT_MISSING", "LOG_ERROR");
     variables = set(variables, "AWS_XRAY_DAEMON_ADDRESS", "127.0.0.1:2000");
-    variables = set_folders(of, variables, "PATH", (const char *const[]){ "bin", NULL }, NULL, "/usr/local/bin:/usr/bin:/bin");
-    variables = set_folders(of, variables, "PYTHONPATH", (const char *const[]){ "python", python }, NULL, "");
-    variables = set_folders(of, variables, "NODE_PATH", (const char *const[]){ "nodejs/node_modules", node }, NULL, packages);
-    variables = set_folders(of, variables, "LD_LIBRARY_PATH", (const char *const[]){ "lib", NULL }, "/lib", "");
+    variables = set_paths(of, variables);
     if (of->is_of_template) {
         variables = set(variables, "AWS_SAM_LOCAL", "true");
         variables = set(variables, "PYTHONDONTWRITEBYTECODE", "1");      /* two changes within a second look alike in its cache */
@@ -136,7 +176,7 @@ static char **set_own_folders(char **variables, const char *name, const char *ow
     ours += strlen(name) + 1;
     both = malloc(strlen(own) + strlen(ours) + 2);
     if (!both) {
-        variables_free(variables);
+        list_free(variables);
         return NULL;
     }
     sprintf(both, "%s:%s", own, ours);
@@ -155,6 +195,11 @@ static char **set_with_own_url(const process_spec *of, char **variables, const c
     return variables;
 }
 
+const char *variables_given(const process_spec *of, const char *name)
+{
+    return member_text(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables"), name);
+}
+
 static char **set_given(const process_spec *of, char **variables)
 {
     static const char folders[] = " PATH PYTHONPATH NODE_PATH LD_LIBRARY_PATH ";
@@ -171,31 +216,15 @@ static char **set_given(const process_spec *of, char **variables)
     return variables;
 }
 
-/* YYYY/MM/DD/[VERSION]32 digits (INV-424) */
-static void name_stream(const process_spec *of, char *out, size_t size)
-{
-    uint64_t word[2] = { 0, 0 };
-    time_t now = time(NULL);
-    struct tm day;
-    char date[16];
-
-    if (getrandom(word, sizeof word, 0) < 0)
-        word[0] = (uint64_t)now;
-    strftime(date, sizeof date, "%Y/%m/%d", gmtime_r(&now, &day));
-    snprintf(out, size, "%s/[%s]%016llx%016llx", date, of->info.version, (unsigned long long)word[0], (unsigned long long)word[1]);
-}
-
 static char **set_log(const process_spec *of, char **variables)
 {
-    const cJSON *config = cJSON_GetObjectItemCaseSensitive(of->attributes, "LoggingConfig");
-    const char *group = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(config, "LogGroup"));
+    const char *group = member_text(of->attributes, "LogGroup");
     const char *level = li_level_name(of->info.application_log_level);
     char text[200];
 
     snprintf(text, sizeof text, "/aws/lambda/%s", of->info.name);
-    variables = set(variables, "AWS_LAMBDA_LOG_GROUP_NAME", group ? group : text);
-    name_stream(of, text, sizeof text);
-    variables = set(variables, "AWS_LAMBDA_LOG_STREAM_NAME", text);
+    variables = set(variables, "AWS_LAMBDA_LOG_GROUP_NAME", group[0] ? group : text);
+    variables = set(variables, "AWS_LAMBDA_LOG_STREAM_NAME", of->log_stream);
     if (of->info.log_format != LI_LOG_FORMAT_JSON)
         return variables;
     variables = set(variables, "AWS_LAMBDA_LOG_FORMAT", "JSON");
@@ -243,8 +272,8 @@ static char **set_reserved(const process_spec *of, char **variables)
     variables = set(variables, "AWS_LAMBDA_FUNCTION_MEMORY_SIZE", text);
     variables = set(variables, "AWS_LAMBDA_INITIALIZATION_TYPE", of->initialization);
     variables = set(variables, "AWS_LAMBDA_RUNTIME_API", of->address);
-    variables = set(variables, "LAMBDA_TASK_ROOT", of->folder);
-    variables = set(variables, "LAMBDA_RUNTIME_DIR", of->folder);
+    variables = set(variables, "LAMBDA_TASK_ROOT", of->task_root);
+    variables = set(variables, "LAMBDA_RUNTIME_DIR", of->runtime_dir);
     if (of->runtime[0] && strncmp(of->runtime, "provided", 8) != 0) {
         snprintf(text, sizeof text, "AWS_Lambda_%.60s", of->runtime);
         variables = set(variables, "AWS_EXECUTION_ENV", text);
@@ -252,16 +281,16 @@ static char **set_reserved(const process_spec *of, char **variables)
     return set_log(of, variables);
 }
 
-char **variables_make(const process_spec *of)
+char **variables_make(const process_spec *of, int is_extension)
 {
-    return set_reserved(of, set_given(of, set_defaults(of, calloc(1, sizeof(char *)))));
-}
-
-void variables_free(char **variables)
-{
+    static const char *const only_for_runtimes[] = { "AWS_EXECUTION_ENV", "AWS_LAMBDA_LOG_GROUP_NAME", "AWS_LAMBDA_LOG_STREAM_NAME", "AWS_XRAY_CONTEXT_MISSING",
+                                                     "AWS_XRAY_DAEMON_ADDRESS", "LAMBDA_RUNTIME_DIR", "LAMBDA_TASK_ROOT", "_HANDLER", "_LAMBDAINVOKE_SITE_DIRS" };
+    char **variables = set_reserved(of, set_given(of, set_defaults(of, list_new())));
     size_t i;
 
-    for (i = 0; variables && variables[i]; i++)
-        free(variables[i]);
-    free(variables);
+    if (of->web_port[0])
+        variables = set(set(variables, "PORT", of->web_port), "AWS_LWA_PORT", of->web_port);
+    for (i = 0; is_extension && i < sizeof only_for_runtimes / sizeof only_for_runtimes[0]; i++)
+        variables = unset(variables, only_for_runtimes[i]);
+    return variables;
 }

@@ -119,9 +119,14 @@ static void choose_layers(lii_apply *a, cJSON *input)
             cJSON_ReplaceItemInArray(layers, i++, cJSON_CreateString(lii_member_text(entry, "Id")));
             continue;
         }
+        if (a->options->has_layer && a->options->has_layer(a->options->user, arn)) {
+            i++;
+            continue;
+        }
         if (!a->is_listing && a->n_errors == 0)
-            lii_apply_report(a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function runs without it; install the layer's "
-                                             "packages beside the function, or add a LayerVersion with a local copy", arn);
+            lii_apply_report(a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function runs without it; %s", arn,
+                             a->options->has_layer ? "give a local copy with --layer ARN=PATH"
+                                                   : "install the layer's packages beside the function, or add a LayerVersion with a local copy");
         cJSON_DeleteItemFromArray(layers, i);
     }
 }

@@ -1,4 +1,4 @@
-"""Runs a durable function once against a history: the server starts this for `lambdainvoke durable replay`.
+"""Runs a durable function once against a history: bootstrap.py calls this for `lambdainvoke durable replay`.
 
 The standard input is a file. It has the event of a turn that knows the whole history, and gets the calls that the function makes. The SDK
 asks for each of them whether it is the one of then: here those that are not, or are new, go no further, so that no step runs."""
@@ -47,12 +47,11 @@ def run(name, event):
     return {"Calls": calls, "Status": answer["Status"]}
 
 
-def main():
-    sys.path[0] = os.getcwd()
+def main(handler):
     with open(0, "r+b", closefd=False) as file:
         event = json.load(file)
         try:
-            answer = run(sys.argv[1], event)
+            answer = run(handler, event)
         except BaseException as error:    # a module may end the interpreter
             answer = {"Error": f"{type(error).__name__}: {error}"}
         file.seek(0)
@@ -60,6 +59,3 @@ def main():
         file.write(json.dumps(answer).encode())
     sys.stdout.flush()
     os._exit(0)    # branches that wait for ever have threads
-
-
-main()

@@ -1,0 +1,243 @@
+/* code.c - finds the code and the layers of a function: in a folder that a template names, or in a package that the API has unpacked.
+ * process.c and replay.c call it before they start a process. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/runtime/runtime.h"
+
+/* ---- code that a template names */
+
+static const char *append(char **room, const char *text)
+{
+    const char *copy = *room;
+
+    *room = stpcpy(*room, text) + 1;
+    return copy;
+}
+
+int local_code_add(runtimes *all, const char *key, const local_code *code)
+{
+    li_status status = LI_OK;
+    local_code *c = malloc(sizeof *c + strlen(key) + strlen(code->folder) + strlen(code->packages) + strlen(code->missing) + strlen(code->path) + 5);
+    local_code *known;
+    char *room;
+
+    if (!c)
+        return -1;
+    room = (char *)(c + 1);
+    key = append(&room, key);
+    c->folder = append(&room, code->folder);
+    c->packages = append(&room, code->packages);
+    c->missing = append(&room, code->missing);
+    c->path = append(&room, code->path);
+    pthread_mutex_lock(&all->process_lock);
+    known = lii_table_get(&all->local_codes, key, strlen(key));          /* a package names its folder, so equal keys have equal folders */
+    (known ? known : c)->epoch = all->code_epoch;
+    (known ? known : c)->has_outside_link = -1;
+    if (known || (status = lii_table_put(&all->local_codes, key, strlen(key), c, NULL)) != LI_OK)
+        free(c);
+    pthread_mutex_unlock(&all->process_lock);
+    return status == LI_OK ? 0 : -1;
+}
+
+const local_code *local_code_find(runtimes *all, const char *key)
+{
+    const local_code *c;
+
+    pthread_mutex_lock(&all->process_lock);
+    c = lii_table_get(&all->local_codes, key, strlen(key));
+    pthread_mutex_unlock(&all->process_lock);
+    return c;
+}
+
+static int has_own_folder(const runtimes *all, const local_code *named)
+{
+    return named && named->folder[0] && named->epoch == all->code_epoch;
+}
+
+/* In a cluster, another server may have applied a newer version of the template. */
+static int is_of_shared_template(const runtimes *all, const cJSON *attributes)
+{
+    const char *hash = member_text(attributes, "TemplateCodeSha256");
+
+    return all->context->options.template && hash[0] && strcmp(hash, member_text(attributes, "CodeSha256")) == 0;
+}
+
+/* ---- the code of a function */
+
+static li_status open_code(runtimes *all, const char *sha256, li_api_code **code, li_error *err)
+{
+    generation *g = generation_take(all->context);
+    li_status status;
+
+    status = li_api_code_open(g->api, sha256, LI_Z, code, err);
+    g->n_requests--;
+    return status;
+}
+
+/* The folder with all code goes with this process, also when that is killed. */
+static void clean(runtimes *all, const char *folder)
+{
+    char parent[PATH_TEXT];
+    int is_new;
+
+    snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(folder, '/') - folder), folder);
+    pthread_mutex_lock(&all->process_lock);
+    is_new = strcmp(all->code_folder, parent) != 0;
+    memcpy(all->code_folder, parent, sizeof parent);
+    pthread_mutex_unlock(&all->process_lock);
+    if (is_new)
+        li_processes_clean(all->processes, parent, NULL);
+}
+
+static void log_missing_layer(li_runtime *log, const char *arn)
+{
+    char text[600];
+
+    snprintf(text, sizeof text, "The layer %.300s is not available, so the function runs without it. To provide a copy, start lambdainvoked "
+                                "with --layer ARN=PATH\n", arn);
+    li_runtime_log(log, text, LI_Z);
+}
+
+/* A layer of another account is here only if --layer gives it. The function may do without, so that is no error. */
+static li_status open_layers(runtimes *all, process_code *code, process_spec *of, li_runtime *log, li_error *err)
+{
+    const local_code *named;
+    const cJSON *layer;
+    li_status status;
+
+    cJSON_ArrayForEach(layer, cJSON_GetObjectItemCaseSensitive(of->attributes, "Layers"))
+    {
+        const char *arn = member_text(layer, "Arn"), *path = layer_given(&all->context->options, arn);
+
+        if (of->n_layers == MAX_LAYERS)
+            break;
+        named = local_code_find(all, arn);
+        if (!path && has_own_folder(all, named))
+            path = named->folder;
+        status = path ? LI_OK : open_code(all, arn, &code->layers[of->n_layers], err);
+        if (status == LI_OK) {
+            of->layers[of->n_layers] = path ? path : li_api_code_get_path(code->layers[of->n_layers]);
+            of->layer_arns[of->n_layers++] = arn;
+        } else if (status != LI_E_NOT_FOUND) {
+            return status;
+        } else if (log) {
+            log_missing_layer(log, arn);
+        }
+    }
+    return LI_OK;
+}
+
+static const char *find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
+{
+    const local_code *named = local_code_find(all, member_text(of->attributes, "CodeSha256"));
+    int is_local = has_own_folder(all, named);
+
+    of->all = all;
+    of->context = all->context;
+    of->merged = of->temp = of->scripts = of->opt = of->runtime_dir = "";
+    of->ca_bundle = all->ca_bundle;
+    of->runtime = member_text(of->attributes, "Runtime");
+    of->handler = member_text(of->attributes, "Handler");
+    if (!all->context->options.allow_code && !named && !is_of_shared_template(all, of->attributes))
+        return "Running uploaded code is disabled: start lambdainvoked with --allow-code";
+    if (named && named->missing[0])
+        return named->missing;
+    if (strcmp(member_text(of->attributes, "PackageType"), "Image") == 0)
+        return "Container images are not supported: deploy the function as a zip file";
+    if (!is_local && open_code(all, member_text(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
+        return err->text;
+    of->task_root = of->folder = is_local ? named->folder : li_api_code_get_path(code->code);
+    if (code->code && processes_get(all, err))
+        clean(all, of->folder);
+    of->packages = is_local ? named->packages : "";
+    of->is_of_template = named || is_of_shared_template(all, of->attributes);
+    return open_layers(all, code, of, log, err) == LI_OK ? NULL : err->text;
+}
+
+/* `sam build` follows links and installs packages into the function's folder, but the server runs the source folder as it is. */
+static int needs_surroundings(runtimes *all, const process_spec *of)
+{
+    local_code *named = (local_code *)(uintptr_t)local_code_find(all, member_text(of->attributes, "CodeSha256"));
+
+    if (!has_own_folder(all, named))
+        return 0;
+    if (named->has_outside_link < 0)
+        named->has_outside_link = mounts_has_outside_link(of->folder);
+    return named->has_outside_link > 0 || (strncmp(of->runtime, "nodejs", 6) == 0 && mounts_needs_parent_packages(of->folder));
+}
+
+const char *process_open_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
+{
+    const char *why = find_code(all, of, code, log, err), *scratch;
+
+    if (why)
+        return why;
+    if ((scratch = scratch_get(all, err)) == NULL || (of->n_layers > 0 && (code->tree = layer_tree_take(all, of, err)) == NULL))
+        return err->text;
+    snprintf(code->scripts, sizeof code->scripts, "%.4000s/runtime", scratch);
+    of->runtime_dir = of->scripts = code->scripts;
+    of->opt = of->merged = code->tree ? layer_tree_path(code->tree) : "";
+    if (!all->bubblewrap[0])
+        return NULL;
+    if ((code->temp = temp_folder_take(all, of, err)) == NULL)
+        return err->text;
+    of->temp = temp_folder_path(code->temp);
+    of->needs_surroundings = needs_surroundings(all, of);
+    of->task_root = "/var/task";
+    of->opt = "/opt";
+    of->runtime_dir = "/var/runtime";
+    return NULL;
+}
+
+void process_close_code(runtimes *all, process_code *code)
+{
+    int i;
+
+    li_api_code_close(code->code);
+    for (i = 0; i < MAX_LAYERS; i++)
+        li_api_code_close(code->layers[i]);
+    layer_tree_release(all, code->tree);
+    temp_folder_release(all, code->temp);
+}
+
+/* ---- whether this server of a cluster can run it */
+
+/* The package of a template's folder only names that folder (project/deploy.c). */
+static int is_placeholder(const char *folder)
+{
+    char path[PATH_TEXT], text[sizeof PLACEHOLDER_TEXT] = "";
+    FILE *file;
+
+    snprintf(path, sizeof path, "%s/README", folder);
+    file = fopen(path, "re");
+    if (!file)
+        return 0;
+    text[fread(text, 1, sizeof text - 1, file)] = '\0';
+    fclose(file);
+    return strcmp(text, PLACEHOLDER_TEXT) == 0;
+}
+
+/* A container image or a package without its executable would fail on every server, so this one takes the events and lets them fail. */
+int32_t process_can_run(void *user, const li_function_info *function, const char *json, size_t len, li_error *why)
+{
+    cJSON *attributes = cJSON_ParseWithLength(json, len);
+    process_spec of = { .attributes = attributes, .address = "", .initialization = "", .info = *function };
+    process_code code = { .code = NULL };
+    li_error err = LI_ERROR_INIT;
+    char text[PATH_TEXT], **arguments = NULL;
+    const char *reason = NULL;
+
+    if (strcmp(member_text(attributes, "PackageType"), "Image") != 0)
+        reason = find_code(user, &of, &code, NULL, &err);
+    if (!reason && of.folder && code.code && is_placeholder(of.folder))
+        reason = "Its code is a folder of a template that this server was not started with";
+    else if (!reason && of.folder && !command_is_in_package(of.runtime) && command_make_arguments(&of, &arguments, text, sizeof text) != 0)
+        reason = text;
+    snprintf(why->text, sizeof why->text, "%.*s", (int)sizeof why->text - 1, reason ? reason : "");
+    list_free(arguments);
+    process_close_code(user, &code);
+    cJSON_Delete(attributes);
+    return reason == NULL;
+}

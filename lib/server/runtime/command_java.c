@@ -1,0 +1,176 @@
+/* command_java.c - the command of a Java function, for command.c. AWS's runtime client comes from the function's own code or layers, or from
+ * the local Maven repository. */
+#include <dirent.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "server/runtime/runtime.h"
+
+#define JAVA_CLIENT "aws-lambda-java-runtime-interface-client"
+#define JAVA_CLIENT_VERSION "2.10.1"
+
+/* ---- the JVM */
+
+/* The major version, from the file `release` of the installation; 0: unknown. */
+static int java_version(const char *java)
+{
+    char real[PATH_TEXT], path[PATH_TEXT + 20], *text, *at;
+    const char *why;
+    size_t len;
+    int version;
+
+    if (!realpath(java, real))
+        return 0;
+    *strrchr(real, '/') = '\0';
+    snprintf(path, sizeof path, "%s/../release", real);
+    text = lii_file_read(path, &len, &why);
+    at = text ? strstr(text, "JAVA_VERSION=\"") : NULL;
+    version = at ? atoi(at + (strncmp(at + 14, "1.", 2) == 0 ? 16 : 14)) : 0;
+    free(text);
+    return version;
+}
+
+/* The JVM of JAVA_HOME, of PATH or in /usr/lib/jvm that has the wanted version; or else the first of them. Returns its version, or -1. */
+static int find_java(int wanted, char out[PATH_TEXT])
+{
+    const char *home = getenv("JAVA_HOME");
+    char **candidates = list_new(), path[PATH_TEXT];
+    glob_t installed;
+    int version = -1;
+    size_t i;
+
+    if (home && home[0] == '/')
+        candidates = list_add(candidates, "%s/bin/java", home);
+    if (machine_find("java", path))
+        candidates = list_add(candidates, "%s", path);
+    if (glob("/usr/lib/jvm/*/bin/java", 0, NULL, &installed) == 0)
+        candidates = list_add_all(candidates, installed.gl_pathv);
+    globfree(&installed);
+    for (i = 0; candidates && candidates[i] && version != wanted; i++) {
+        int found = access(candidates[i], X_OK) == 0 ? java_version(candidates[i]) : -1;
+
+        if (found >= 0 && (version < 0 || found == wanted)) {
+            snprintf(out, PATH_TEXT, "%s", candidates[i]);
+            version = found;
+        }
+    }
+    list_free(candidates);
+    return version;
+}
+
+/* ---- the client */
+
+static void note_client(void *user, const char *name)
+{
+    *(int *)user |= strstr(name, JAVA_CLIENT) != NULL;
+}
+
+/* As a jar in lib/, or unpacked from a shaded jar. The layers of a function are not merged yet when a cluster asks whether it can run. */
+static int brings_client(const process_spec *of)
+{
+    char path[PATH_TEXT + 100];
+    int has = 0, i;
+
+    snprintf(path, sizeof path, "%s/lib", of->folder);
+    lii_folder_each(path, ".jar", note_client, &has);
+    for (i = 0; i < of->n_layers; i++) {
+        snprintf(path, sizeof path, "%s/java/lib", of->merged[0] ? of->merged : of->layers[i]);
+        lii_folder_each(path, ".jar", note_client, &has);
+    }
+    snprintf(path, sizeof path, "%s/com/amazonaws/services/lambda/runtime/api/client/AWSLambda.class", of->folder);
+    return has || access(path, F_OK) == 0;
+}
+
+/* ~/.m2/repository, unless ~/.m2/settings.xml names another folder by its absolute path. */
+static void find_repository(char out[PATH_TEXT])
+{
+    const char *home = getenv("HOME"), *why, *given, *comment;
+    size_t len;
+    char *settings;
+
+    snprintf(out, PATH_TEXT, "%.4000s/.m2/settings.xml", home ? home : "");
+    settings = lii_file_read(out, &len, &why);
+    for (given = settings; given && (comment = strstr(given, "<!--")) != NULL && !memmem(given, (size_t)(comment - given), "<localRepository>", 17);)
+        given = strstr(comment, "-->");
+    given = given ? strstr(given, "<localRepository>/") : NULL;
+    if (given)
+        snprintf(out, PATH_TEXT, "%.*s", (int)strcspn(given + 17, "<"), given + 17);
+    else
+        snprintf(out, PATH_TEXT, "%.4000s/.m2/repository", home ? home : "");
+    free(settings);
+}
+
+/* Append the jar of an artifact's newest version. Returns 0 if the repository has none. */
+static int add_artifact(lii_buf *class_path, const char *repository, const char *name)
+{
+    char folder[PATH_TEXT + 100], jar[2 * PATH_TEXT], best[256] = "";
+    const struct dirent *version;
+    DIR *versions;
+
+    snprintf(folder, sizeof folder, "%s/com/amazonaws/%s", repository, name);
+    versions = opendir(folder);
+    while (versions && (version = readdir(versions)) != NULL) {
+        snprintf(jar, sizeof jar, "%s/%s/%s-%s.jar", folder, version->d_name, name, version->d_name);
+        if (access(jar, R_OK) == 0 && strverscmp(version->d_name, best) > 0)
+            snprintf(best, sizeof best, "%s", version->d_name);
+    }
+    if (versions)
+        closedir(versions);
+    if (best[0])
+        lii_buf_addf(class_path, "%s/%s/%s-%s.jar:", folder, best, name, best);
+    return best[0] != '\0';
+}
+
+/* The client comes first, because the function may bring an older aws-lambda-java-core than the client needs. */
+static int add_client(const process_spec *of, lii_buf *class_path)
+{
+    char repository[PATH_TEXT];
+
+    if (brings_client(of))
+        return 1;
+    find_repository(repository);
+    return add_artifact(class_path, repository, JAVA_CLIENT) && add_artifact(class_path, repository, "aws-lambda-java-core") &&
+           add_artifact(class_path, repository, "aws-lambda-java-serialization");
+}
+
+/* The options are those of AWS's runtime. */
+static char **add_options(const process_spec *of, char **arguments, int version)
+{
+    arguments = list_add(list_add(arguments, "-XX:MaxHeapSize=%um", of->info.memory_mb * 85 / 100), "-XX:+UseSerialGC");
+    if (!strstr(variables_given(of, "JAVA_TOOL_OPTIONS"), "Tiered"))
+        arguments = list_add(arguments, "-XX:TieredStopAtLevel=1");
+    return version >= 17 ? list_add(arguments, "--add-opens=java.base/java.util=ALL-UNNAMED") : arguments;
+}
+
+int command_java(const process_spec *of, char ***arguments, char *why, size_t size)
+{
+    char java[PATH_TEXT];
+    int wanted = atoi(of->runtime + 4), version = find_java(wanted, java), is_found;
+    lii_buf class_path;
+
+    if (version < 0) {
+        snprintf(why, size, "java was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'", of->runtime);
+        return -1;
+    }
+    if (version > 0 && version != wanted) {
+        snprintf(why, size, "%.40s functions run on Java %d (%.1000s). To match AWS, install Java %d and set JAVA_HOME", of->runtime, version, java, wanted);
+        machine_notice(of->all, LI_LOG_WARN, why);
+    }
+    lii_buf_init(&class_path, &lii_malloc_allocator);
+    is_found = add_client(of, &class_path);
+    lii_buf_addf(&class_path, "%s:%s/lib/*", of->task_root, of->task_root);
+    if (of->merged[0])
+        lii_buf_addf(&class_path, ":%s/java/lib/*", of->opt);
+    *arguments = list_add(add_options(of, list_add(*arguments, "%s", java), version), "-cp");
+    *arguments = lii_buf_add_byte(&class_path, '\0') == LI_OK ? list_add(*arguments, "%s", class_path.data) : list_add_all(*arguments, NULL);
+    *arguments = list_add(list_add(*arguments, "com.amazonaws.services.lambda.runtime.api.client.AWSLambda"), "%s", of->handler);
+    lii_buf_fini(&class_path);
+    if (!is_found)
+        snprintf(why, size, "AWS's runtime client for Java is neither in the function's code nor in the local Maven repository. To fetch it, run: "
+                            "mvn dependency:get -Dartifact=com.amazonaws:" JAVA_CLIENT ":" JAVA_CLIENT_VERSION);
+    return is_found ? 0 : -1;
+}

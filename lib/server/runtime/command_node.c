@@ -1,0 +1,119 @@
+/* command_node.c - the command of a Node.js function, for command.c. It runs aws-lambda-ric if that is installed, and otherwise
+ * scripts/client.cjs. Both get scripts/preload.cjs first. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/runtime/runtime.h"
+
+#define NODE_CLIENT "aws-lambda-ric"
+
+/* The package.json of a folder; NULL: there is none, or it is not JSON. */
+static cJSON *read_package(const char *folder)
+{
+    char path[PATH_TEXT], text[65536];
+    FILE *file = snprintf(path, sizeof path, "%s/package.json", folder) < PATH_TEXT ? fopen(path, "re") : NULL;
+    cJSON *package;
+
+    if (!file)
+        return NULL;
+    package = cJSON_ParseWithLength(text, fread(text, 1, sizeof text, file));
+    fclose(file);
+    return package;
+}
+
+/* out: the folder of the client's package. */
+static int is_client_in(const char *folder, size_t len, const char *more, char out[PATH_TEXT])
+{
+    int n = snprintf(out, PATH_TEXT, "%.*s%s/" NODE_CLIENT "/package.json", (int)len, folder, more);
+
+    if (len == 0 || n >= PATH_TEXT || access(out, R_OK) != 0)
+        return 0;
+    *strrchr(out, '/') = '\0';
+    return 1;
+}
+
+/* Append the client's executable to its folder. Only "bin" of its package.json says where that is: it has moved between versions. */
+static int add_client_script(char path[PATH_TEXT])
+{
+    cJSON *package = read_package(path);
+    const cJSON *bin = cJSON_GetObjectItemCaseSensitive(package, "bin");
+    const char *script = cJSON_GetStringValue(cJSON_IsObject(bin) ? cJSON_GetObjectItemCaseSensitive(bin, NODE_CLIENT) : bin);
+    size_t len = strlen(path);
+    int is_there = script && (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", script) < PATH_TEXT - len && access(path, R_OK) == 0;
+
+    if (!is_there)
+        path[len] = '\0';
+    cJSON_Delete(package);
+    return is_there;
+}
+
+/* npm's global packages are in PREFIX/lib/node_modules, and their executables in PREFIX/bin. */
+static int is_client_beside(const char *executable, char out[PATH_TEXT])
+{
+    char path[PATH_TEXT];
+    size_t n = machine_find(executable, path), tail = strlen("/bin/") + strlen(executable);
+
+    return n > tail && is_client_in(path, n - tail, "/lib/node_modules", out);
+}
+
+/* With the function, where NODE_PATH says, or where `npm install -g` has put it. */
+static int find_node_client(const process_spec *of, char out[PATH_TEXT])
+{
+    const char *folder = getenv("NODE_PATH");
+
+    if (is_client_in(of->folder, strlen(of->folder), "/node_modules", out))
+        return 1;
+    for (folder = folder ? folder : ""; *folder; folder += *folder == ':') {
+        size_t len = strcspn(folder, ":");
+
+        if (is_client_in(folder, len, "", out))
+            return 1;
+        folder += len;
+    }
+    return is_client_beside(NODE_CLIENT, out) || is_client_beside("node", out) || is_client_in("/usr/local", 10, "/lib/node_modules", out) ||
+           is_client_in("/usr", 4, "/lib/node_modules", out);
+}
+
+/* Distributions that have several versions name them node22 or node-22. */
+static int find_node(const process_spec *of, char out[PATH_TEXT])
+{
+    char plain[20], dashed[20];
+
+    snprintf(plain, sizeof plain, "node%d", atoi(of->runtime + 6));
+    snprintf(dashed, sizeof dashed, "node-%d", atoi(of->runtime + 6));
+    return machine_find(plain, out) || machine_find(dashed, out) || machine_find("node", out);
+}
+
+void command_node_packages(const process_spec *of, char out[PATH_TEXT])
+{
+    size_t n;
+
+    if (find_node_client(of, out))
+        *strrchr(out, '/') = '\0';
+    else if ((n = machine_find("node", out)) < 9 || n > PATH_TEXT - 20 || strcmp(out + n - 9, "/bin/node") != 0)
+        out[0] = '\0';
+    else                         /* Debian's npm installs below /usr/local */
+        strcpy(out + n - 9, strcmp(out, "/usr/bin/node") == 0 && access("/usr/lib/node_modules", F_OK) != 0 ? "/local/lib/node_modules" : "/lib/node_modules");
+}
+
+int command_node(const process_spec *of, char ***arguments, char *why, size_t size)
+{
+    char node[PATH_TEXT], client[PATH_TEXT];
+    int has_client = !of->is_replay && find_node_client(of, client);
+
+    if (!find_node(of, node)) {
+        snprintf(why, size, "node was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'", of->runtime);
+        return -1;
+    }
+    if (has_client && !add_client_script(client)) {
+        snprintf(why, size, "The executable named by package.json in %.2000s is missing: install aws-lambda-ric again, or remove it", client);
+        return -1;
+    }
+    if (!has_client)
+        snprintf(client, sizeof client, "%.4000s/%s", of->runtime_dir, of->is_replay ? "replay.mjs" : "client.cjs");
+    *arguments = list_add(list_add(*arguments, "%s", node), "--require=%s/preload.cjs", of->runtime_dir);
+    *arguments = list_add(list_add(*arguments, "%s", client), "%s", of->handler);
+    return 0;
+}

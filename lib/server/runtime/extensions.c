@@ -1,0 +1,88 @@
+/* extensions.c - finds the external extensions of a function in its layers, and a port for the application behind the Lambda Web Adapter.
+ * process.c starts them. */
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "server/runtime/runtime.h"
+
+enum { MAX_EXTERNAL_EXTENSIONS = 10 };
+
+const char *extensions_list(const process_spec *of, char ***names, char *why, size_t size)
+{
+    char path[PATH_TEXT + 300];
+    struct dirent **entries = NULL;
+    const char *type = NULL, *problem;
+    int i, n = 0, n_files = 0;
+    struct stat info;
+
+    *names = list_new();
+    snprintf(path, sizeof path, "%s/extensions", of->merged);
+    if (of->merged[0])
+        n = scandir(path, &entries, NULL, alphasort);
+    for (i = 0; i < n; free(entries[i++])) {
+        const char *name = entries[i]->d_name;
+
+        snprintf(path, sizeof path, "%s/extensions/%s", of->merged, name);
+        if (type || name[0] == '.' || (stat(path, &info) == 0 && S_ISDIR(info.st_mode)))
+            continue;
+        if (++n_files > MAX_EXTERNAL_EXTENSIONS) {
+            type = "Extension.TooManyExtensions";
+            snprintf(why, size, "Error: /opt/extensions has more than %d files", MAX_EXTERNAL_EXTENSIONS);
+        } else if ((problem = machine_check_program(path)) != NULL) {
+            type = "Extension.LaunchError";
+            snprintf(why, size, "Error: fork/exec /opt/extensions/%s: %s", name, problem);
+        }
+        *names = list_add(*names, "%s", name);
+    }
+    free(entries);
+    if (type || *names)
+        return type;
+    snprintf(why, size, "Out of memory while starting the extensions");
+    return "Extension.LaunchError";
+}
+
+/* ---- On AWS each environment has a network of its own, so every copy of a web application listens on the same port. Here they share the
+ * machine's. The first one gets the configured port, and the others get a free one in PORT and AWS_LWA_PORT. */
+
+static _Atomic unsigned char is_reserved[UINT16_MAX + 1];        /* an application binds its port only some time after it has started */
+
+static int reserve(uint16_t *port)
+{
+    int fd = listen_at("127.0.0.1", port);
+
+    if (fd < 0)
+        return 0;
+    close(fd);
+    return !atomic_exchange(&is_reserved[*port], 1);
+}
+
+uint16_t extensions_reserve_web_port(process_spec *of, char *const *names)
+{
+    const char *given = variables_given(of, variables_given(of, "AWS_LWA_PORT")[0] ? "AWS_LWA_PORT" : "PORT");
+    uint16_t port = given[0] ? (uint16_t)atoi(given) : 8080;
+    int attempt;
+
+    while (*names && strcmp(*names, "lambda-adapter") != 0)
+        names++;
+    if (!*names || port == 0)
+        return 0;
+    if (reserve(&port))
+        return port;
+    for (attempt = 0; attempt < 10; attempt++) {
+        port = 0;
+        if (reserve(&port)) {
+            snprintf(of->web_port, sizeof of->web_port, "%u", port);
+            return port;
+        }
+    }
+    return 0;
+}
+
+void extensions_release_web_port(uint16_t port)
+{
+    is_reserved[port] = 0;
+}

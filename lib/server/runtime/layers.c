@@ -1,0 +1,305 @@
+/* layers.c - merges the layers of a function into one tree, in which the file of the later layer wins, as in /opt on AWS. code.c asks for it.
+ *
+ * Files are hard links where possible, and copies otherwise. A layer version never changes, so all environments with the same layers share a
+ * tree, and a few trees are kept while no environment uses them. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "server/runtime/runtime.h"
+
+enum { MAX_UNUSED_TREES = 8, MAX_LAYER_FILES = 500000 };
+
+struct layer_tree {
+    layer_tree *next;
+    unsigned n_users;            /* process_lock guards these two */
+    pthread_mutex_t lock;        /* held while the layers are merged */
+    char path[PATH_TEXT];        /* "": they are not merged yet */
+    char key[];
+};
+
+/* The key of --layer is a layer's name, or its ARN with or without the version, in which * matches anything. */
+static int names_layer(const char *key, const char *arn)
+{
+    const char *name = strstr(arn, ":layer:");
+    char unversioned[400];
+
+    snprintf(unversioned, sizeof unversioned, "%.*s", name ? (int)(name + 7 + strcspn(name + 7, ":") - arn) : 0, arn);
+    return fnmatch(key, arn, 0) == 0 || (name && name - arn < 300 && (fnmatch(key, unversioned, 0) == 0 || strcmp(key, unversioned + (name + 7 - arn)) == 0));
+}
+
+const char *layer_given(const server_options *o, const char *arn)
+{
+    char key[400];
+    int i;
+
+    for (i = 0; i < o->n_layers; i++) {
+        snprintf(key, sizeof key, "%.*s", (int)strcspn(o->layers[i], "="), o->layers[i]);
+        if (names_layer(key, arn))
+            return strchr(o->layers[i], '=') + 1;
+    }
+    return NULL;
+}
+
+/* ---- merging. These functions return 0, or -1 with errno, and with the path that has failed in `from`. */
+
+typedef struct merge {
+    char root[PATH_TEXT];        /* the real path of the layer */
+    char from[PATH_TEXT], to[PATH_TEXT];
+    unsigned n_files;
+} merge;
+
+/* The folders on the way to the current one. A link to one of them would be followed for ever. */
+typedef struct ancestor {
+    const struct ancestor *parent;
+    dev_t device;
+    ino_t inode;
+} ancestor;
+
+static int copy_file(const merge *m, const struct stat *info)
+{
+    int from = open(m->from, O_RDONLY | O_CLOEXEC), to = from >= 0 ? open(m->to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, info->st_mode & 0777) : -1;
+    ssize_t n = to >= 0 ? 1 : -1;
+    int error;
+
+    while (n > 0)
+        n = sendfile(to, from, NULL, 1 << 30);
+    error = errno;
+    if (from >= 0)
+        close(from);
+    if (to >= 0)
+        close(to);
+    errno = error;
+    return (int)n;
+}
+
+/* A link stays a link if it is relative and leads to something in the layer, or to nothing on this machine. Others are followed, as
+ * `sam build` does. Returns its length, or 0. */
+static size_t read_kept_link(const merge *m, char target[PATH_TEXT])
+{
+    char real[PATH_TEXT];
+    size_t root = strlen(m->root);
+    ssize_t n = readlink(m->from, target, PATH_TEXT - 1);
+
+    if (n <= 0)
+        return 0;
+    target[n] = '\0';
+    return !realpath(m->from, real) || (target[0] != '/' && strncmp(real, m->root, root) == 0 && strchr("/", real[root])) ? (size_t)n : 0;
+}
+
+static int merge_folder(merge *m, const ancestor *parent, const struct stat *info);
+
+static int merge_entry(merge *m, const ancestor *parent)
+{
+    struct stat info, there;
+    char target[PATH_TEXT];
+    int exists = lstat(m->to, &there) == 0, is_link = read_kept_link(m, target) > 0;
+
+    if (++m->n_files > MAX_LAYER_FILES) {
+        errno = EFBIG;
+        return -1;
+    }
+    if (!is_link && stat(m->from, &info) != 0)
+        return errno == ENOENT ? 0 : -1;
+    if (exists && (is_link || !S_ISDIR(info.st_mode) || !S_ISDIR(there.st_mode)))
+        scratch_remove(m->to);
+    if (is_link)
+        return symlink(target, m->to);
+    if (S_ISDIR(info.st_mode))
+        return merge_folder(m, parent, &info);
+    if (!S_ISREG(info.st_mode))
+        return 0;
+    return linkat(AT_FDCWD, m->from, AT_FDCWD, m->to, AT_SYMLINK_FOLLOW) == 0 ? 0 : copy_file(m, &info);
+}
+
+static int merge_folder(merge *m, const ancestor *parent, const struct stat *info)
+{
+    const ancestor here = { parent, info->st_dev, info->st_ino };
+    size_t from = strlen(m->from), to = strlen(m->to);
+    const struct dirent *entry;
+    int failed = 0, error;
+    DIR *folder;
+
+    for (; parent; parent = parent->parent)
+        if (parent->device == here.device && parent->inode == here.inode)
+            return 0;
+    if ((mkdir(m->to, 0755) != 0 && errno != EEXIST) || (folder = opendir(m->from)) == NULL)
+        return -1;
+    while (!failed && (entry = readdir(folder)) != NULL) {
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+            continue;
+        errno = ENAMETOOLONG;
+        failed = (size_t)snprintf(m->from + from, PATH_TEXT - from, "/%s", entry->d_name) >= PATH_TEXT - from ||
+                 (size_t)snprintf(m->to + to, PATH_TEXT - to, "/%s", entry->d_name) >= PATH_TEXT - to || merge_entry(m, &here) != 0;
+    }
+    error = errno;
+    closedir(folder);
+    errno = error;
+    return failed ? -1 : 0;
+}
+
+static li_status unpack_file(const char *zip, size_t len, const char *folder, li_error *err)
+{
+    int fd = open(zip, O_RDONLY | O_CLOEXEC);
+    void *bytes = fd >= 0 ? mmap(NULL, len, PROT_READ, MAP_PRIVATE, fd, 0) : MAP_FAILED;
+    li_status status = bytes != MAP_FAILED ? li_code_unpack(bytes, len, folder, err) : LI_E_IO;
+
+    if (bytes != MAP_FAILED)
+        munmap(bytes, len);
+    else
+        snprintf(err->text, sizeof err->text, "%s", strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return status;
+}
+
+/* The layer is a folder or a zip file. Returns 0, or -1 with the reason in err. */
+static int merge_layer(merge *m, const char *layer, const char *tree, li_error *err)
+{
+    char unpacked[PATH_TEXT + 10] = "";
+    li_error why = LI_ERROR_INIT;
+    struct stat info;
+    int failed = stat(layer, &info) != 0;
+
+    snprintf(m->from, sizeof m->from, "%s", layer);
+    if (!failed && !S_ISDIR(info.st_mode)) {
+        snprintf(unpacked, sizeof unpacked, "%s.zip", tree);
+        failed = unpack_file(layer, (size_t)info.st_size, unpacked, &why) != LI_OK || stat(unpacked, &info) != 0;
+    }
+    if (!failed && realpath(unpacked[0] ? unpacked : layer, m->root)) {
+        strcpy(m->from, m->root);
+        snprintf(m->to, sizeof m->to, "%s", tree);
+        failed = merge_folder(m, NULL, &info);
+    }
+    if (failed)
+        snprintf(err->text, sizeof err->text, "Cannot extract a layer: %.120s: %.100s", m->from,
+                 why.text[0] ? why.text : errno == EFBIG ? "it has too many files" : strerror(errno));
+    if (unpacked[0])
+        scratch_remove(unpacked);
+    return failed ? -1 : 0;
+}
+
+static void merge_layers(const runtimes *all, const process_spec *of, layer_tree *tree, li_error *err)
+{
+    merge *m = calloc(1, sizeof *m);
+    char path[PATH_TEXT];
+    int i = 0;
+
+    snprintf(path, sizeof path, "%.4000s/opt-XXXXXX", all->scratch_folder);
+    if (!m || !mkdtemp(path)) {
+        snprintf(err->text, sizeof err->text, "Cannot create a folder for the layers in %.150s: %s", all->scratch_folder, strerror(errno));
+        free(m);
+        return;
+    }
+    while (i < of->n_layers && merge_layer(m, of->layers[i], path, err) == 0)
+        i++;
+    if (i == of->n_layers)
+        memcpy(tree->path, path, sizeof path);
+    else
+        scratch_remove(path);
+    free(m);
+}
+
+/* ---- the trees */
+
+static void free_tree(layer_tree *tree)
+{
+    if (tree->path[0])
+        scratch_remove(tree->path);
+    pthread_mutex_destroy(&tree->lock);
+    free(tree);
+}
+
+/* The tree with this key, which becomes the first in the list, and has one more user. */
+static layer_tree *find_tree(runtimes *all, const char *key)
+{
+    layer_tree **link, *tree;
+
+    pthread_mutex_lock(&all->process_lock);
+    for (link = &all->layer_trees; *link && strcmp((*link)->key, key) != 0; link = &(*link)->next)
+        continue;
+    tree = *link;
+    if (tree) {
+        *link = tree->next;
+    } else if ((tree = calloc(1, sizeof *tree + strlen(key) + 1)) != NULL) {
+        strcpy(tree->key, key);
+        pthread_mutex_init(&tree->lock, NULL);
+    }
+    if (tree) {
+        tree->n_users++;
+        tree->next = all->layer_trees;
+        all->layer_trees = tree;
+    }
+    pthread_mutex_unlock(&all->process_lock);
+    return tree;
+}
+
+layer_tree *layer_tree_take(runtimes *all, const process_spec *of, li_error *err)
+{
+    layer_tree *tree = NULL;
+    int i, is_merged;
+    lii_buf key;
+
+    lii_buf_init(&key, &lii_malloc_allocator);
+    lii_buf_add_u64(&key, all->n_generations);
+    for (i = 0; i < of->n_layers; i++)
+        lii_buf_addf(&key, "\n%s %s", of->layer_arns[i], of->layers[i]);
+    if (lii_buf_add_byte(&key, '\0') == LI_OK)
+        tree = find_tree(all, key.data);
+    lii_buf_fini(&key);
+    if (!tree) {
+        snprintf(err->text, sizeof err->text, "Out of memory for the function's layers");
+        return NULL;
+    }
+    pthread_mutex_lock(&tree->lock);
+    if (!tree->path[0])
+        merge_layers(all, of, tree, err);
+    is_merged = tree->path[0] != '\0';
+    pthread_mutex_unlock(&tree->lock);
+    if (is_merged)
+        return tree;
+    layer_tree_release(all, tree);
+    return NULL;
+}
+
+const char *layer_tree_path(const layer_tree *tree)
+{
+    return tree->path;
+}
+
+void layer_tree_release(runtimes *all, layer_tree *tree)
+{
+    layer_tree **link, *oldest = NULL;
+    unsigned n_unused = 0;
+
+    if (!tree)
+        return;
+    pthread_mutex_lock(&all->process_lock);
+    tree->n_users--;
+    for (link = &all->layer_trees; *link && ((*link)->n_users > 0 || ++n_unused <= MAX_UNUSED_TREES); link = &(*link)->next)
+        continue;
+    oldest = *link;
+    if (oldest)
+        *link = oldest->next;
+    pthread_mutex_unlock(&all->process_lock);
+    if (oldest)
+        free_tree(oldest);
+}
+
+void layer_trees_free(runtimes *all)
+{
+    layer_tree *tree;
+
+    while ((tree = all->layer_trees) != NULL) {
+        all->layer_trees = tree->next;
+        free_tree(tree);
+    }
+}

@@ -1,0 +1,168 @@
+/* machine.c - finds and probes the programs of this machine, such as interpreters and bubblewrap, for the files that build commands. */
+#include <elf.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "server/runtime/runtime.h"
+
+enum { PROBE_MS = 10000, MAX_REMEMBERED = 200 };
+
+size_t machine_find(const char *name, char out[PATH_TEXT])
+{
+    const char *folder = getenv("PATH");
+
+    for (folder = folder ? folder : "/usr/bin:/bin"; *folder; folder += *folder == ':') {
+        size_t n = strcspn(folder, ":");
+        int len = snprintf(out, PATH_TEXT, "%.*s/%s", (int)n, folder, name);
+
+        if (folder[0] == '/' && len < PATH_TEXT && access(out, X_OK) == 0)
+            return (size_t)len;
+        folder += n;
+    }
+    return 0;
+}
+
+/* Returns 0 if the program has not closed its output in time. */
+static int read_output(int fd, char *out, size_t size)
+{
+    struct pollfd wait = { .fd = fd, .events = POLLIN };
+    char rest[512];
+    size_t len = 0;
+    ssize_t n = 1;
+
+    while (n > 0 && poll(&wait, 1, PROBE_MS) > 0) {
+        n = len + 1 < size ? read(fd, out + len, size - 1 - len) : read(fd, rest, sizeof rest);
+        if (n > 0 && len + 1 < size)
+            len += (size_t)n;
+    }
+    out[len] = '\0';
+    out[strcspn(out, "\n")] = '\0';
+    return n <= 0;
+}
+
+int machine_run(char *const *arguments, char *out, size_t size)
+{
+    posix_spawn_file_actions_t actions;
+    int pair[2], status = -1, failed;
+    pid_t pid;
+
+    if (pipe2(pair, O_CLOEXEC) != 0) {
+        snprintf(out, size, "%s", strerror(errno));
+        return -1;
+    }
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_adddup2(&actions, pair[1], 1);
+    posix_spawn_file_actions_adddup2(&actions, pair[1], 2);
+    failed = posix_spawn(&pid, arguments[0], &actions, NULL, arguments, environ);
+    posix_spawn_file_actions_destroy(&actions);
+    close(pair[1]);
+    if (failed)
+        snprintf(out, size, "%s", strerror(failed));
+    else if (!read_output(pair[0], out, size))
+        kill(pid, SIGKILL);
+    close(pair[0]);
+    while (!failed && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        continue;
+    return status == 0 ? 0 : -1;
+}
+
+/* Copy what is remembered under a key into out, which may be NULL. Otherwise remember value, if it is given. Returns whether it was known. */
+static int remember(runtimes *all, const char *key, const char *value, char *out)
+{
+    const cJSON *known;
+
+    pthread_mutex_lock(&all->process_lock);
+    if (!all->remembered)
+        all->remembered = cJSON_CreateObject();
+    known = cJSON_GetObjectItemCaseSensitive(all->remembered, key);
+    if (known && out)
+        snprintf(out, PATH_TEXT, "%s", known->valuestring);
+    if (!known && value && cJSON_GetArraySize(all->remembered) < MAX_REMEMBERED)
+        cJSON_AddStringToObject(all->remembered, key, value);
+    pthread_mutex_unlock(&all->process_lock);
+    return known != NULL;
+}
+
+/* pyenv, asdf and mise have a shim for each installed version, but only the selected ones work. A shim also looks for .python-version above
+ * the working directory, and takes longer than Python itself, so it is asked once, in the server's directory. */
+int machine_resolve_python(runtimes *all, char path[PATH_TEXT])
+{
+    char shim[PATH_TEXT], option[] = "-c", program[] = "import sys; print(sys.executable)";
+    char *const arguments[] = { shim, option, program, NULL };
+
+    if (!strstr(path, "/shims/"))
+        return 1;
+    memcpy(shim, path, sizeof shim);
+    if (!remember(all, shim, NULL, path)) {
+        if (machine_run(arguments, path, PATH_TEXT) != 0)
+            path[0] = '\0';
+        else if (access(path, X_OK) != 0)        /* it has printed something else first */
+            memcpy(path, shim, sizeof shim);
+        remember(all, shim, path, NULL);
+    }
+    return path[0] != '\0';
+}
+
+void machine_notice(runtimes *all, int level, const char *text)
+{
+    if (!remember(all, text, "", NULL))
+        log_line(level, "%s", text);
+}
+
+/* ---- whether a file can be executed. Behind bubblewrap, the error of execve would only be an exit status. */
+
+static size_t read_start(const char *path, char *out, size_t size)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ssize_t n = fd >= 0 ? read(fd, out, size - 1) : 0;
+
+    if (fd >= 0)
+        close(fd);
+    out[n > 0 ? n : 0] = '\0';
+    return n > 0 ? (size_t)n : 0;
+}
+
+static int has_emulator(void)
+{
+    glob_t found;
+    int has = glob("/proc/sys/fs/binfmt_misc/*", 0, NULL, &found) == 0 && found.gl_pathc > 2;    /* register and status are always there */
+
+    globfree(&found);
+    return has;
+}
+
+const char *machine_check_program(const char *path)
+{
+    enum { MACHINE = offsetof(Elf64_Ehdr, e_machine) };
+    char start[256], ours[256], *interpreter;
+    size_t len = read_start(path, start, sizeof start);
+
+    if (access(path, X_OK) != 0)
+        return "permission denied";
+    if (len > MACHINE + 2 && memcmp(start, ELFMAG, SELFMAG) == 0) {
+        int is_foreign = read_start("/proc/self/exe", ours, sizeof ours) > MACHINE + 2 && start[EI_CLASS] == ours[EI_CLASS] &&
+                         memcmp(start + MACHINE, ours + MACHINE, 2) != 0;
+
+        return is_foreign && !has_emulator() ? "exec format error (it was built for another processor than this machine's)" : NULL;
+    }
+    if (strncmp(start, "#!", 2) != 0)
+        return "exec format error (it is neither a Linux program nor a script that begins with #!)";
+    interpreter = start + 2 + strspn(start + 2, " \t");
+    len = strcspn(interpreter, "\n");
+    if (len > 0 && interpreter[len - 1] == '\r')
+        return "no such file or directory (its first line ends in a carriage return: save it with Unix line endings)";
+    interpreter[strcspn(interpreter, " \t\n")] = '\0';
+    if (strncmp(interpreter, "/opt/", 5) != 0 && strncmp(interpreter, "/var/task/", 10) != 0 && interpreter[0] == '/' && access(interpreter, X_OK) != 0)
+        return "no such file or directory (the interpreter in its first line is missing)";
+    return NULL;
+}

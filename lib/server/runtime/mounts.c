@@ -1,0 +1,316 @@
+/* mounts.c - puts bubblewrap in front of a command, so that the process has AWS's paths: its code read-only at /var/task, its layers at /opt,
+ * and a /tmp of its own. command.c calls it. This is for fidelity, and is no sandbox: the rest of the machine stays as it is.
+ *
+ * /var/task cannot be created in the machine's /var, so the process gets a new root, into which the machine's other folders are mounted. The
+ * new /opt and /tmp hide those of the machine. Their folders that the command, its variables or the project refer to are mounted again. */
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "server/runtime/runtime.h"
+
+static char **add_pair(char **arguments, const char *option, const char *from, const char *to)
+{
+    return list_add(list_add(list_add(arguments, "%s", option), "%s", from), "%s", to);
+}
+
+/* Mount the entries of a folder of the machine, except those in `others`, which has a slash before and after each name. */
+static char **add_entries(char **arguments, const char *parent, const char *others)
+{
+    DIR *folder = opendir(parent[0] ? parent : "/");
+    char path[300], name[300], target[PATH_TEXT];
+    const struct dirent *entry;
+    ssize_t n;
+
+    while (folder && (entry = readdir(folder)) != NULL) {
+        snprintf(name, sizeof name, "/%s/", entry->d_name);
+        snprintf(path, sizeof path, "%s/%s", parent, entry->d_name);
+        if (strstr(others, name))
+            continue;
+        n = readlink(path, target, sizeof target - 1);
+        target[n > 0 ? n : 0] = '\0';
+        arguments = n > 0 ? add_pair(arguments, "--symlink", target, path) : add_pair(arguments, "--dev-bind-try", path, path);
+    }
+    if (folder)
+        closedir(folder);
+    return arguments;
+}
+
+static char **add_machine(const runtimes *all)
+{
+    char **arguments = add_entries(list_add(list_new(), "%s", all->bubblewrap), "", "/./../opt/tmp/var/lost+found/");
+
+    return add_entries(arguments, "/var", "/./../task/runtime/");
+}
+
+/* ---- what stays visible of the machine's /opt and /tmp */
+
+typedef struct visible {
+    const process_spec *of;
+    char **paths;
+} visible;
+
+/* Keep the first folder on a path that the layers do not have, such as /opt/conda of /opt/conda/bin/python. */
+static void keep_path(visible *v, const char *text, size_t len)
+{
+    char path[PATH_TEXT], in_layers[2 * PATH_TEXT];
+    size_t end = 4, i;
+    struct stat info;
+
+    if (len < 6 || (strncmp(text, "/opt/", 5) != 0 && strncmp(text, "/tmp/", 5) != 0))
+        return;
+    do {
+        end += 1 + strcspn(text + end + 1, "/");
+        end = end < len ? end : len;
+        snprintf(path, sizeof path, "%.*s", (int)end, text);
+        snprintf(in_layers, sizeof in_layers, "%s%s", v->of->merged, path + 4);
+        if (text[1] == 't' || !v->of->merged[0] || lstat(in_layers, &info) != 0)
+            break;
+        path[0] = '\0';
+    } while (end < len && S_ISDIR(info.st_mode));
+    if (strlen(path) < 6 || path[strlen(path) - 1] == '/' || strstr(path, "/..") || strcmp(path + 4, "/.") == 0 || access(path, F_OK) != 0)
+        return;
+    for (i = 0; v->paths && v->paths[i]; i++)
+        if (strcmp(v->paths[i], path) == 0)
+            return;
+    v->paths = list_add(v->paths, "%s", path);
+}
+
+static void keep_real_path(visible *v, const char *path)
+{
+    char real[PATH_TEXT];
+
+    if (path && realpath(path, real))
+        keep_path(v, real, strlen(real));
+}
+
+/* The paths in a variable or a shell command. A space may be a part of a path or end it, so both are tried. */
+static void keep_paths_in(visible *v, const char *text)
+{
+    const char *at;
+
+    for (at = strchr(text, '/'); at; at = strchr(at + 1, '/'))
+        if (at == text || strchr(":= \"',;/<>", at[-1])) {
+            keep_path(v, at, strcspn(at, ":"));
+            keep_path(v, at, strcspn(at, ":\"'"));
+            keep_path(v, at, strcspn(at, ": \"',;"));
+        }
+}
+
+/* A program on PATH is often a link, as /usr/bin/java is. */
+static void keep_programs_in(visible *v, const char *command)
+{
+    char word[256], path[PATH_TEXT];
+    size_t len;
+
+    for (; *(command += strspn(command, " \"'")); command += len) {
+        len = strcspn(command, " \"'");
+        snprintf(word, sizeof word, "%.*s", (int)len, command);
+        if (word[0] == '/' || (!strchr(word, '/') && machine_find(word, path)))
+            keep_real_path(v, word[0] == '/' ? word : path);
+    }
+}
+
+static char **find_visible(const process_spec *of, const process_command *c)
+{
+    const char *given = command_given(&of->context->options, of->runtime);
+    visible v = { of, list_new() };
+    char *const *text;
+
+    for (text = c->arguments; *text; text++) {
+        keep_paths_in(&v, *text);
+        keep_real_path(&v, **text == '/' ? *text : NULL);
+    }
+    for (text = c->variables; *text; text++)
+        keep_paths_in(&v, *text);
+    keep_programs_in(&v, "python3 node java");   /* which scripts and extensions start */
+    keep_programs_in(&v, given ? given : "");
+    keep_real_path(&v, ".");
+    keep_real_path(&v, of->context->options.template);
+    if (of->needs_surroundings)
+        keep_real_path(&v, of->folder);
+    return v.paths;
+}
+
+/* ---- the command */
+
+static int leads_to_visible(char *const *visible_paths, const char *path)
+{
+    size_t len = strlen(path);
+
+    while (*visible_paths && (strncmp(*visible_paths, path, len) != 0 || (*visible_paths)[len] != '/'))
+        visible_paths++;
+    return *visible_paths != NULL;
+}
+
+/* Mount the entries of a folder of the layers. A folder on the way to a visible path is taken apart, so that it can have a mount point. */
+static char **add_layer_entries(const process_spec *of, char **arguments, char *const *visible_paths, const char *below)
+{
+    char from[2 * PATH_TEXT], to[PATH_TEXT];
+    const struct dirent *entry;
+    DIR *folder;
+
+    snprintf(from, sizeof from, "%s%s", of->merged, below);
+    folder = opendir(from);
+    while (folder && (entry = readdir(folder)) != NULL) {
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+            continue;
+        snprintf(to, sizeof to, "/opt%.3000s/%s", below, entry->d_name);
+        snprintf(from, sizeof from, "%s%s", of->merged, to + 4);
+        arguments = leads_to_visible(visible_paths, to) ? add_layer_entries(of, arguments, visible_paths, to + 4) : add_pair(arguments, "--ro-bind-try", from, to);
+    }
+    if (folder)
+        closedir(folder);
+    return arguments;
+}
+
+/* Usually the merged layers are /opt. If folders of the machine's /opt stay visible, the two are put together in a tmpfs. */
+static char **add_opt(const process_spec *of, char **arguments, char *const *visible_paths)
+{
+    if (of->merged[0] && !leads_to_visible(visible_paths, "/opt"))
+        return add_pair(arguments, "--ro-bind", of->merged, "/opt");
+    arguments = list_add(list_add(arguments, "--tmpfs"), "/opt");
+    return of->merged[0] ? add_layer_entries(of, arguments, visible_paths, "") : arguments;
+}
+
+/* /opt is made read-only last, because bubblewrap has to create mount points in it. */
+static char **add_function(const process_spec *of, char **arguments, char *const *visible_paths)
+{
+    char path[PATH_TEXT + 20];
+    struct stat info;
+
+    arguments = add_pair(add_pair(arguments, "--bind", of->temp, "/tmp"), "--ro-bind", of->scripts, "/var/runtime");
+    arguments = add_opt(of, arguments, visible_paths);
+    for (; *visible_paths; visible_paths++)
+        arguments = add_pair(arguments, "--bind-try", *visible_paths, *visible_paths);
+    arguments = list_add(list_add(arguments, "--remount-ro"), "/opt");
+    if (of->needs_surroundings)
+        arguments = add_pair(add_pair(arguments, "--ro-bind", of->folder, of->folder), "--symlink", of->folder, "/var/task");
+    else
+        arguments = add_pair(arguments, "--ro-bind", of->folder, "/var/task");
+    snprintf(path, sizeof path, "%s/extensions", of->merged);
+    if (of->merged[0] && access(path, F_OK) == 0 && lstat("/etc/hosts", &info) == 0 && S_ISREG(info.st_mode)) {
+        snprintf(path, sizeof path, "%s/hosts", of->all->scratch_folder);
+        arguments = add_pair(arguments, "--ro-bind", path, "/etc/hosts");
+    }
+    return list_add(list_add(arguments, "--chdir"), "/var/task");
+}
+
+/* LD_PRELOAD and LD_LIBRARY_PATH are meant for the function, and would also apply to bubblewrap. */
+static char **move_loader_variables(char **arguments, char **variables)
+{
+    char **kept = variables, **each;
+
+    for (each = variables; *each; each++) {
+        if (strncmp(*each, "LD_", 3) != 0) {
+            *kept++ = *each;
+            continue;
+        }
+        *strchr(*each, '=') = '\0';
+        arguments = add_pair(arguments, "--setenv", *each, *each + strlen(*each) + 1);
+        free(*each);
+    }
+    *kept = NULL;
+    return arguments;
+}
+
+void mounts_wrap(const process_spec *of, process_command *c)
+{
+    char **visible_paths = of->temp[0] ? find_visible(of, c) : NULL, **arguments = NULL;
+
+    if (!of->temp[0])
+        return;
+    if (visible_paths)
+        arguments = move_loader_variables(add_function(of, add_machine(of->all), visible_paths), c->variables);
+    arguments = list_add_all(list_add(arguments, "--"), c->arguments);
+    list_free(visible_paths);
+    list_free(c->arguments);
+    c->arguments = arguments;
+}
+
+/* ---- code that works only in its own place */
+
+/* Packages have no links that lead out of them, except at the top of node_modules, where workspaces are linked. So only `depth` levels of
+ * that folder are looked at. */
+static int has_outside_link(const char *root, char path[PATH_TEXT], int depth, unsigned *budget)
+{
+    size_t len = strlen(path), root_len = strlen(root);
+    DIR *folder = depth > 0 ? opendir(path) : NULL;
+    const struct dirent *entry;
+    char real[PATH_TEXT];
+    int has = 0;
+
+    while (folder && !has && *budget > 0 && (entry = readdir(folder)) != NULL) {
+        --*budget;
+        if (entry->d_type == DT_REG || entry->d_name[0] == '.' || strcmp(entry->d_name, "venv") == 0 ||
+            (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", entry->d_name) >= PATH_TEXT - len)
+            continue;
+        if (entry->d_type != DT_DIR && readlink(path, real, 1) > 0)
+            has = realpath(path, real) && (strncmp(real, root, root_len) != 0 || !strchr("/", real[root_len]));
+        else
+            has = has_outside_link(root, path, strcmp(entry->d_name, "node_modules") == 0 && depth > 2 ? 2 : depth - 1, budget);
+    }
+    if (folder)
+        closedir(folder);
+    return has;
+}
+
+int mounts_has_outside_link(const char *folder)
+{
+    char path[PATH_TEXT];
+    unsigned budget = 100000;
+
+    snprintf(path, sizeof path, "%s", folder);
+    return has_outside_link(folder, path, 30, &budget);
+}
+
+static int has_entry(const char *folder, size_t len, const char *name)
+{
+    char path[PATH_TEXT + 20];
+
+    snprintf(path, sizeof path, "%.*s/%s", (int)len, folder, name);
+    return access(path, F_OK) == 0;
+}
+
+int mounts_needs_parent_packages(const char *folder)
+{
+    size_t len = strlen(folder);
+    int has_package = has_entry(folder, len, "package.json");
+
+    while (len-- > 1)
+        if (folder[len] == '/' && (has_entry(folder, len, "node_modules") || (!has_package && has_entry(folder, len, "package.json"))))
+            return 1;
+    return 0;
+}
+
+/* ---- whether it works here */
+
+void mounts_probe(runtimes *all)
+{
+    char **arguments, output[200] = "out of memory";
+
+    if (all->context->options.no_mounts) {
+        strcpy(all->why_no_mounts, "--no-mounts is given");
+    } else if (!machine_find("bwrap", all->bubblewrap)) {
+        strcpy(all->why_no_mounts, "bubblewrap is not installed");
+    } else {
+        arguments = list_add(list_add(list_add(list_add(add_machine(all), "--"), "/bin/sh"), "-c"), ":");
+        if (!arguments || machine_run(arguments, output, sizeof output) != 0)
+            snprintf(all->why_no_mounts, sizeof all->why_no_mounts, "bubblewrap does not work here (%s)", output);
+        list_free(arguments);
+    }
+    if (all->why_no_mounts[0])
+        all->bubblewrap[0] = '\0';
+}
+
+void mounts_print_summary(const runtimes *all)
+{
+    if (all->bubblewrap[0])
+        printf("Functions have their code read-only at /var/task, their layers at /opt, and a /tmp of their own.\n");
+    else if (all->why_no_mounts[0])
+        printf("Note: %s, so functions have no /var/task and no /opt, can write to their code, and share this machine's /tmp.\n", all->why_no_mounts);
+    fflush(stdout);
+}

@@ -1,0 +1,287 @@
+"""The built-in runtime client for Python, which bootstrap.py runs when awslambdaric is not installed. It needs only the standard library.
+
+A handler sees what it sees on AWS: the same context, JSON encoding, error documents and log formats. tests/integration/runtime_cases.py runs
+one table of cases against both clients."""
+from __future__ import annotations
+
+import importlib
+import io
+import json
+import logging
+import os
+import socket
+import sys
+import time
+import traceback
+
+TYPE_CHECKING = False    # importing typing would slow down every cold start
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from typing import Any
+
+IS_JSON_LOG = os.environ.get("AWS_LAMBDA_LOG_FORMAT", "").upper() == "JSON"
+SECONDS = "%Y-%m-%dT%H:%M:%S"
+current: dict[str, str] = {}    # the headers of the running invocation
+
+
+class RuntimeFault(Exception):
+    """An error of the runtime itself, such as Runtime.HandlerNotFound."""
+
+    def __init__(self, kind: str, message: str, stack: list[str] | None = None) -> None:
+        super().__init__(message)
+        self.kind, self.stack = "Runtime." + kind, stack or []
+
+
+class RuntimeApi:
+    """One connection to the Runtime API. A result and the request for the next event go out in one write, which saves a round trip."""
+
+    NEXT = b"GET /2018-06-01/runtime/invocation/next HTTP/1.1\r\nHost: localhost\r\n\r\n"
+
+    def __init__(self) -> None:
+        host, _, port = os.environ["AWS_LAMBDA_RUNTIME_API"].rpartition(":")
+        self.socket = socket.create_connection((host.encode(), int(port)), None)    # type: ignore[arg-type]    # a str would load the IDNA codec
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.input = self.socket.makefile("rb")
+
+    def read(self) -> tuple[int, dict[str, str], bytes]:
+        status, headers = self.input.readline(), {}
+        if not status:
+            sys.exit("the Runtime API has closed the connection")
+        while len(line := self.input.readline()) > 2:
+            name, _, value = line.decode(errors="replace").partition(":")
+            headers[name.lower()] = value.strip()
+        if "transfer-encoding" not in headers:
+            return int(status[9:12]), headers, self.input.read(int(headers.get("content-length", 0)))
+        chunks = []    # an extension may put a proxy in front of the Runtime API
+        while size := int(self.input.readline().partition(b";")[0], 16):
+            chunks.append(self.input.read(size + 2)[:-2])
+        while len(self.input.readline()) > 2:
+            pass
+        return int(status[9:12]), headers, b"".join(chunks)
+
+    def post(self, path: str, header: str, body: bytes, following: bytes = NEXT) -> None:
+        head = f"POST /2018-06-01/runtime/{path} HTTP/1.1\r\nHost: localhost\r\n{header}\r\nContent-Length: {len(body)}\r\n\r\n"
+        self.socket.sendall(head.encode() + body + following)
+        self.read()    # the server has told the caller if it refuses a result
+
+
+# ---- JSON
+
+def with_named_tuples_as_objects(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: with_named_tuples_as_objects(item) for key, item in value.items()}
+    if isinstance(value, tuple) and hasattr(value, "_asdict"):
+        return with_named_tuples_as_objects(value._asdict())
+    return [with_named_tuples_as_objects(item) for item in value] if isinstance(value, (list, tuple)) else value
+
+
+def has_named_tuple(value: Any) -> bool:
+    pending = [value]
+    for item in pending:
+        if isinstance(item, tuple) and hasattr(item, "_asdict"):
+            return True
+        pending += [each for each in (item.values() if isinstance(item, dict) else item) if isinstance(each, (dict, list, tuple))]
+    return False
+
+
+class Encoder(json.JSONEncoder):
+    """Like simplejson, which AWS's client uses: a Decimal keeps its digits, bytes are text, and a named tuple is an object."""
+
+    MARK = os.urandom(8).hex()    # json cannot write a number verbatim, so it is written between marks that go with their quotes
+
+    def default(self, value: Any) -> Any:
+        if isinstance(value, getattr(sys.modules.get("decimal"), "Decimal", ())):
+            return float("nan") if value.is_nan() else f"{self.MARK}{value}{self.MARK}"
+        return value.decode() if isinstance(value, bytes) else super().default(value)
+
+    def encode(self, value: Any) -> str:
+        text = super().encode(value)
+        if "[" in text and isinstance(value, (dict, list, tuple)) and has_named_tuple(value):
+            text = super().encode(with_named_tuples_as_objects(value))
+        return text.replace('"' + self.MARK, "").replace(self.MARK + '"', "")
+
+
+MINOR_VERSION = os.environ.get("AWS_EXECUTION_ENV", "").rpartition(".")[2]
+to_json = Encoder(ensure_ascii=not MINOR_VERSION.isdigit() or int(MINOR_VERSION) < 12).encode
+
+
+# ---- the context
+
+class Members:
+    """The members of a JSON object as attributes. A missing one is None."""
+
+    def __init__(self, given: dict[str, Any], *names: str) -> None:
+        self.__dict__.update((name, given.get(name)) for name in names)
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}([{','.join(f'{name}={value}' for name, value in vars(self).items() if name[0] != '_')}])"
+
+
+class Client(Members):
+    pass
+
+
+class ClientContext(Members):
+    client: Any
+
+
+class CognitoIdentity(Members):
+    pass
+
+
+class LambdaContext(Members):
+    def __init__(self, headers: dict[str, str]) -> None:
+        self.aws_request_id = headers["lambda-runtime-aws-request-id"]
+        self.log_group_name = os.environ.get("AWS_LAMBDA_LOG_GROUP_NAME")
+        self.log_stream_name = os.environ.get("AWS_LAMBDA_LOG_STREAM_NAME")
+        self.function_name = os.environ.get("AWS_LAMBDA_FUNCTION_NAME")
+        self.memory_limit_in_mb = os.environ.get("AWS_LAMBDA_FUNCTION_MEMORY_SIZE")
+        self.function_version = os.environ.get("AWS_LAMBDA_FUNCTION_VERSION")
+        self.invoked_function_arn = headers.get("lambda-runtime-invoked-function-arn")
+        self.client_context: ClientContext | None = None
+        identity = json.loads(headers["lambda-runtime-cognito-identity"]) if "lambda-runtime-cognito-identity" in headers else {}
+        self.identity = CognitoIdentity({"cognito_identity_id": identity.get("cognitoIdentityId"), "cognito_identity_pool_id": identity.get("cognitoIdentityPoolId")},
+                                        "cognito_identity_id", "cognito_identity_pool_id")
+        self.tenant_id = headers.get("lambda-runtime-aws-tenant-id")
+        self._deadline_ms = int(headers["lambda-runtime-deadline-ms"])
+        self._w3c: Any = None
+        if "lambda-runtime-client-context" in headers:
+            given = json.loads(headers["lambda-runtime-client-context"])
+            self.client_context, self._w3c = ClientContext(given, "custom", "env", "client"), given.get("w3c")
+            if self.client_context.client is not None:
+                self.client_context.client = Client(given["client"], "installation_id", "app_title", "app_version_name", "app_version_code", "app_package_name")
+
+    def get_remaining_time_in_millis(self) -> int:
+        return max(0, self._deadline_ms - int(time.time() * 1000))
+
+    def w3c(self) -> dict[str, str]:
+        given = self._w3c if isinstance(self._w3c, dict) else {}
+        return {name: given[name] for name in ("traceparent", "tracestate", "baggage") if isinstance(given.get(name), str)}
+
+    def log(self, message: object) -> None:
+        print(message, end="")
+
+
+# ---- logging
+
+class JsonFormatter(logging.Formatter):
+    STANDARD = {*vars(logging.makeLogRecord({})), "aws_request_id", "tenant_id"}
+
+    def format(self, record: logging.LogRecord) -> str:
+        entry = {"timestamp": self.formatTime(record, SECONDS + "Z"), "level": logging.getLevelName(min(50, record.levelno) // 10 * 10),
+                 "message": record.msg if isinstance(record.msg, dict) and not record.args else record.getMessage(), "logger": record.name}
+        if record.exc_info and record.exc_info[0]:
+            entry.update(stackTrace=traceback.format_tb(record.exc_info[2]), errorType=record.exc_info[0].__name__, errorMessage=str(record.exc_info[1]))
+        entry.update(requestId=current.get("lambda-runtime-aws-request-id", ""), tenantId=current.get("lambda-runtime-aws-tenant-id"),
+                     location=record.exc_info and f"{record.pathname}:{record.funcName}:{record.lineno}")
+        extra = {name: value for name, value in vars(record).items() if name not in self.STANDARD and name not in entry}
+        return json.dumps({name: value for name, value in {**entry, **extra}.items() if value is not None}, ensure_ascii=False, default=str) + "\n"
+
+
+class LambdaLoggerHandler(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        record.aws_request_id = current.get("lambda-runtime-aws-request-id", "")
+        record.tenant_id = current.get("lambda-runtime-aws-tenant-id")
+        text = self.format(record)
+        sys.stdout.write(text if text.endswith("\n") else text + "\n")
+
+
+def set_up_logging() -> None:
+    for name in "stdout", "stderr":
+        setattr(sys, name, io.TextIOWrapper(io.FileIO(getattr(sys, name).fileno(), "w", closefd=False), "utf-8", "backslashreplace", write_through=True))
+    logging.Formatter.converter = time.gmtime
+    handler = LambdaLoggerHandler()
+    handler.setFormatter(JsonFormatter() if IS_JSON_LOG else
+                         logging.Formatter("[%(levelname)s]\t%(asctime)s.%(msecs)03dZ\t%(aws_request_id)s\t%(message)s\n", SECONDS))
+    logging.getLogger().addHandler(handler)
+    level = os.environ.get("AWS_LAMBDA_LOG_LEVEL", "").upper().replace("TRACE", "DEBUG")
+    if isinstance(logging.getLevelName(level), int):
+        logging.getLogger().setLevel(level)
+
+
+def report(error: Exception, request_id: str) -> tuple[str, bytes]:
+    """Log an error, and return the header and the document for the Runtime API."""
+    if isinstance(error, RuntimeFault):
+        kind, stack = error.kind, error.stack
+    else:
+        kind, stack = type(error).__name__, traceback.format_list([frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename != __file__])
+    document = {"errorMessage": str(error), "errorType": kind, "requestId": request_id, "stackTrace": stack}
+    if IS_JSON_LOG:
+        sys.stdout.write(to_json({"timestamp": time.strftime(SECONDS + "Z", time.gmtime()), "level": "ERROR", **document}) + "\n")
+    else:    # carriage returns keep the lines in one log event, and no-break spaces keep their indentation
+        lines = [line.lstrip(" ").rjust(len(line), "\u00a0") for frame in stack for line in frame.splitlines()]
+        sys.stdout.write("\r".join([f"[ERROR] {kind}{': ' if str(error) else ''}{error}", "Traceback (most recent call last):", *lines]) + "\n")
+    return f"Lambda-Runtime-Function-Error-Type: {kind if kind.isascii() and kind.isprintable() else 'Runtime.Unknown'}", to_json(document).encode(errors="backslashreplace")
+
+
+# ---- the handler
+
+def load(name: str) -> Callable[[Any, LambdaContext], Any]:
+    module_name, dot, function_name = name.rpartition(".")
+    if not dot:
+        raise RuntimeFault("MalformedHandlerName", f"Bad handler '{name}': not enough values to unpack (expected 2, got 1)")
+    if module_name.partition(".")[0] in sys.builtin_module_names:
+        raise RuntimeFault("BuiltInModuleConflict", f"Cannot use built-in module {module_name} as a handler module")
+    try:
+        module = importlib.import_module(module_name.replace("/", "."))
+    except ImportError as error:
+        raise RuntimeFault("ImportModuleError", f"Unable to import module '{module_name}': {error}") from None
+    except SyntaxError as error:
+        raise RuntimeFault("UserCodeSyntaxError", f"Syntax error in module '{module_name}': {error}",
+                           [f'  File "{error.filename}" Line {error.lineno}\n    {error.text}']) from None
+    if not hasattr(module, function_name):
+        raise RuntimeFault("HandlerNotFound", f"Handler '{function_name}' missing on module '{module_name}'")
+    return getattr(module, function_name)
+
+
+def call(handler: Callable[[Any, LambdaContext], Any], body: bytes) -> tuple[str, bytes]:
+    """Returns the header and the body of the response."""
+    try:
+        event = json.loads(body)
+    except (ValueError, RecursionError) as error:
+        raise RuntimeFault("UnmarshalError", f"Unable to unmarshal input: {error}") from None
+    result = handler(event, LambdaContext(current))
+    if isinstance(result, bytes):
+        return "Content-Type: application/unknown", result
+    try:
+        return "Content-Type: application/json", to_json(result).encode()
+    except Exception as error:
+        raise RuntimeFault("MarshalError", f"Unable to marshal response: {error}") from None
+
+
+def serve(name: str) -> None:
+    global current
+    try:
+        handler = load(name)
+    except Exception as error:
+        RuntimeApi().post("init/error", *report(error, ""), following=b"")
+        sys.exit(1)
+    api = RuntimeApi()
+    api.socket.sendall(api.NEXT)
+    while True:
+        status, current, body = api.read()
+        if status != 200:
+            sys.exit(1)    # the execution environment is shutting down
+        request_id = current["lambda-runtime-aws-request-id"]
+        if "lambda-runtime-trace-id" in current:
+            os.environ["_X_AMZN_TRACE_ID"] = current["lambda-runtime-trace-id"]
+        try:
+            outcome, (header, body) = "response", call(handler, body)
+        except Exception as error:
+            outcome, (header, body) = "error", report(error, request_id)
+        api.post(f"invocation/{request_id}/{outcome}", header, body)
+
+
+def main(name: str) -> None:
+    """On Managed Instances, each concurrent invocation has a process of its own, as on AWS."""
+    set_up_logging()
+    if "AWS_LAMBDA_MAX_CONCURRENCY" not in os.environ:
+        serve(name)
+    import multiprocessing.connection
+    workers = [multiprocessing.get_context("fork").Process(target=serve, args=(name,)) for _ in range(int(os.environ["AWS_LAMBDA_MAX_CONCURRENCY"]))]
+    for worker in workers:
+        worker.start()
+    ended = multiprocessing.connection.wait([worker.sentinel for worker in workers])[0]
+    worker = next(worker for worker in workers if worker.sentinel == ended)
+    worker.join()
+    os._exit(abs(worker.exitcode or 0))    # the server ends the others with this process

@@ -1,0 +1,56 @@
+"""Starts a Python function: `python bootstrap.py [--replay] HANDLER`.
+
+It sets up the module path as AWS's runtime does, and then runs awslambdaric if that is installed, or else the built-in client."""
+from __future__ import annotations
+
+import importlib
+import os
+import site
+import sys
+
+
+def notify(level: str, text: str) -> None:
+    """The server prints such a line once, and keeps it out of the function's log."""
+    os.write(1, f"\x1elambdainvoke {level} {text}\n".encode(errors="replace"))
+
+
+def check_version() -> None:
+    wanted = os.environ.get("AWS_EXECUTION_ENV", "").rpartition("_")[2]
+    version = "%d.%d" % sys.version_info[:2]
+    if wanted.startswith("python3.") and wanted != "python" + version:
+        notify("warning", f"{wanted} functions run on Python {version} ({sys.executable}). "
+                          f"To match AWS, put {wanted} on PATH, or create the virtual environment with it")
+
+
+def set_module_path(root: str) -> None:
+    """The code comes first. It and the layers are site directories, whose .pth files add folders ahead of the machine's own packages."""
+    sys.path[:] = [root] + [path for path in sys.path if path not in (root, os.path.dirname(__file__))]
+    for folder in [root, *filter(None, os.environ.pop("_LAMBDAINVOKE_SITE_DIRS", "").split(":"))]:
+        before = len(sys.path)
+        site.addsitedir(folder)
+        added, sys.path[before:] = sys.path[before:], []
+        at = sys.path.index(folder) + 1 if folder in sys.path else 1
+        sys.path[at:at] = added
+
+
+def main() -> None:
+    import _lambdainvoke_client as client    # before the function's modules can shadow those of the standard library
+    replay = importlib.import_module("_lambdainvoke_replay") if sys.argv[1:2] == ["--replay"] else None
+    check_version()
+    set_module_path(os.environ.get("LAMBDA_TASK_ROOT", os.getcwd()))
+    handler = os.environ.get("_HANDLER", sys.argv[-1])    # a wrapper script may have changed it
+    if replay:
+        replay.main(handler)
+        return
+    try:
+        importlib.import_module("awslambdaric")
+        importlib.import_module("runtime_client")    # its native module, which fits only one Python version
+    except ImportError:
+        notify("info", f"Python functions use the built-in runtime client, because awslambdaric is not installed for {sys.executable}")
+        client.main(handler)
+    else:
+        importlib.import_module("awslambdaric.__main__").main([sys.argv[0], handler])
+
+
+if __name__ == "__main__":
+    main()

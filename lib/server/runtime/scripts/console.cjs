@@ -1,0 +1,63 @@
+'use strict'
+// Logging for the built-in Node.js client: `console` writes AWS's text or JSON format, with the ID of the invocation that is running.
+
+const { format } = require('node:util')
+
+const IS_JSON = process.env.AWS_LAMBDA_LOG_FORMAT?.toUpperCase() === 'JSON'
+const LEVELS = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL']
+const [REQUEST_ID, TRACE_ID, TENANT_ID] = ['REQUEST_ID', 'X_RAY_TRACE_ID', 'TENANT_ID'].map(name => Symbol.for('_AWS_LAMBDA_' + name))
+
+// awslambda.InvokeStore, in which the AWS SDK and Powertools look for the running invocation. Only concurrent invocations need the
+// asynchronous context, which slows down every promise.
+const storage = process.env.AWS_LAMBDA_MAX_CONCURRENCY ? new (require('node:async_hooks').AsyncLocalStorage)() : null
+let latest
+const store = {
+  getContext: () => (storage ? storage.getStore() : latest),
+  hasContext: () => store.getContext() !== undefined,
+  get: key => store.getContext()?.[key],
+  set: (key, value) => { (store.getContext() ?? (latest = {}))[key] = value },
+  getRequestId: () => store.get(REQUEST_ID) ?? '-',
+  getXRayTraceId: () => store.get(TRACE_ID),
+  getTenantId: () => store.get(TENANT_ID),
+  run (values, action) {
+    latest = values
+    return storage ? storage.run(values, action) : action()
+  }
+}
+
+const within = (requestId, traceId, tenantId, action) => store.run({ [REQUEST_ID]: requestId, [TRACE_ID]: traceId, [TENANT_ID]: tenantId }, action)
+
+const describe = error => ({ errorType: error.constructor?.name, errorMessage: error.message, stackTrace: String(error.stack).split('\n') })
+
+function jsonLine (level, values) {
+  const entry = { timestamp: new Date().toISOString(), level, requestId: store.get(REQUEST_ID), tenantId: store.get(TENANT_ID) }
+  const error = values.find(value => value instanceof Error)
+  try {
+    if (values.length <= 1) return JSON.stringify({ ...entry, message: values[0] }, (_, value) => (value instanceof Error ? { ...describe(value), ...value } : value))
+  } catch {} // a circular value is formatted like several values
+  return JSON.stringify({ ...entry, message: format(...values), ...(error && describe(error)) })
+}
+
+// Carriage returns keep the lines of a message in one log event.
+const textLine = (level, values) => `${new Date().toISOString()}\t${store.get(REQUEST_ID)}\t${level}\t${format(...values).replaceAll('\n', '\r')}`
+
+function patchConsole () {
+  const lowest = LEVELS.indexOf(process.env.AWS_LAMBDA_LOG_LEVEL?.toUpperCase())
+  LEVELS.forEach((level, rank) => {
+    console[level.toLowerCase()] = rank < lowest ? () => {} : (...values) => { process.stdout.write((IS_JSON ? jsonLine : textLine)(level, values) + '\n') }
+  })
+  console.log = console.info
+}
+
+function logError (label, thrown) {
+  const error = thrown instanceof Error ? thrown : new Error(format(thrown))
+  const expand = (_, value) => (value instanceof Error ? { errorType: value.name, errorMessage: value.message, code: value.code, ...value, stack: value.stack?.split('\n') } : value)
+  if (IS_JSON) return console.error(error)
+  try {
+    console.error(label, '\t' + JSON.stringify(error, expand))
+  } catch { // its members are circular
+    console.error(label, '\t' + JSON.stringify({ errorType: error.name, errorMessage: error.message, trace: error.stack?.split('\n') }))
+  }
+}
+
+module.exports = { logError, patchConsole, store, within }

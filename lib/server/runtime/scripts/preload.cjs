@@ -1,0 +1,86 @@
+'use strict'
+// Node.js loads this before either runtime client, with --require. It makes a plain `node` behave like AWS's runtime.
+
+const fs = require('node:fs')
+const Module = require('node:module')
+const path = require('node:path')
+const { pathToFileURL } = require('node:url')
+
+// Node queues whatever does not fit into a pipe, so a long line would be split by the response, or lost at an exit. Opening either stream
+// makes their common pipe non-blocking, so both are opened first. The streams of worker threads have no handles.
+function makeOutputBlocking () {
+  for (const { _handle: handle } of [process.stdout, process.stderr]) handle?.setBlocking?.(true)
+}
+
+// The server prints such a line once, and keeps it out of the function's log.
+function checkVersion () {
+  const wanted = /nodejs(\d+)\.x$/.exec(process.env.AWS_EXECUTION_ENV ?? '')
+  if (wanted && Number(wanted[1]) !== parseInt(process.versions.node)) {
+    fs.writeSync(1, `\x1elambdainvoke warning ${wanted[0]} functions run on Node.js ${process.versions.node} (${process.execPath}). ` +
+      `To match AWS, put Node.js ${wanted[1]} on PATH, as node or node${wanted[1]}\n`)
+  }
+}
+
+function isModuleFolder (folder) {
+  try {
+    return JSON.parse(fs.readFileSync(path.join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '')).type === 'module'
+  } catch (error) {
+    return error.code === 'ENOENT' && folder !== path.dirname(folder) && isModuleFolder(path.dirname(folder))
+  }
+}
+
+// The path of a handler's file without its extension: "src/app.handler" names "src/app".
+const handlerFile = handler => path.resolve(process.env.LAMBDA_TASK_ROOT ?? '.', path.dirname(handler), path.basename(handler).split('.')[0])
+
+// On AWS, `import` searches NODE_PATH as `require` does. Before Node.js 22.15, the hook for that needs a thread with about 15 MB of memory,
+// so it is registered only when the first code that can import is loaded.
+function searchNodePathOnImport () {
+  const hooks = path.join(__dirname, 'resolve.cjs')
+  if (Module.registerHooks) return Module.registerHooks({ resolve: require(hooks).resolveNow })
+  let isRegistered = false
+  const register = () => {
+    if (!isRegistered) Module.register?.(pathToFileURL(hooks))
+    isRegistered = true
+  }
+  const file = handlerFile(process.env._HANDLER ?? '')
+  if (fs.existsSync(file + '.mjs') || (!fs.existsSync(file + '.cjs') && isModuleFolder(path.dirname(file)))) return register()
+  const compile = Module.prototype._compile
+  Module.prototype._compile = function (source, name, ...more) {
+    if (!isRegistered && path.dirname(name) !== __dirname && /\bimport\s*\(\s*(?!["']node:)/.test(source)) register()
+    return compile.call(this, source, name, ...more)
+  }
+}
+
+// The Kinesis client of the JavaScript SDK speaks only HTTP/2, and the server only HTTP/1.1. A connection to the server therefore goes to a
+// small proxy inside the process, on an abstract socket.
+function proxyHttp2 () {
+  const http2 = require('node:http2')
+  const { connect } = http2
+  const server = process.env.AWS_ENDPOINT_URL_LAMBDA
+  const plain = headers => Object.fromEntries(Object.entries(headers).filter(([name]) => !/^(:|connection$|keep-alive$|transfer-encoding$)/.test(name)))
+  let socket
+
+  function pass (request, response) {
+    const options = { method: request.method, agent: false, headers: { host: request.authority, ...plain(request.headers) } }
+    const forward = reply => reply.pipe(response.writeHead(reply.statusCode, plain(reply.headers)))
+    request.pipe(require('node:' + server.split(':')[0]).request(server + request.url, options, forward).on('error', error => response.destroy(error)))
+  }
+
+  http2.connect = (to, options, ...more) => {
+    if (!server || new URL(to).origin !== new URL(server).origin || typeof options === 'function') return connect(to, options, ...more)
+    if (!socket) http2.createServer(pass).listen(socket = `\0lambdainvoke-${process.pid}${Math.random()}`).unref()
+    return connect(to, { ...options, createConnection: () => require('node:net').connect(socket) }, ...more)
+  }
+  Module.syncBuiltinESMExports()
+}
+
+// The thread of the import hook loads this file too, and has no parent port.
+const { isMainThread, parentPort } = require('node:worker_threads')
+if (isMainThread || parentPort) {
+  makeOutputBlocking()
+  if (isMainThread && !process.send) checkVersion()
+  searchNodePathOnImport()
+  proxyHttp2()
+}
+
+module.exports = { handlerFile, isModuleFolder }

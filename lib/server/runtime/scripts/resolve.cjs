@@ -1,0 +1,42 @@
+'use strict'
+// The resolve hook that preload.cjs registers: a package that `import` does not find is looked for in the folders of NODE_PATH.
+
+const fs = require('node:fs')
+const path = require('node:path')
+const { pathToFileURL } = require('node:url')
+
+// The arguments with which to try Node's own resolution again. It finds packages only in folders that are named node_modules.
+function * alternatives (name, context, error) {
+  if (error.code !== 'ERR_MODULE_NOT_FOUND' || /^[./#]|:/.test(name)) return
+  for (const folder of (process.env.NODE_PATH ?? '').split(':').filter(Boolean)) {
+    const file = path.resolve(folder, name)
+    if (path.basename(folder) === 'node_modules') {
+      yield [name, { ...context, parentURL: pathToFileURL(path.resolve(folder, '../package.json')).href }]
+    } else if (fs.existsSync(file)) {
+      yield [name, { ...context, parentURL: pathToFileURL(path.join(file, 'package.json')).href }] // a package can import its own exports
+      yield [pathToFileURL(require.resolve(file)).href, context]
+    }
+  }
+}
+
+exports.resolveNow = (name, context, next) => {
+  try {
+    return next(name, context)
+  } catch (error) {
+    for (const attempt of alternatives(name, { ...context }, error)) {
+      try { return next(...attempt) } catch {}
+    }
+    throw error
+  }
+}
+
+exports.resolve = async (name, context, next) => {
+  try {
+    return await next(name, context)
+  } catch (error) {
+    for (const attempt of alternatives(name, { ...context }, error)) {
+      try { return await next(...attempt) } catch {}
+    }
+    throw error
+  }
+}
