@@ -1,5 +1,5 @@
 #!/bin/sh
-# needs.sh build|test|all|platforms - install what `make`, `make check`, every other test or the cross builds need. Debian's packages are
+# needs.sh build|test|all|platforms|crates - install what `make`, `make check`, every other test or the cross builds need. Debian's packages are
 # installed as root or through sudo; without either, the script prints the command. Anything that is already there is left alone.
 #
 # `all` also fetches what Debian does not have: Python and Node packages, the SAM CLI and the servers of conda-forge (if micromamba
@@ -38,6 +38,7 @@ python3             command -v python3
 clang_runtime=$(clang --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/libclang-rt-\1-dev/p')
 all_needs="
 iproute2            command -v ip
+bubblewrap          command -v bwrap
 postgresql          ls /usr/lib/postgresql/*/bin/postgres
 pgbouncer           test -x /usr/sbin/pgbouncer
 valgrind            command -v valgrind
@@ -255,7 +256,21 @@ cross_python() # the headers of Python for each wheel; for Windows all of it, wi
         colorama==0.4.6 tzdata==2025.2 $(printf '%s\n' $python_needs | grep -E '^(boto3|pytest|aws-lambda-powertools|cffi|moto|time-machine|pyyaml|aws-durable-execution-sdk-python)[=[]')
 }
 
+real_extensions() # for `make check-extensions`: two Rust crates, which compile for two minutes, and the web frameworks behind one of them
+{
+    to=$VENV/crates
+    [ -x "$to/observer" ] && return 0
+    echo "adding to $VENV: the Lambda Web Adapter, an extension in Rust, FastAPI and Express"
+    "${PYTHON:-python3}" -m venv "$to/python"
+    "$to/python/bin/pip" install -q --disable-pip-version-check fastapi==0.168.5 uvicorn==0.58.0
+    node_packages crates express@5.3.0
+    cargo build -q --locked --manifest-path tests/integration/crates/Cargo.toml --target-dir "$to/target"
+    mv "$to/target/debug/lambda-adapter" "$to/target/debug/observer" "$to"
+    rm -rf "$to/target"
+}
+
 case ${1:-} in
+    crates) : "${VENV:?}"; real_extensions ;;
     platforms) : "${VENV:?}"; packages "$build_needs$test_needs$platform_needs"
         python_needs="$python_needs $zig"; python_packages
         sh lib/packaging/debian-packages.sh source "$VENV/third-party" cjson libyaml

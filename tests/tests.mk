@@ -135,7 +135,13 @@ $(O)/tests/brokers/life: $(call objects,tests/brokers/life.c $(patsubst %,tests/
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
 
-.PHONY: check-brokers check-kafka-logins check-aws
+.PHONY: check-brokers check-kafka-logins check-aws check-extensions
+check-extensions: all ## the Lambda Web Adapter and an extension from AWS's Rust crates, in a network namespace
+	@if command -v cargo >/dev/null && command -v npm >/dev/null && unshare -rn true; then \
+	    PYTHON='$(PYTHON)' VENV='$(VENV)' sh .ci/needs.sh crates && BUILD='$(abspath $(O))' VENV='$(abspath $(VENV))' \
+	    unshare -rn sh -c 'ip link set lo up && exec "$$0" tests/integration/crates/check.py' $(PYTHON_NOW); \
+	else echo 'skipped: this test needs cargo, npm and network namespaces'; fi
+
 check-kafka-logins: all $(SINK) ## TLS, SCRAM, PLAIN and IAM logins to a real Kafka broker, in a network namespace
 	@if command -v javac >/dev/null && command -v mvn >/dev/null && unshare -rn true; then \
 	    sh tests/brokers/kafka.sh download && BUILD='$(O)' unshare -rn $(PYTHON_NOW) tests/brokers/kafka_logins.py; \

@@ -1,11 +1,16 @@
-"""A function in Java by --runtime, and one in Rust as a bootstrap: made over the API, called, and failing as told. AWS's clients are unmodified."""
+"""A function in Java, and one in Rust as a bootstrap: created over the API, called, and failing as told. AWS's clients are unmodified."""
 import base64
+import concurrent.futures
+import glob
 import io
 import json
 import os
+import shutil
 import sys
+from unittest import mock
 import zipfile
 
+from project import Project
 from serve import serve, skip
 
 FOLDER = os.path.join(os.environ.get("VENV", ""), "runtimes")
@@ -32,6 +37,33 @@ def test_inv_401_inv_403_a_compiled_function_answers_fails_and_answers_again(hos
     assert host.call("DELETE", "/2015-03-31/functions/f")[0] == 204
 
 
+def test_java_starts_after_sam_build_with_the_client_of_its_code_or_of_maven(java):
+    template = ("Transform: AWS::Serverless-2016-10-31\nResources:\n  F:\n    Type: AWS::Serverless::Function\n"
+                "    Properties: {Runtime: java21, Handler: 'Echo::handleRequest', CodeUri: %s, MemorySize: 512, Timeout: 60}\n")
+    files = {"template.yaml": template % "src", "src/pom.xml": "", ".aws-sam/build/template.yaml": template % "F",
+             ".aws-sam/build/F/lib/empty": "", "home/.m2/settings.xml": "<settings><!-- <localRepository>/nowhere</localRepository> --></settings>"}
+    p = Project(files, "--set", "limits.init_ms=60000")
+    jars = glob.glob(java + "/lib/*.jar")
+    shutil.copy(java + "/Echo.class", p.path(".aws-sam/build/F"))
+    with mock.patch.dict(os.environ, HOME=p.path("home")), p:
+        error = p.host.invoke("F")[2]
+        assert b"run: mvn dependency:get -Dartifact=com.amazonaws:aws-lambda-java-runtime-interface-client:" in error, error
+        for jar in jars:
+            name, _, version = os.path.basename(jar)[:-4].rpartition("-")
+            for each in version, "1.0.0":                        # an older version, which is not a jar at all
+                p.save(f"home/.m2/repository/com/amazonaws/{name}/{each}/{name}-{each}.jar", "")
+            shutil.copy(jar, p.path(f"home/.m2/repository/com/amazonaws/{name}/{version}"))
+        # The client extracts a library to /tmp, so cold starts are safe side by side only if each has its own.
+        n = 3 if any("a /tmp of their own" in line for line in p.seen) else 1
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            assert list(threads.map(lambda i: p.host.invoke("F", str(i))[2], range(n))) == [b"%d" % i for i in range(n)]
+    shutil.rmtree(p.path("home"))
+    for jar in jars:
+        shutil.copy(jar, p.path(".aws-sam/build/F/lib"))
+    with mock.patch.dict(os.environ, HOME=p.path("home")), p:
+        assert p.host.invoke("F", "[1]")[2] == b"[1]"
+
+
 def main():
     java, rust = os.path.join(FOLDER, "java"), os.path.join(FOLDER, "rust", "bootstrap")
     if not os.path.exists(java + "/Echo.class") and not os.path.exists(rust):
@@ -42,6 +74,8 @@ def main():
             test_inv_401_inv_403_a_compiled_function_answers_fails_and_answers_again(host, "java21", "Echo::handleRequest", java + "/Echo.class", "IllegalStateException")
         if os.path.exists(rust):
             test_inv_401_inv_403_a_compiled_function_answers_fails_and_answers_again(host, "provided.al2023", "bootstrap", rust, "")
+    if os.path.exists(java + "/Echo.class"):
+        test_java_starts_after_sam_build_with_the_client_of_its_code_or_of_maven(java)
 
 
 if __name__ == "__main__":

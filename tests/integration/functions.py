@@ -261,8 +261,8 @@ def ends(host):
         create(host, name, "provided.al2023", files, timeout=1)
         answer, _ = ask(host, name, error=error)
         assert part in answer["errorMessage"], (name, answer)
-    create(host, "unknown", "java21", {"App.class": "x"})
-    assert "--runtime 'java21=COMMAND'" in ask(host, "unknown", error="Runtime.InvalidEntrypoint")[0]["errorMessage"]
+    create(host, "unknown", "ruby3.4", {"app.rb": "x"})
+    assert "--runtime 'ruby3.4=COMMAND'" in ask(host, "unknown", error="Runtime.InvalidEntrypoint")[0]["errorMessage"]
 
 
 def refused():

@@ -100,14 +100,16 @@ def check_lines(host, logs):
     assert messages(logs) == [], "a function has its log group before it is invoked"
     _, headers, body = host.invoke("Talk", {"lines": ["INFO one", "ERROR two ä", '{"level": "WARN", "ms": 12}', "GET /a 404"]})
     request, lines = headers["x-amzn-requestid"], messages(logs)
-    assert {*lines[:2]} == {"loading", f"START RequestId: {request} Version: $LATEST"} and lines[2] == "INFO one", lines
+    assert lines[:3] == ["loading", f"START RequestId: {request} Version: $LATEST", "INFO one"], lines
     assert lines[-2] == f"END RequestId: {request}" and lines[-1].startswith(f"REPORT RequestId: {request}\tDuration: "), lines
     assert "Init Duration" in lines[-1] and json.loads(body)["group"] == TALK
+    assert [stream["logStreamName"] for stream in logs.describe_log_streams(logGroupName=TALK)["logStreams"]] == [json.loads(body)["stream"]]
     for pattern, expected in {"ERROR": lines[3:4], "?ERROR ?INFO": lines[2:4], '"ERROR two" -one': lines[3:4], "%t[vw]o%": lines[3:4],
                               "{ $.ms > 10 }": lines[4:5], "{ $.ms > 12 }": [], "[method, path, status = 4*]": lines[5:6]}.items():
         assert messages(logs, filterPattern=pattern) == expected, pattern
 
-    host.invoke("Json", {"lines": ['{"level": "DEBUG", "message": "hidden"}', '{"level": "ERROR", "message": "shown"}']})
+    body = host.invoke("Json", {"lines": ['{"level": "DEBUG", "message": "hidden"}', '{"level": "ERROR", "message": "shown"}']})[2]
+    assert json.loads(body)["group"] == "/shop/all"
     records = [json.loads(line) for line in messages(logs, "/shop/all") if line != "loading"]
     assert [r.get("type", r.get("message")) for r in records] == ["platform.start", "shown", "platform.report"], records
     assert "/Json[$LATEST]" in logs.describe_log_streams(logGroupName="/shop/all")["logStreams"][0]["logStreamName"]

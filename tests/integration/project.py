@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import urllib.request
 import urllib.error
 
@@ -25,6 +26,7 @@ class Project:
         self.folder = tempfile.TemporaryDirectory()
         self.more, self.clock, self.host, self.seen = more, clock, None, []
         self.template = self.path("template.yaml")
+        self.launcher = []       # a command that starts the server
         for name, text in files.items():
             self.save(name, text)
 
@@ -47,7 +49,7 @@ class Project:
     def __enter__(self):
         port, self.seen = self.path(".port"), []
         self.process = subprocess.Popen(
-            [os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--port-file", port, "--api-listen", "127.0.0.1:0", "--admin",
+            [*self.launcher, os.path.join(BUILD, "lambdainvoked"), "--listen", "127.0.0.1:0", "--port-file", port, "--api-listen", "127.0.0.1:0", "--admin",
              "--clock", self.clock, "--template", self.template, *self.more],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.lines = queue.Queue()
@@ -77,6 +79,15 @@ class Project:
             found = re.search(pattern, line)
             if found:
                 return found.group(1) if found.groups() else line
+
+    @staticmethod
+    def until(condition):
+        """The first result of condition() that is true."""
+        end = time.monotonic() + 60
+        while not (result := condition()):
+            assert time.monotonic() < end, "the condition did not come true"
+            time.sleep(0.01)
+        return result
 
     def find(self, pattern):
         """In what was printed until now."""

@@ -111,8 +111,8 @@ def wait_for_result(project, wanted):
         project.wait("Show: code reloaded")
 
 
-def test_hot_reload():
-    project = Project({"template.yaml": TEMPLATE, "common/words.py": 'NAME = "world"', "mark": "."})
+def test_hot_reload(*options):
+    project = Project({"template.yaml": TEMPLATE, "common/words.py": 'NAME = "world"', "mark": "."}, *options)
     build(project, "Hello")
     with project:
         wait_for_result(project, "Hello world.")
@@ -130,6 +130,9 @@ def test_hot_reload():
         wait_for_result(project, "Goodbye star.")
 
         first = json.loads(project.host.invoke("Show", '{"write": true}')[2])
+        if any("read-only at /var/task" in line for line in project.seen):
+            assert first["errorMessage"].startswith("[Errno 30]"), first
+            return
         project.wait("cache.json changed while Show was running")
         project.change("template.yaml", "Resources:", "Resources:\n  Other: {Type: AWS::Serverless::Function, Properties: "
                        "{Runtime: python3.13, Handler: a.b, InlineCode: x}}")
@@ -176,6 +179,7 @@ def main():
     if subprocess.run(["python3", "-c", "import awslambdaric"], capture_output=True, check=False).returncode or not os.path.exists(NODE + "/aws-lambda-ric"):
         skip("a runtime client is missing, so no function was run: make all-deps")
     test_hot_reload()
+    test_hot_reload("--no-mounts")
     test_a_node_function_reaches_the_server_over_http2()
     print(f"{len(READABLE)} configurations are read, {len(WRONG)} are refused, and hot reload follows links and clean builds")
 

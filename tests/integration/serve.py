@@ -9,6 +9,8 @@ import tempfile
 import time
 
 BUILD = os.path.abspath(os.environ.get("BUILD", "build"))
+if os.access("/var/tmp", os.W_OK):       # tests talk to their functions through files, and a function has a /tmp of its own
+    tempfile.tempdir = "/var/tmp"
 
 
 def skip(why):
