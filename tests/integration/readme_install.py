@@ -1,4 +1,4 @@
-"""Functions run with the clients that the README's unpinned pip and npm commands install. .ci/readme-install.sh has run those commands."""
+"""Functions run with the clients that the guide's unpinned pip and npm commands install. .ci/readme-install.sh has run those commands."""
 import json
 import os
 import shutil
@@ -55,7 +55,7 @@ def check_node_functions(p, folder):
         assert line == "a" * 250000 + "END", len(line)
 
 
-def test_functions_run_after_the_readmes_install_commands():
+def test_functions_run_after_the_guides_install_commands():
     """Only PATH leads to the clients, as for a user with an npm prefix and a virtual environment of their own."""
     with environment(f"{INSTALLED}/python/bin:{INSTALLED}/npm/bin:{NEW_NODE}"), Project(FILES) as p:
         assert call(p, "Python").startswith(INSTALLED + "/python/")
@@ -91,8 +91,8 @@ def test_the_server_explains_a_broken_installation():
 
 def main():
     if not all(os.path.isdir(os.path.join(INSTALLED, name)) for name in ("python", "npm", "ric3")):
-        skip("the README's install commands have not been run: make all-deps, where there is npm")
-    test_functions_run_after_the_readmes_install_commands()
+        skip("the guide's install commands have not been run: make all-deps, where there is npm")
+    test_functions_run_after_the_guides_install_commands()
     test_version_3_runs_functions_and_callback_handlers()
     test_the_server_explains_a_broken_installation()
     test_version_4_runs_on_the_machines_node_and_the_server_explains_why_it_refuses_callback_handlers()
