@@ -13,6 +13,15 @@ HERE = Path(__file__).resolve().parent
 SINGLE = HERE / "single"
 SOURCES = ["single/lambdainvoke.c", "single/lambdainvoke-api.c", "single/lambdainvoke-template.c"]
 PACKAGES = ["libcjson", "yaml-0.1"]
+# `make wheel-source` puts cJSON and libyaml beside this file. Otherwise the system's are used.
+IS_BUNDLED = (HERE / "third-party").is_dir()
+BUNDLED_SOURCES = ["third-party/cjson/cJSON.c", *(f"third-party/libyaml/src/{name}.c" for name in ("api", "parser", "reader", "scanner"))]
+BUNDLED_FLAGS = ["-Ithird-party/cjson", "-Ithird-party/libyaml/include", "-Ithird-party/libyaml/src", "-DCJSON_HIDE_SYMBOLS", "-DYAML_DECLARE_STATIC",
+                 "-DHAVE_CONFIG_H"]
+LINKER_FLAGS = {
+    "darwin": ["-Wl,-dead_strip", "-Wl,-exported_symbol,_PyInit__lambdainvoke"],
+    "win32": ["-Wl,--gc-sections", "-s", "-static", "-pthread"],
+}.get(sys.platform, ["-Wl,--gc-sections", "-Wl,--exclude-libs,ALL", "-s"])
 
 # What the library calls in Python, and the functions of glue.c.
 CALLBACKS = """
@@ -31,16 +40,23 @@ extern "Python" int32_t lambdainvoke_history(void *user, const li_durable_event 
 extern "Python" li_status lambdainvoke_write(void *user, const char *data, size_t len);
 extern "Python" li_status lambdainvoke_service(void *user, const char *service, const char *operation, const char *input,
                                                const li_writer *output, li_error *err);
+extern "Python" li_status lambdainvoke_zone(void *self, const char *zone, void (*give)(void *user, const void *data, size_t len), void *user);
 int lambdainvoke_redirect_add(int i, void *module, const char *name, void *replacement, void *originals);
 void lambdainvoke_redirect(int is_on);
 """
 
 
 def package_flags(which: str) -> list[str]:
+    if IS_BUNDLED:
+        return BUNDLED_FLAGS if which == "--cflags" else []
     try:
         return shlex.split(subprocess.run(["pkg-config", which, *PACKAGES], capture_output=True, text=True, check=True).stdout)
     except (FileNotFoundError, subprocess.CalledProcessError):
-        sys.exit("lambdainvoke: building needs pkg-config, cJSON and libyaml. On Debian and Ubuntu: apt install pkg-config libcjson-dev libyaml-dev")
+        sys.exit("lambdainvoke: building needs pkg-config, cJSON and libyaml. Install a wheel, which needs none of them, or run:\n"
+                 "  Debian, Ubuntu:  apt install pkg-config libcjson-dev libyaml-dev\n"
+                 "  Alpine:          apk add pkgconf cjson-dev yaml-dev\n"
+                 "  macOS:           brew install pkgconf cjson libyaml\n"
+                 "  Windows (MSYS2): pacman -S mingw-w64-ucrt-x86_64-{gcc,pkgconf,cjson,libyaml}")
 
 
 def declarations(header: str) -> str:
@@ -50,17 +66,17 @@ def declarations(header: str) -> str:
     header = re.sub(r"^static inline ([^{;]*?)\n\{.*?\n\}", r"\1;", header, flags=re.S | re.M)
     numbers = re.findall(r"^#define (LI_\w+)[ \t]+(?:\(|U?INT64_|-?\d)[^\"{\n\\]*$", header, re.M)
     header = re.sub(r"^[ \t]*#[ \t]*(include|pragma)\b.*$", "", header, flags=re.M)
-    compiler = shlex.split(sysconfig.get_config_var("CC") or "cc")[:1]
+    compiler = shlex.split(sysconfig.get_config_var("CC") or "gcc")[:1]
     try:
         text = subprocess.run(
             [*compiler, "-E", "-P", "-undef", "-x", "c", "-DLI_API=", "-DUINT64_C(x)=x", "-DINT64_C(x)=x", "-"],
-            input=header, capture_output=True, text=True, check=True,
+            input=header, capture_output=True, encoding="utf-8", check=True,
         ).stdout
     except FileNotFoundError:
         sys.exit(f"lambdainvoke: there is no compiler ({compiler[0]}). Install one, or a wheel of lambdainvoke, which needs none.")
     text = re.sub(r"__attribute__\s*\(\(.*?\)\)", "", text)
     for source in SOURCES:
-        here.update(re.findall(r"^\w[\w *]*?\b(li_\w+)\(", (HERE / source).read_text(), re.M))
+        here.update(re.findall(r"^\w[\w *]*?\b(li_\w+)\(", (HERE / source).read_text("utf-8"), re.M))
     text = re.sub(r"^[ \t]*\w[^;{}()]*?\b(li_\w+)\([^;{}]*\);", lambda m: m[0] if m[1] in here else "", text, flags=re.M)
     return (
         "typedef ... pthread_cond_t;\ntypedef ... pthread_mutex_t;\n" + text + CALLBACKS
@@ -69,15 +85,15 @@ def declarations(header: str) -> str:
 
 
 ffi = FFI()
-ffi.cdef(declarations((SINGLE / "lambdainvoke.h").read_text()))
+ffi.cdef(declarations((SINGLE / "lambdainvoke.h").read_text("utf-8")))
 ffi.set_source(
     "lambdainvoke._lambdainvoke",
-    (HERE / "glue.c").read_text(),
-    define_macros=[("LII_HAVE_YAML", "1")],
-    sources=SOURCES,
+    (HERE / "glue.c").read_text("utf-8"),
+    define_macros=[("LII_HAVE_YAML", "1"), ("LII_WITHOUT_EXECUTOR", "1")],
+    sources=SOURCES + (BUNDLED_SOURCES if IS_BUNDLED else []),
     include_dirs=["single"],
     extra_compile_args=["-g0", "-fvisibility=hidden", "-ffunction-sections", "-fdata-sections", *package_flags("--cflags")],
-    extra_link_args=["-Wl,--gc-sections", "-Wl,--exclude-libs,ALL", "-s", *package_flags("--libs")],
+    extra_link_args=[*LINKER_FLAGS, *package_flags("--libs")],
     libraries=["m"],
     py_limited_api=True,
 )

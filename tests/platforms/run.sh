@@ -187,7 +187,8 @@ case_python()
     # shellcheck disable=SC2016  # the inner shell expands it
     $hide sh -ec '[ -z "$1" ] || mount -t tmpfs none /usr/share/zoneinfo
         for folder in examples/python/tests examples/python/shop/tests tests/compat/0.2/source/examples/python/tests; do
-            (cd $folder && wine "$2" -m pytest -q -p no:cacheprovider --ignore=test_server.py </dev/null 2>&1 | tr -d "\r")
+            case $folder in tests/compat/*) ignored=test_bad_input.py ;; *) ignored=test_server.py ;; esac      # they need Linux
+            (cd $folder && wine "$2" -m pytest -q --tb=short -p no:cacheprovider --ignore=$ignored </dev/null 2>&1 | tr -d "\r")
         done
         wineserver -w' sh "$hide" "$windows/python.exe" | tee "$tmp/tests"
     [ "$(grep -cE '^[0-9]+ passed(, [0-9]+ (skipped|warnings?))* in ' "$tmp/tests")" = 3 ] || fail 'the Python tests fail under Wine'

@@ -12,7 +12,7 @@ def save(tmp_path):
     def write(files):
         for name, text in files.items():
             (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-            (tmp_path / name).write_text(textwrap.dedent(text))
+            (tmp_path / name).write_text(textwrap.dedent(text), "utf-8")
         return tmp_path
 
     return write

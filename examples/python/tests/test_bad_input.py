@@ -2,7 +2,6 @@
 
 import asyncio
 import gc
-import resource
 import subprocess
 import sys
 
@@ -176,7 +175,10 @@ def test_a_failure_shows_the_lines_of_the_test_and_of_the_handler(lambda_engine)
     assert "in handler\n" in shown and 'return event["order"]' in shown and "function.py" not in shown
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="it reads the peak memory as Linux reports it")
 def test_two_thousand_engines_do_not_grow():
+    import resource
+
     def live(n):
         for _ in range(n):
             with Engine() as engine:

@@ -180,10 +180,16 @@ class _HandlerLoop(CountingLoop):
 
 # ---- installing
 
+def _find_loop_policy() -> Any:
+    """The class that asyncio.run() asks for its loop. Python 3.14 has put an underscore before the name."""
+    events = sys.modules.get("asyncio.windows_events" if sys.platform == "win32" else "asyncio.unix_events")
+    return getattr(events, "_DefaultEventLoopPolicy", None) or getattr(events, "DefaultEventLoopPolicy", None)
+
+
 class _Hooks:
     travel: time_machine.travel | None = None
     wall_minus_monotonic_ns = 0
-    policy: Any = getattr(sys.modules.get("asyncio.unix_events"), "_UnixDefaultEventLoopPolicy", None)
+    policy: Any = _find_loop_policy()
     loop_factory: Any = None
 
 

@@ -29,6 +29,7 @@ from .sources import Bus, Stream, TableStream, Topic
 from .text import read_or_text, text_of
 from .things import Queue, need_json, need_number, need_queue, new_struct, set_text
 from .waiting import Loop
+from .zones import ZONES
 
 __tracebackhide__ = True        # pytest shows the line of the test
 _engines: weakref.WeakSet[Engine] = weakref.WeakSet()
@@ -105,7 +106,7 @@ class Engine:
         keep: list[Any] = []
         options, engine, detail, user = new_struct("li_engine_options"), ffi.new("li_engine **"), self._detail, self._hold(self)
         self._logger = ffi.new("li_logger *", [_LOGGER_OPS, user])
-        options.clock, options.codec, options.logger = self._clock, lib.li_codec_builtin(), self._logger
+        options.clock, options.codec, options.logger, options.zones = self._clock, lib.li_codec_builtin(), self._logger, ZONES
         set_text(options.region, (self._region or "us-east-1").encode(), keep)
         set_text(options.account, (self._account or (moto.get_account() if moto.is_active() else "000000000000")).encode(), keep)
         try:

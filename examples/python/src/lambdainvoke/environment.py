@@ -23,6 +23,13 @@ _LEVELS = {"TRACE": 1, "DEBUG": 10, "INFO": 20, "WARN": 30, "ERROR": 40, "FATAL"
 _POWERTOOLS_MODULES = [f"aws_lambda_powertools.{name}" for name in ("logging.logger", "metrics.provider.cold_start", "tracing.tracer")]
 _CREDENTIALS = {"AWS_ACCESS_KEY_ID": "testing", "AWS_SECRET_ACCESS_KEY": "testing", "AWS_SESSION_TOKEN": "testing"}
 
+if sys.platform == "win32":     # the time module has no tzset there, but the C library reads TZ=UTC all the same
+    import ctypes
+
+    _tzset = ctypes.cdll.ucrtbase._tzset
+else:
+    _tzset = time.tzset
+
 
 class _Process:
     lock = threading.Lock()
@@ -131,7 +138,7 @@ class Environment:
         _put_variables(wanted)
         if self._modules is not None:
             self._outside = (os.getcwd(), _stored.copy())
-            time.tzset()
+            _tzset()
             os.chdir(self._folder)
             self._logging.enter()
             self._modules.enter()
@@ -148,7 +155,7 @@ class Environment:
                 self._variables[name] = _stored.get(name)
         _put_variables(self._saved)
         if self._modules is not None:
-            time.tzset()
+            _tzset()
 
 
 def _switch_to(environment: Environment | None) -> None:
