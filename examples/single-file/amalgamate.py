@@ -170,8 +170,6 @@ class Amalgam:
         if file in self.sources:
             return
         text = (self.root / file).read_text("utf-8")
-        if file.startswith("lib/executor/") and file.endswith(".c") and "LII_HAVE_EXECUTOR" not in text:
-            text = f'#include "base/os.h"\n#ifdef LII_HAVE_EXECUTOR\n{text}#endif\n'
         self.sources[file] = Source(file, text)
         for kind, name in INCLUDE.findall(text):
             if kind == '"':

@@ -9,7 +9,7 @@
  * exits in any way, including kill -9, a guard process (a /bin/sh that waits on a pipe) kills all children within a second. The guard notices
  * the exit late if this process has forked a child that keeps running without exec, because that child holds the pipe.
  *
- * These functions need Linux 5.3 or later, with /proc. */
+ * These functions need Linux 5.3 or later, with /proc. On other systems, li_processes_new returns LI_E_NOTSUP. */
 #ifndef LAMBDAINVOKE_PROCESS_H
 #define LAMBDAINVOKE_PROCESS_H
 

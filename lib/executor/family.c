@@ -1,4 +1,8 @@
 /* family.c - what a program has started: by the session, or, who has left that, by the mark in the environment. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -168,3 +172,5 @@ int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
         closedir(proc);
     return n;
 }
+
+#endif

@@ -1,4 +1,8 @@
 /* process.c - one program: started, read, asked to end. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -345,3 +349,5 @@ int32_t li_process_get_id(const li_process *process)
 {
     return process->pid;
 }
+
+#endif

@@ -1,4 +1,8 @@
 /* watch.c - the thread that reads what programs print, looks at their memory, waits for their ends and clears up behind them. */
+#include "base/os.h"
+
+#ifdef LII_HAVE_EXECUTOR
+
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -246,3 +250,5 @@ void *lii_watch(void *user)
     delete_all(first_of(all, &newest));
     return NULL;
 }
+
+#endif
