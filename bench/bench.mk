@@ -24,9 +24,9 @@ $(BENCH_SDK): bench/bench_sdk.py
 	$(call say,PY,$@)
 	$(Q)mkdir -p $(@D) && printf '#!/bin/sh\nexec %s %s %s\n' '$(PYTHON_NOW)' '$(abspath $<)' '$(abspath $(O))/lambdainvoked' > $@ && chmod +x $@
 
-# The server with and without its history of invocations.
-BENCH_HISTORY := $(if $(HOST),$(O)/bench/bench_history)
-$(O)/bench/bench_history: bench/bench_history.py
+# Functions in processes: the history of invocations, the runtime clients and the mounts.
+BENCH_PROCESSES := $(if $(HOST),$(O)/bench/bench_history $(O)/bench/bench_clients)
+$(O)/bench/bench_history $(O)/bench/bench_clients: $(O)/bench/%: bench/%.py
 	$(call say,PY,$@)
 	$(Q)mkdir -p $(@D) && printf '#!/bin/sh\nexec %s %s %s\n' '$(PYTHON_NOW)' '$(abspath $<)' '$(abspath $(O))' > $@ && chmod +x $@
 
@@ -56,6 +56,6 @@ $(O)/bench/before/lambdainvoked:
 .PHONY: bench benches
 benches: $(BENCH_PROGS) ## the programs of the bench, which are not part of check
 
-bench: $(BENCH_PROGS) $(BENCH_HISTORY) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE) $(BENCH_GO) $(CORE_SO) $(HOST) $(MODULES) $(BENCH_BEFORE) ## our figures beside those of others, a row a line
-	@PATH='$(abspath $(VENV))/bin':"$$PATH" NODE_PATH='$(abspath $(VENV))/node/node_modules' sh bench/run.sh $(CORE_SO) $(BENCH_PROGS) $(BENCH_HISTORY) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE)
+bench: $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE) $(BENCH_GO) $(CORE_SO) $(HOST) $(MODULES) $(BENCH_BEFORE) ## our figures beside those of others, a row a line
+	@PATH='$(abspath $(VENV))/bin':"$$PATH" NODE_PATH='$(abspath $(VENV))/node/node_modules' sh bench/run.sh $(CORE_SO) $(BENCH_PROGS) $(BENCH_PROCESSES) $(BENCH_CLUSTER) $(BENCH_SDK) $(BENCH_PYTHON) $(BENCH_NODE)
 	@for b in $(filter-out $(BENCH_MADE),$(BENCH_SRC)); do echo "left out: $$b (a library that it compares with is missing)"; done

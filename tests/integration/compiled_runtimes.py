@@ -50,13 +50,16 @@ def test_java_starts_after_sam_build_with_the_client_of_its_code_or_of_maven(jav
         assert b"run: mvn dependency:get -Dartifact=com.amazonaws:aws-lambda-java-runtime-interface-client:" in error, error
         for jar in jars:
             name, _, version = os.path.basename(jar)[:-4].rpartition("-")
+            folder = "home/.m2/repository/" + ("com/amazonaws/" if name.startswith("aws-") else "software/amazon/awssdk/") + name
             for each in version, "1.0.0":                        # an older version, which is not a jar at all
-                p.save(f"home/.m2/repository/com/amazonaws/{name}/{each}/{name}-{each}.jar", "")
-            shutil.copy(jar, p.path(f"home/.m2/repository/com/amazonaws/{name}/{version}"))
+                p.save(f"{folder}/{each}/{name}-{each}.jar", "")
+            shutil.copy(jar, p.path(f"{folder}/{version}"))
         # The client extracts a library to /tmp, so cold starts are safe side by side only if each has its own.
         n = 3 if any("a /tmp of their own" in line for line in p.seen) else 1
         with concurrent.futures.ThreadPoolExecutor() as threads:
             assert list(threads.map(lambda i: p.host.invoke("F", str(i))[2], range(n))) == [b"%d" % i for i in range(n)]
+        for _ in range(n + 1):                                   # a client that lacks a class exits only after its response
+            assert b"Init Duration" not in base64.b64decode(p.host.invoke("F", X_Amz_Log_Type="Tail")[1]["x-amz-log-result"])
     shutil.rmtree(p.path("home"))
     for jar in jars:
         shutil.copy(jar, p.path(".aws-sam/build/F/lib"))

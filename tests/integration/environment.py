@@ -201,14 +201,16 @@ def test_the_interpreter_is_the_projects_or_the_one_that_the_runtime_names():
 def test_an_interpreter_below_opt_works_beside_layers_with_the_same_folder():
     """The server runs in a mount namespace whose /opt has the interpreter."""
     real = os.path.realpath(sys.executable)
-    prepare = 'mount -t tmpfs none /opt && mkdir -p /opt/python/3/bin /opt/unused && ln -s "$0" /opt/python/3/bin/python3 && exec "$@"'
+    prepare = 'mount -t tmpfs none /opt && mkdir -p /opt/python/3/bin /opt/unused /opt/java/a.jar && ln -s "$0" /opt/python/3/bin/python3 && exec "$@"'
     outer = ["unshare", "--map-root-user", "--mount", "sh", "-c", prepare, real]
     if subprocess.run([*outer, "bwrap", "--dev-bind", "/", "/", real, "-c", ""], capture_output=True, check=False).returncode != 0:
         skip("the rest has passed, but this machine's /opt cannot be replaced, so an interpreter below it is not tested")
-    p = new_project({"template.yaml": template({"F": {"Layers": refs("layer"), "Runtime": "python3.8"}}, ["layer"]), "src/app.py": EVAL, "layer/python/word.py": "WORD = 1"})
+    function = {"Layers": refs("layer"), "Runtime": "python3.8", **variables(CLASSPATH="/opt/java/*")}
+    p = new_project({"template.yaml": template({"F": function}, ["layer"]), "src/app.py": EVAL, "layer/python/word.py": "WORD = 1", "layer/java/b.jar": ""})
     p.launcher = [*outer, "env", "PATH=/opt/python/3/bin:" + os.path.dirname(shutil.which("bwrap"))]
     with p:
         assert run(p, "F", "import word; r = [sys.executable, word.WORD, os.path.exists('/opt/unused')]") == ["/opt/python/3/bin/python3", 1, False]
+        assert run(p, "F", "r = sorted(os.listdir('/opt/java'))") == ["a.jar", "b.jar"]
 
 
 def test_the_sam_init_projects_need_nothing_but_the_language():

@@ -105,13 +105,13 @@ static void find_repository(char out[PATH_TEXT])
 }
 
 /* Append the jar of an artifact's newest version. Returns 0 if the repository has none. */
-static int add_artifact(lii_buf *class_path, const char *repository, const char *name)
+static int add_artifact(lii_buf *class_path, const char *repository, const char *group, const char *name)
 {
     char folder[PATH_TEXT + 100], jar[2 * PATH_TEXT], best[256] = "";
     const struct dirent *version;
     DIR *versions;
 
-    snprintf(folder, sizeof folder, "%s/com/amazonaws/%s", repository, name);
+    snprintf(folder, sizeof folder, "%s/%s/%s", repository, group, name);
     versions = opendir(folder);
     while (versions && (version = readdir(versions)) != NULL) {
         snprintf(jar, sizeof jar, "%s/%s/%s-%s.jar", folder, version->d_name, name, version->d_name);
@@ -133,8 +133,9 @@ static int add_client(const process_spec *of, lii_buf *class_path)
     if (brings_client(of))
         return 1;
     find_repository(repository);
-    return add_artifact(class_path, repository, JAVA_CLIENT) && add_artifact(class_path, repository, "aws-lambda-java-core") &&
-           add_artifact(class_path, repository, "aws-lambda-java-serialization");
+    add_artifact(class_path, repository, "software/amazon/awssdk", "utils-lite");        /* which only newer clients need */
+    return add_artifact(class_path, repository, "com/amazonaws", JAVA_CLIENT) && add_artifact(class_path, repository, "com/amazonaws", "aws-lambda-java-core") &&
+           add_artifact(class_path, repository, "com/amazonaws", "aws-lambda-java-serialization");
 }
 
 /* The options are those of AWS's runtime. */

@@ -4,6 +4,7 @@
  * /var/task cannot be created in the machine's /var, so the process gets a new root, into which the machine's other folders are mounted. The
  * new /opt and /tmp hide those of the machine. Their folders that the command, its variables or the project refer to are mounted again. */
 #include <dirent.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,6 +88,22 @@ static void keep_real_path(visible *v, const char *path)
         keep_path(v, real, strlen(real));
 }
 
+/* A class path such as /opt/java/ followed by a star names files beside those of a layer. */
+static void keep_matches(visible *v, const char *text, size_t len)
+{
+    char pattern[PATH_TEXT];
+    glob_t found;
+    size_t i;
+
+    if (len < 6 || strncmp(text, "/opt/", 5) != 0 || text[len - 1] != '*')
+        return;
+    snprintf(pattern, sizeof pattern, "%.*s", (int)len, text);
+    if (glob(pattern, 0, NULL, &found) == 0)
+        for (i = 0; i < found.gl_pathc && i < 100; i++)
+            keep_path(v, found.gl_pathv[i], strlen(found.gl_pathv[i]));
+    globfree(&found);
+}
+
 /* The paths in a variable or a shell command. A space may be a part of a path or end it, so both are tried. */
 static void keep_paths_in(visible *v, const char *text)
 {
@@ -97,6 +114,7 @@ static void keep_paths_in(visible *v, const char *text)
             keep_path(v, at, strcspn(at, ":"));
             keep_path(v, at, strcspn(at, ":\"'"));
             keep_path(v, at, strcspn(at, ": \"',;"));
+            keep_matches(v, at, strcspn(at, ": \"',;"));
         }
 }
 
