@@ -5,7 +5,7 @@
 
 /* The processor's own instruction where it has one: a sixth of the table's time. */
 #if defined __x86_64__ && defined __GNUC__
-__attribute__((target("sse4.2"))) static uint32_t crc_of_processor(uint32_t crc, const unsigned char *p, size_t len)
+__attribute__((target("sse4.2,crc32"))) static uint32_t crc_of_processor(uint32_t crc, const unsigned char *p, size_t len)
 {
     uint64_t sum = crc, eight;
 
