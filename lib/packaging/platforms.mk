@@ -47,7 +47,6 @@ $(CROSS)/$(1)/lambdainvok%.o: $(SINGLE)/lambdainvoke.c | third-party $(CROSS)/in
 	$(Q)mkdir -p $$(@D) && $$(cc.$(1)) $(CROSS_FLAGS) -Wall -Wextra -I$(CROSS)/include -c -o $$@ $(SINGLE)/lambdainvok$$*.c
 $(patsubst %.c,$(CROSS)/$(1)/%.o,$(THIRD_PARTY_SRC)): $(CROSS)/$(1)/%.o: $(THIRD_PARTY)/%.c
 	$(Q)mkdir -p $$(@D) && $$(cc.$(1)) $(CROSS_FLAGS) -w -DHAVE_CONFIG_H -I$(THIRD_PARTY)/libyaml/src -c -o $$@ $$<
-.PRECIOUS: $(CROSS)/$(1)/lambdainvok%.o
 .PHONY: cross/$(1)
 cross/$(1): $(call cross_objects,$(1)) $(CROSS)/$(1)/lambdainvoke-sqlite.o
 	@echo '$$(cc.$(1))' > $(CROSS)/$(1)/cc
