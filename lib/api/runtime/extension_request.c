@@ -29,7 +29,7 @@ static void keep_header(li_runtime_request *request, const li_api_request *head,
 
 int lii_extension_read_head(li_runtime_request *request, const li_api_request *head, li_slice path)
 {
-    uint8_t i;
+    size_t i;
 
     if (path.len > 1 && path.ptr[path.len - 1] == '/')
         path.len--;
@@ -39,7 +39,7 @@ int lii_extension_read_head(li_runtime_request *request, const li_api_request *h
         if (!lii_slice_is(path, route->path))
             continue;
         request->what = LII_ASKS_EXTENSION;
-        request->extension_route = i;
+        request->extension_route = (uint8_t)i;
         request->limit = MAX_EXTENSION_BODY;
         keep_header(request, head, route->sender);
         keep_header(request, head, route->detail);

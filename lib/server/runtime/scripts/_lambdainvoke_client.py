@@ -90,7 +90,7 @@ class Encoder(json.JSONEncoder):
     MARK = os.urandom(8).hex()    # json cannot write a number verbatim, so it is written between marks that go with their quotes
 
     def default(self, value: Any) -> Any:
-        if isinstance(value, getattr(sys.modules.get("decimal"), "Decimal", ())):
+        if "decimal" in sys.modules and isinstance(value, sys.modules["decimal"].Decimal):
             return float("nan") if value.is_nan() else f"{self.MARK}{value}{self.MARK}"
         return value.decode() if isinstance(value, bytes) else super().default(value)
 
@@ -168,8 +168,9 @@ class JsonFormatter(logging.Formatter):
     STANDARD = {*vars(logging.makeLogRecord({})), "aws_request_id", "tenant_id"}
 
     def format(self, record: logging.LogRecord) -> str:
-        entry = {"timestamp": self.formatTime(record, SECONDS + "Z"), "level": logging.getLevelName(min(50, record.levelno) // 10 * 10),
-                 "message": record.msg if isinstance(record.msg, dict) and not record.args else record.getMessage(), "logger": record.name}
+        entry: dict[str, Any] = {
+            "timestamp": self.formatTime(record, SECONDS + "Z"), "level": logging.getLevelName(min(50, record.levelno) // 10 * 10),
+            "message": record.msg if isinstance(record.msg, dict) and not record.args else record.getMessage(), "logger": record.name}
         if record.exc_info and record.exc_info[0]:
             entry.update(stackTrace=traceback.format_tb(record.exc_info[2]), errorType=record.exc_info[0].__name__, errorMessage=str(record.exc_info[1]))
         entry.update(requestId=current.get("lambda-runtime-aws-request-id", ""), tenantId=current.get("lambda-runtime-aws-tenant-id"),
