@@ -71,11 +71,10 @@ flags() # sources …: each with the flags that make compiles it with, by clang
 tidy() # files …: a command each
 {
     plain=examples/minimal/minimal.c     # a header is read as part of a plain program
-    flags $plain examples/node/addon.c $(printf '%s\n' "$@" | grep -v '\.h$') > "$tmp/flags"
+    flags $plain $(printf '%s\n' "$@" | grep -v '\.h$') > "$tmp/flags"
     make -s BUILD="$tmp" "$tmp/console.h" "$tmp/scripts.h"  # which files of lib/server include
     for file in "$@"; do
         case $file in *.h) like=$plain more="-x c -I tests $(for package in libpq mongoc2 libmongoc-1.0; do pkg-config --cflags $package 2>/dev/null || :; done | xargs)" ;; *) like=$file more= ;; esac
-        case $file in examples/node/*.h) like=examples/node/addon.c ;; esac       # whose flags find node_api.h
         case $file in examples/python/*.c)       # cffi compiles it after Python.h, with the single header
             like=$plain more="-iquote include/lambdainvoke -isystem $("$VENV/bin/python" -c 'import sysconfig; print(sysconfig.get_path("include"))') -include Python.h" ;;
         esac

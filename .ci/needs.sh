@@ -1,6 +1,7 @@
 #!/bin/sh
-# needs.sh build|test|all|platforms|crates - install what `make`, `make check`, every other test or the cross builds need. Debian's packages are
-# installed as root or through sudo; without either, the script prints the command. Anything that is already there is left alone.
+# needs.sh build|test|all|node|platforms|crates - install what `make`, `make check`, every other test, `make node` or the cross builds need.
+# Debian's packages are installed as root or through sudo; without either, the script prints the command. Anything that is already there is
+# left alone.
 #
 # `all` also fetches what Debian does not have: Python and Node packages, the SAM CLI and the servers of conda-forge (if micromamba
 # is installed) into $VENV, and Go modules into $GODIR.
@@ -101,7 +102,7 @@ tofu=opentofu=1.11.5
 terraform_provider=terraform-provider-aws=6.46.0 # 1.3 GB unpacked, 15 seconds
 frameworks='aws-cdk@2.1149.0 aws-cdk-lib@2.278.0 constructs@10.8.1 serverless@3.40.0' # 280 MB, 30 CPU seconds
 node_needs='@aws-sdk/client-lambda@3.1184.0 @aws-sdk/client-sqs@3.1193.0 @aws-sdk/client-sns@3.1183.0 puppeteer-core@24.8.2
-node-api-headers@1.9.0 typescript@7.1.2 @types/node@26.6.12 kinesis-local@0.6.2
+typescript@7.1.2 @types/node@26.6.12 kinesis-local@0.6.2
 @aws/durable-execution-sdk-js@2.6.0 vitest@3.2.7 jest@30.5.2 esbuild@0.28.2 @middy/core@6.4.5 @types/aws-lambda@8.10.165 aws-sdk-client-mock@4.1.0
 @aws-sdk/client-dynamodb@3.1189.0 @aws-sdk/client-eventbridge@3.1178.0 @aws-sdk/client-kinesis@3.1186.0 @aws-sdk/client-s3@3.1194.0'
 go_module=github.com/aws/aws-lambda-go go_version=v1.55.1
@@ -269,7 +270,20 @@ real_extensions() # for `make check-extensions`: two Rust crates, which compile 
     rm -rf "$to/target"
 }
 
+webassembly_tools() # the compiler and the third-party sources of the npm package
+{
+    if ! "$VENV/bin/python" -c 'import ziglang' 2>/dev/null && ! "$VENV/zig/bin/python" -c 'import ziglang' 2>/dev/null; then
+        packages "python3-venv  python3 -c 'import ensurepip'"
+        echo "adding to $VENV: $zig"
+        "${PYTHON:-python3}" -m venv "$VENV/zig" && "$VENV/zig/bin/pip" install -q --disable-pip-version-check --no-compile "$zig" ||
+            { rm -rf "${VENV:?}/zig"; return 1; }
+    fi
+    [ -f "$VENV/third-party/libyaml.license" ] || packages 'dpkg-dev  command -v dpkg-source'
+    sh lib/packaging/debian-packages.sh source "$VENV/third-party" cjson libyaml
+}
+
 case ${1:-} in
+    node) : "${VENV:?}"; webassembly_tools ;;
     crates) : "${VENV:?}"; real_extensions ;;
     platforms) : "${VENV:?}"; packages "$build_needs$test_needs$platform_needs"
         python_needs="$python_needs $zig"; python_packages
@@ -283,6 +297,7 @@ case ${1:-} in
     build) packages "$build_needs" ;;
     test) packages "$build_needs$test_needs" ;;
     all) : "${VENV:?}" "${GODIR:?}"; packages "$build_needs$test_needs$all_needs"; python_packages; durable_package
+        { webassembly_tools || echo 'left out: the compiler of the npm package'; } &
         conda_program s3 minio "$s3_server"
         conda_program tofu tofu "$tofu"
         conda_program terraform-aws plugins "$terraform_provider"
@@ -297,5 +312,5 @@ case ${1:-} in
         compiled_functions &
         go_packages
         wait ;;
-    *) sed -n '2,6s/^# //p' "$0" >&2; exit 2 ;;
+    *) sed -n '2,7s/^# //p' "$0" >&2; exit 2 ;;
 esac

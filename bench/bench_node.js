@@ -77,7 +77,7 @@ async function main () {
   const ms = await timeLoad()
   console.log(`ND | load, a template of 20 functions | - | ${ms.toFixed(1)} ms | - | <= 50 ms | ${ms <= 50 ? 'ok' : 'short'}`)
   const size = statSync(process.argv[2]).size / 1e6
-  console.log(`ND | the npm package with its addon | - | ${size.toFixed(2)} MB | - | - | -`)
+  console.log(`ND | the npm package | - | ${size.toFixed(2)} MB | - | - | -`)
 }
 
 main()

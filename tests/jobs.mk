@@ -51,7 +51,7 @@ job/packages/go: $(if $(SAN),,guide-prefix)
 $(addprefix job/,$(GUIDE_JOBS)): job/guide/%: $(if $(SAN),,guide-prefix)
 	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$*)
 $(call pages_with,'lambda_engine') job/packages/python_shop: $(if $(SAN),,$(GUIDES)/python)
-$(call pages_with,'lambdainvoke-.*\.tgz') job/packages/node: $(if $(SAN),,$(if $(and $(shell command -v npm),$(NODE_INCLUDE)),node))
+$(call pages_with,'lambdainvoke-.*\.tgz') job/packages/node: $(if $(SAN),,$(if $(CAN_BUILD_NODE),node))
 
 .PHONY: guide-prefix
 guide-prefix: all

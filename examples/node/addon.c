@@ -1,4 +1,4 @@
-/* addon.c - the library for Node, on Node-API alone: engines, functions, queues and the clock. executor.c calls the handlers, and requests.c
+/* addon.c - the library's functions for JavaScript: engines, functions, queues and the clock. executor.c calls the handlers, and requests.c
  * reaches everything else through the library's HTTP API. */
 #include "addon.h"
 
@@ -12,57 +12,39 @@
 
 static void done(void *user, li_status status, const li_invoke_result *result, const li_error *err)
 {
-    callback *b = user;
-    napi_handle_scope scope;
-    napi_value arguments[6];
     char id[LI_ID_TEXT_SIZE];
-    size_t n = 1;
 
-    napi_open_handle_scope(b->env, &scope);
     if (status != LI_OK) {
-        arguments[0] = new_error(b->env, status, err);
+        push_error(status, err);
+        callback_call(user, 1);
     } else {
-        napi_get_undefined(b->env, &arguments[0]);
         li_id_format(&result->request_id, id);
-        arguments[1] = of_text(b->env, result->payload ? result->payload : "null", result->payload ? result->payload_len : LI_Z);
-        arguments[2] = of_number(b->env, result->function_error);
-        arguments[3] = of_text(b->env, result->log_tail ? result->log_tail : "", result->log_tail ? result->log_tail_len : 0);
-        arguments[4] = of_text(b->env, id, LI_Z);
-        arguments[5] = of_number(b->env, (double)result->duration_ns / 1e6);
-        n = 6;
+        push_text(NULL);
+        push_slice(result->payload ? result->payload : "null", result->payload ? result->payload_len : 4);
+        push_number(result->function_error);
+        push_slice(result->log_tail ? result->log_tail : "", result->log_tail ? result->log_tail_len : 0);
+        push_text(id);
+        push_number((double)result->duration_ns / 1e6);
+        callback_call(user, 6);
     }
-    callback_call(b, n, arguments);
-    napi_close_handle_scope(b->env, scope);
-    callback_free(b);
+    callback_free(user);
 }
 
 static void answered(void *user, const li_trigger_answer *answer)
 {
-    callback *b = user;
-    napi_handle_scope scope;
-    napi_value arguments[4];
-
-    napi_open_handle_scope(b->env, &scope);
-    arguments[0] = of_text(b->env, answer->verdict, LI_Z);
-    arguments[1] = of_number(b->env, answer->status);
-    arguments[2] = of_text(b->env, answer->body, answer->body_len);
-    arguments[3] = of_number(b->env, (double)answer->n_matched);
-    callback_call(b, 4, arguments);
-    napi_close_handle_scope(b->env, scope);
-    callback_free(b);
+    push_text(answer->verdict);
+    push_number(answer->status);
+    push_slice(answer->body, answer->body_len);
+    push_number((double)answer->n_matched);
+    callback_call(user, 4);
+    callback_free(user);
 }
 
 static void heard(void *user, const char *kind, const char *json, size_t len)
 {
-    const callback *b = user;
-    napi_handle_scope scope;
-    napi_value arguments[2];
-
-    napi_open_handle_scope(b->env, &scope);
-    arguments[0] = of_text(b->env, kind, LI_Z);
-    arguments[1] = of_text(b->env, json, len);
-    callback_call(b, 2, arguments);
-    napi_close_handle_scope(b->env, scope);
+    push_text(kind);
+    push_slice(json, len);
+    callback_call(user, 2);
 }
 
 /* ---- calls from JavaScript */
@@ -81,8 +63,8 @@ static void world_free(world *w)
         free(first);
     }
     for (i = 0; i < sizeof callbacks / sizeof callbacks[0]; i++)
-        if (callbacks[i])
-            callback_free(callbacks[i]);
+        callback_free(callbacks[i]);
+    li_zones_free(w->zones);
     li_clock_free(w->clock);
     free(w);
 }
@@ -107,39 +89,47 @@ static li_status equip(world *w, li_slice hosts, li_error *err)
 }
 
 /* (is real, first wall reading in ms, host names besides localhost, init, run, cancel, retire, heard) */
-CALL(open_engine)
+CALL(open_engine, "open")
 {
     li_clock_virtual_options clock = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    world *w = calloc(1, sizeof *w);
-    li_status status = LI_E_NOMEM;
+    li_zone_source zones = { &javascript_zones, NULL };
+    world *w = malloc(sizeof *w);
+    li_status status;
     BEGIN;
 
-    if (number(&c, 1) > 0)
-        clock.wall_ms = (uint64_t)number(&c, 1);
-    if (w && (w->init = callback_new(env, c.v[3])) != NULL && (w->run = callback_new(env, c.v[4])) != NULL &&
-        (w->cancel = callback_new(env, c.v[5])) != NULL && (w->retire = callback_new(env, c.v[6])) != NULL &&
-        (w->heard = callback_new(env, c.v[7])) != NULL)
-        status = number(&c, 0) != 0 ? li_clock_real_new(NULL, &w->clock) : li_clock_virtual_new(NULL, &clock, &w->clock);
+    if (!w) {
+        finish(&c, LI_E_NOMEM, NULL);
+        return;
+    }
+    *w = (world){ .init = callback_new(3), .run = callback_new(4), .cancel = callback_new(5), .retire = callback_new(6), .heard = callback_new(7) };
+    if (number(1) > 0)
+        clock.wall_ms = (uint64_t)number(1);
+    status = number(0) != 0 ? li_clock_real_new(NULL, &w->clock) : li_clock_virtual_new(NULL, &clock, &w->clock);
+    if (status == LI_OK)
+        status = li_zones_new(NULL, &zones, &w->zones, &err);
     if (status == LI_OK) {
         options.clock = w->clock;
+        options.zones = w->zones;
         options.codec = li_codec_builtin();
         status = li_engine_new(&w->engine, &options, &err);
     }
     if (status == LI_OK)
         status = equip(w, text(&c, 2), &err);
-    if (status != LI_OK && w) {
+    if (status == LI_OK) {
+        push_pointer(w);
+    } else {
         li_engine_free(w->engine);
         world_free(w);
     }
-    return checked(&c, status, &err, status == LI_OK ? of_pointer(env, w) : NULL);
+    finish(&c, status, &err);
 }
 
 /* (engine): fails with LI_E_BUSY while a request or an invocation waits for time to pass, and can then be repeated */
-CALL(close_engine)
+CALL(close_engine, "close")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_status status;
 
     li_engine_run_until_idle(w->engine, NULL);
@@ -150,79 +140,81 @@ CALL(close_engine)
     }
     if (status == LI_OK)
         world_free(w);
-    return checked(&c, status, &err, NULL);
+    finish(&c, status, &err);
 }
 
 /* (engine, name, attributes, timeout in ms, memory in MB, reserved concurrency or -1, dead-letter queue's ARN, is durable) */
-CALL(add_function)
+CALL(add_function, "addFunction")
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
 
     spec.name = text(&c, 1);
     spec.binding = (li_slice){ "proc:", 5 };
     spec.attributes = text(&c, 2);
-    spec.timeout_ms = (uint32_t)number(&c, 3);
-    spec.memory_mb = (uint32_t)number(&c, 4);
-    if (number(&c, 5) >= 0)
-        spec.reserved_concurrency = (int64_t)number(&c, 5);
+    spec.timeout_ms = (uint32_t)number(3);
+    spec.memory_mb = (uint32_t)number(4);
+    if (number(5) >= 0)
+        spec.reserved_concurrency = (int64_t)number(5);
     spec.dead_letter_target = text(&c, 6);
-    spec.flags = number(&c, 7) != 0 ? LI_FUNCTION_DURABLE : 0;
-    return checked(&c, li_function_register(w->engine, &spec, NULL, &err), &err, NULL);
+    spec.flags = number(7) != 0 ? LI_FUNCTION_DURABLE : 0;
+    finish(&c, li_function_register(w->engine, &spec, NULL, &err), &err);
 }
 
 /* (engine, function, payload, name of the execution or undefined): its ARN */
-CALL(start_execution)
+CALL(start_execution, "startExecution")
 {
     li_durable_options options = LI_DURABLE_OPTIONS_INIT;
     char arn[LI_DURABLE_ARN_SIZE] = "";
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice name = text(&c, 1), payload = text(&c, 2);
     li_status status;
 
     options.name = text(&c, 3);
     status = li_durable_start(w->engine, name.ptr, name.len, payload.ptr, payload.len, &options, arn, &err);
-    return checked(&c, status, &err, of_text(env, arn, LI_Z));
+    push_text(arn);
+    finish(&c, status, &err);
 }
 
 /* (engine, name, ARN on success, ARN on failure, greatest age in s or -1, retries or -1) */
-CALL(configure_events)
+CALL(configure_events, "configureEvents")
 {
     li_event_config config = LI_EVENT_CONFIG_INIT;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice name = text(&c, 1);
 
     config.on_success = text(&c, 2);
     config.on_failure = text(&c, 3);
-    config.max_age_s = (int64_t)number(&c, 4);
-    config.max_retries = (int64_t)number(&c, 5);
-    return checked(&c, li_event_config_put(w->engine, name.ptr, name.len, NULL, 0, &config, NULL, &err), &err, NULL);
+    config.max_age_s = (int64_t)number(4);
+    config.max_retries = (int64_t)number(5);
+    finish(&c, li_event_config_put(w->engine, name.ptr, name.len, NULL, 0, &config, NULL, &err), &err);
 }
 
 /* (engine, name, payload, callback) */
-CALL(invoke)
+CALL(invoke, "invoke")
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice name = text(&c, 1), payload = text(&c, 2);
-    callback *b = callback_new(env, c.v[3]);
-    li_status status = LI_E_NOMEM;
+    callback *b = callback_new(3);
+    li_status status;
 
     options.log_type = LI_LOG_TYPE_TAIL;
-    if (b && (status = li_invoke_begin(w->engine, name.ptr, name.len, payload.ptr, payload.len, &options, done, b)) != LI_OK)
+    status = li_invoke_begin(w->engine, name.ptr, name.len, payload.ptr, payload.len, &options, done, b);
+    if (status != LI_OK)
         callback_free(b);
-    return checked(&c, status, NULL, NULL);
+    finish(&c, status, NULL);
 }
 
 /* (engine, name, payload): the request id */
-CALL(send_event)
+CALL(send_event, "send")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice name = text(&c, 1), payload = text(&c, 2);
     char id_text[LI_ID_TEXT_SIZE] = "";
     li_id id;
@@ -230,265 +222,226 @@ CALL(send_event)
 
     if (status == LI_OK)
         li_id_format(&id, id_text);
-    return checked(&c, status, &err, of_text(env, id_text, LI_Z));
+    push_text(id_text);
+    finish(&c, status, &err);
 }
 
 /* (engine, request id): [state, accepted, start, end, status, function error, start, …] */
-CALL(outcome)
+CALL(outcome, "outcome")
 {
     li_outcome o = LI_OUTCOME_INIT;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice id_text = text(&c, 1);
-    napi_value list = NULL;
-    uint32_t n = 0, i;
+    uint32_t i;
     li_id id;
     li_status status = li_id_parse(id_text.ptr, id_text.len, &id);
 
     if (status == LI_OK)
         status = li_event_outcome(w->engine, &id, &o);
     if (status == LI_OK) {
-        napi_create_array(env, &list);
-        napi_set_element(env, list, n++, of_number(env, o.state));
-        napi_set_element(env, list, n++, of_number(env, (double)o.accepted_ms));
+        push_list();
+        append_number(o.state);
+        append_number((double)o.accepted_ms);
         for (i = 0; i < o.n_attempts; i++) {
-            napi_set_element(env, list, n++, of_number(env, (double)o.attempts[i].start_ms));
-            napi_set_element(env, list, n++, of_number(env, (double)o.attempts[i].end_ms));
-            napi_set_element(env, list, n++, of_number(env, o.attempts[i].status_code));
-            napi_set_element(env, list, n++, of_number(env, o.attempts[i].function_error));
+            append_number((double)o.attempts[i].start_ms);
+            append_number((double)o.attempts[i].end_ms);
+            append_number(o.attempts[i].status_code);
+            append_number(o.attempts[i].function_error);
         }
         li_outcome_fini(&o);
     }
-    return checked(&c, status, NULL, list);
+    finish(&c, status, NULL);
 }
 
 /* (engine, ns): what is left of them, because a handler is at work */
-CALL(advance)
+CALL(advance, "advance")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     uint64_t left = 0;
-    li_status status = li_clock_advance(w->clock, (uint64_t)number(&c, 1), &left);
+    li_status status = li_clock_advance(w->clock, (uint64_t)number(1), &left);
 
-    return checked(&c, status, NULL, of_number(env, (double)left));
+    push_number((double)left);
+    finish(&c, status, NULL);
 }
 
 /* (engine): run what is due now */
-CALL(step)
+CALL(step, "step")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
 
-    return checked(&c, li_engine_run_until_idle(w->engine, NULL), NULL, NULL);
+    finish(&c, li_engine_run_until_idle(w->engine, NULL), NULL);
 }
 
-/* (engine): the monotonic clock in ns */
-CALL(now)
+/* The readings of the clock are frequent and change nothing, so they have plain parameters. This is the monotonic clock in ns. */
+EXPORT("now") double now(const world *w)
 {
-    BEGIN;
-    world *w = pointer(&c, 0);
-
-    return call_end(&c, of_number(env, (double)li_clock_now_ns(w->clock)));
+    return (double)li_clock_now_ns(w->clock);
 }
 
-/* (engine): Unix milliseconds */
-CALL(wall)
+/* Unix milliseconds */
+EXPORT("wall") double wall(const world *w)
 {
-    BEGIN;
-    world *w = pointer(&c, 0);
-
-    return call_end(&c, of_number(env, (double)li_engine_now_ms(w->engine)));
+    return (double)li_engine_now_ms(w->engine);
 }
 
-/* (engine): the ns until something is due, or Infinity */
-CALL(until_due)
+/* The ns until something is due, or Infinity */
+EXPORT("untilDue") double until_due(const world *w)
 {
-    BEGIN;
-    world *w = pointer(&c, 0);
     uint64_t next = li_engine_next_deadline(w->engine), now_ns = li_clock_now_ns(w->clock);
 
-    return call_end(&c, of_number(env, next == LI_NEVER ? INFINITY : next > now_ns ? (double)(next - now_ns) : 0));
+    return next == LI_NEVER ? INFINITY : next > now_ns ? (double)(next - now_ns) : 0;
 }
-
-typedef struct listing {
-    napi_env env;
-    napi_value list;
-    uint32_t n;
-} listing;
 
 static void list_pending(void *user, const char *function, const char *what)
 {
-    listing *l = user;
-
-    napi_set_element(l->env, l->list, l->n++, of_text(l->env, function, LI_Z));
-    napi_set_element(l->env, l->list, l->n++, of_text(l->env, what, LI_Z));
+    (void)user;
+    append_text(function);
+    append_text(what);
 }
 
 /* (engine): [function, what, function, …] */
-CALL(pending)
+CALL(pending, "pending")
 {
-    listing l = { env, NULL, 0 };
-    BEGIN;
-    world *w = pointer(&c, 0);
+    const world *w = pointer(0);
 
-    napi_create_array(env, &l.list);
-    li_engine_pending(w->engine, list_pending, &l);
-    return call_end(&c, l.list);
+    push_list();
+    li_engine_pending(w->engine, list_pending, NULL);
 }
 
 /* (engine, name, visibility timeout in ms, greatest number of receives, dead-letter queue's name, is FIFO, is content-based, delay in ms) */
-CALL(add_queue)
+CALL(add_queue, "addQueue")
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
 
     options.name = text(&c, 1);
-    options.visibility_timeout_ms = (uint64_t)number(&c, 2);
-    options.max_receive_count = (uint64_t)number(&c, 3);
+    options.visibility_timeout_ms = (uint64_t)number(2);
+    options.max_receive_count = (uint64_t)number(3);
     options.dead_letter_queue = text(&c, 4);
-    options.is_fifo = (uint32_t)number(&c, 5);
-    options.is_content_based = (uint32_t)number(&c, 6);
-    options.delay_ms = (uint64_t)number(&c, 7);
+    options.is_fifo = (uint32_t)number(5);
+    options.is_content_based = (uint32_t)number(6);
+    options.delay_ms = (uint64_t)number(7);
     options.is_strict = options.is_fifo;
-    return checked(&c, li_local_queue_new(w->engine, &options, NULL, &err), &err, NULL);
+    finish(&c, li_local_queue_new(w->engine, &options, NULL, &err), &err);
 }
 
 /* (engine, name) */
-CALL(find_queue)
+CALL(find_queue, "findQueue")
 {
     li_local_queue *queue = NULL;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice name = text(&c, 1);
     li_status status = li_local_queue_find(w->engine, name.ptr, name.len, &queue);
 
-    return checked(&c, status, NULL, of_pointer(env, queue));
+    push_pointer(queue);
+    finish(&c, status, NULL);
 }
 
 /* (engine, name) */
-CALL(add_bus)
+CALL(add_bus, "addBus")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice name = text(&c, 1);
 
-    return checked(&c, li_local_bus_new(w->engine, name.ptr, name.len, &err), &err, NULL);
+    finish(&c, li_local_bus_new(w->engine, name.ptr, name.len, &err), &err);
 }
 
-CALL(send_message)
+CALL(send_message, "sendMessage")
 {
     BEGIN;
     li_slice body = text(&c, 1);
 
-    return checked(&c, li_local_queue_send(pointer(&c, 0), body.ptr, body.len, NULL, 0, NULL), NULL, NULL);
+    finish(&c, li_local_queue_send(pointer(0), body.ptr, body.len, NULL, 0, NULL), NULL);
 }
 
 static void list_message(void *user, const li_local_message *message)
 {
-    listing *l = user;
-
-    napi_set_element(l->env, l->list, l->n++, of_text(l->env, message->body, message->body_len));
+    (void)user;
+    push_slice(message->body, message->body_len);
+    append();
 }
 
-CALL(messages)
-{
-    listing l = { env, NULL, 0 };
-    BEGIN;
-
-    napi_create_array(env, &l.list);
-    return checked(&c, li_local_queue_peek_each(pointer(&c, 0), SIZE_MAX, list_message, &l), NULL, l.list);
-}
-
-CALL(count_messages)
+CALL(messages, "messages")
 {
     BEGIN;
 
-    return call_end(&c, of_number(env, (double)li_local_queue_count(pointer(&c, 0))));
+    push_list();
+    finish(&c, li_local_queue_peek_each(pointer(0), SIZE_MAX, list_message, NULL), NULL);
+}
+
+CALL(count_messages, "count")
+{
+    push_number((double)li_local_queue_count(pointer(0)));
 }
 
 /* (engine, kind, function, options) */
-CALL(add_trigger)
+CALL(add_trigger, "addTrigger")
 {
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
 
     spec.kind = text(&c, 1);
     spec.function = text(&c, 2);
     spec.options = text(&c, 3);
-    return checked(&c, li_trigger_add(w->engine, &spec, NULL, &err), &err, NULL);
+    finish(&c, li_trigger_add(w->engine, &spec, NULL, &err), &err);
 }
 
 /* (engine, queue's ARN, function, batch size, window in ms, filters, response types) */
-CALL(add_mapping)
+CALL(add_mapping, "addMapping")
 {
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
 
     spec.source_arn = text(&c, 1);
     spec.function = text(&c, 2);
-    spec.batch_size = (uint32_t)number(&c, 3);
-    spec.window_ms = (uint64_t)number(&c, 4);
+    spec.batch_size = (uint32_t)number(3);
+    spec.window_ms = (uint64_t)number(4);
     spec.filters = text(&c, 5);
     spec.filtering = li_pattern_filter_ops();
-    spec.response_types = (uint32_t)number(&c, 6);
-    return checked(&c, li_mapping_create(w->engine, &spec, NULL, &err), &err, NULL);
+    spec.response_types = (uint32_t)number(6);
+    finish(&c, li_mapping_create(w->engine, &spec, NULL, &err), &err);
 }
 
 /* (engine, kind, occurrence, callback) */
-CALL(occur)
+CALL(occur, "occur")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice kind = text(&c, 1), what = text(&c, 2);
-    callback *b = callback_new(env, c.v[3]);
-    li_status status = LI_E_NOMEM;
+    callback *b = callback_new(3);
+    li_status status;
 
-    if (b && (status = li_trigger_occur_begin(w->engine, kind.ptr, kind.len, what.ptr, what.len, answered, b, &err)) != LI_OK)
+    status = li_trigger_occur_begin(w->engine, kind.ptr, kind.len, what.ptr, what.len, answered, b, &err);
+    if (status != LI_OK)
         callback_free(b);
-    return checked(&c, status, &err, NULL);
+    finish(&c, status, &err);
 }
 
 /* (engine, plan or undefined) */
-CALL(faults)
+CALL(faults, "faults")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice plan = text(&c, 1);
 
     li_faults_clear(w->engine);
-    return checked(&c, plan.ptr ? li_faults_apply(w->engine, plan.ptr, plan.len, &err) : LI_OK, &err, NULL);
+    finish(&c, plan.ptr ? li_faults_apply(w->engine, plan.ptr, plan.len, &err) : LI_OK, &err);
 }
 
-CALL(set_config)
+CALL(set_config, "set")
 {
     BEGIN;
-    world *w = pointer(&c, 0);
+    world *w = pointer(0);
     li_slice name = text(&c, 1);
+    int64_t value = isfinite(number(2)) ? (int64_t)number(2) : INT64_MIN; /* which is out of every range */
 
-    return checked(&c, li_config_set(w->engine, name.ptr, (int64_t)number(&c, 2), &err), &err, NULL);
-}
-
-static const exported engine_functions[] = {
-    { "open", open_engine }, { "close", close_engine }, { "addFunction", add_function }, { "configureEvents", configure_events },
-    { "invoke", invoke }, { "send", send_event }, { "outcome", outcome }, { "startExecution", start_execution }, { "advance", advance },
-    { "step", step }, { "now", now }, { "wall", wall }, { "untilDue", until_due }, { "pending", pending }, { "addQueue", add_queue },
-    { "findQueue", find_queue }, { "addBus", add_bus }, { "sendMessage", send_message }, { "messages", messages }, { "addTrigger", add_trigger },
-    { "count", count_messages }, { "addMapping", add_mapping }, { "occur", occur }, { "faults", faults }, { "set", set_config }, { NULL, NULL }
-};
-
-NAPI_MODULE_INIT()
-{
-    const exported *tables[] = { engine_functions, executor_functions, request_functions }, *row;
-    napi_value function;
-    size_t i;
-
-    for (i = 0; i < sizeof tables / sizeof tables[0]; i++)
-        for (row = tables[i]; row->name; row++)
-            if (napi_create_function(env, row->name, NAPI_AUTO_LENGTH, row->function, NULL, &function) == napi_ok)
-                napi_set_named_property(env, exports, row->name, function);
-    napi_set_named_property(env, exports, "version", of_text(env, li_version(), LI_Z));
-    return exports;
+    finish(&c, li_config_set(w->engine, name.ptr, value, &err), &err);
 }

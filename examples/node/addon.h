@@ -1,156 +1,128 @@
-/* addon.h - what the files of the addon share: the conversion of arguments and results, and calls into JavaScript. Objects of the library are
- * numbers in JavaScript, their addresses; nothing outside this package sees one. All calls come from Node's own thread. */
+/* addon.h - what the C files of the package share: the functions that wasm.js gives to the WebAssembly module, and the state of an engine.
+ *
+ * An exported function has no C parameters. It reads its JavaScript arguments by index, so a value of the wrong type never becomes a pointer,
+ * and it pushes its result on a stack of JavaScript values. Objects of the library are numbers in JavaScript, their addresses; nothing outside
+ * this package sees one. */
 #ifndef ADDON_H
 #define ADDON_H
 
-#define NAPI_VERSION 8
-#include <node_api.h>
-
 #include <lambdainvoke/lambdainvoke.h>
+#include <lambdainvoke/schedule.h>
 #include <lambdainvoke/stack.h>
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { ARGUMENTS = 10 };
+#ifdef __wasm__
+#define IMPORT(name) __attribute__((import_module("js"), import_name(name)))
+#define EXPORT(name) __attribute__((export_name(name)))
+#else /* for the linter */
+#define IMPORT(name)
+#define EXPORT(name)
+#endif
 
-/* A function of JavaScript that the library calls. */
-typedef struct callback {
-    napi_env env;
-    napi_ref function;
-} callback;
+enum { ARGUMENTS = 10, RETURNED = -1 }; /* RETURNED is the index of the value that JavaScript has returned last */
 
-/* The arguments of a call. Texts live until it ends. */
+typedef struct callback callback; /* a JavaScript function; the pointer is its number, and never NULL */
+
+IMPORT("number") double number(int i);             /* 0 if the value is not a number */
+IMPORT("size") int32_t size_of(int i);             /* the bytes of a string or a Buffer; -1 for other values */
+IMPORT("copy") void copy_to(int i, char *to, size_t len);
+
+IMPORT("pushNumber") void push_number(double value);
+IMPORT("pushText") void push_slice(const char *text, size_t len); /* NULL is undefined */
+IMPORT("pushBuffer") void push_buffer(const void *data, size_t len);
+IMPORT("pushList") void push_list(void);
+IMPORT("append") void append(void);                /* moves the top of the stack into the list below it */
+IMPORT("makeError") void make_error(void);         /* replaces a code and a message with an Error */
+IMPORT("raise") void raise_error(void);            /* pops an Error, which is thrown when the exported function has returned */
+
+IMPORT("keep") callback *callback_new(int i);
+IMPORT("drop") void callback_free(callback *b);
+IMPORT("call") void callback_call(const callback *b, int n); /* pops n arguments, and sets RETURNED. An exception is deferred as by raise_error */
+
+/* These set RETURNED. */
+IMPORT("readZone") void read_zone(const char *name, size_t len);       /* a Buffer in TZif format, or undefined */
+IMPORT("readVariable") void read_variable(const char *name, size_t len); /* an environment variable, or undefined */
+IMPORT("resolvePath") void resolve_path(const char *path, size_t len); /* the real path, or an errno */
+
+/* The copies of a call's arguments, which live until it ends. */
 typedef struct call {
-    napi_env env;
-    napi_value v[ARGUMENTS];
     char *texts[ARGUMENTS];
 } call;
 
-static inline void call_begin(call *c, napi_env env, napi_callback_info info)
+static inline void *pointer(int i)
 {
-    size_t n = ARGUMENTS;
-
-    memset(c, 0, sizeof *c);
-    c->env = env;
-    napi_get_cb_info(env, info, &n, c->v, NULL, NULL);
+    return (void *)(uintptr_t)number(i);
 }
 
-static inline napi_value call_end(call *c, napi_value result)
+/* Copies a string or a Buffer, and adds a NUL. The caller frees the copy. Returns NULL for other values. Running out of memory is a trap, because
+ * NULL would look like an argument that was left out. */
+static inline char *copy_of(int i, size_t *len)
 {
-    int i;
-
-    for (i = 0; i < ARGUMENTS; i++)
-        free(c->texts[i]);
-    return result;
-}
-
-static inline double number(const call *c, int i)
-{
-    double value = 0;
-
-    napi_get_value_double(c->env, c->v[i], &value);
-    return value;
-}
-
-static inline void *pointer(const call *c, int i)
-{
-    return (void *)(uintptr_t)number(c, i);
-}
-
-/* {NULL, 0} for undefined. */
-static inline li_slice text(call *c, int i)
-{
-    li_slice slice = { NULL, 0 };
-    size_t len = 0;
+    int32_t size = size_of(i);
     char *copy;
 
-    if (napi_get_value_string_utf8(c->env, c->v[i], NULL, 0, &len) != napi_ok || (copy = malloc(len + 1)) == NULL)
-        return slice;
-    napi_get_value_string_utf8(c->env, c->v[i], copy, len + 1, &len);
-    c->texts[i] = copy;
-    slice.ptr = copy;
-    slice.len = len;
+    *len = 0;
+    if (size < 0)
+        return NULL;
+    *len = (size_t)size;
+    if ((copy = malloc(*len + 1)) == NULL)
+        abort();
+    copy_to(i, copy, *len);
+    copy[*len] = '\0';
+    return copy;
+}
+
+/* {NULL, 0} for undefined. Call it once for each argument. */
+static inline li_slice text(call *c, int i)
+{
+    li_slice slice;
+
+    slice.ptr = c->texts[i] = copy_of(i, &slice.len);
     return slice;
 }
 
-/* The contents of a Buffer. */
-static inline li_slice bytes(const call *c, int i)
+static inline void push_text(const char *text)
 {
-    void *data = NULL;
-    size_t len = 0;
-
-    napi_get_buffer_info(c->env, c->v[i], &data, &len);
-    return (li_slice){ data ? data : "", len };
+    push_slice(text, text ? strlen(text) : 0);
 }
 
-static inline napi_value of_number(napi_env env, double number)
+static inline void push_pointer(const void *pointer)
 {
-    napi_value value = NULL;
-
-    napi_create_double(env, number, &value);
-    return value;
+    push_number((double)(uintptr_t)pointer);
 }
 
-static inline napi_value of_pointer(napi_env env, const void *pointer)
+static inline void append_number(double value)
 {
-    return of_number(env, (double)(uintptr_t)pointer);
+    push_number(value);
+    append();
 }
 
-static inline napi_value of_text(napi_env env, const char *text, size_t len)
+static inline void append_text(const char *text)
 {
-    napi_value value = NULL;
-
-    if (text)
-        napi_create_string_utf8(env, text, len == LI_Z ? NAPI_AUTO_LENGTH : len, &value);
-    else
-        napi_get_undefined(env, &value);
-    return value;
+    push_text(text);
+    append();
 }
 
-static inline napi_value new_error(napi_env env, li_status status, const li_error *err)
+static inline void push_error(li_status status, const li_error *err)
 {
-    napi_value error = NULL;
-
-    napi_create_error(env, of_text(env, li_status_name(status), LI_Z), of_text(env, err && err->text[0] ? err->text : li_strerror(status), LI_Z), &error);
-    return error;
+    push_text(li_status_name(status));
+    push_text(err && err->text[0] ? err->text : li_strerror(status));
+    make_error();
 }
 
-/* Ends a call: throws what it was refused with. */
-static inline napi_value checked(call *c, li_status status, const li_error *err, napi_value result)
+/* Ends a call, which throws unless status is LI_OK. err may be NULL. */
+static inline void finish(call *c, li_status status, const li_error *err)
 {
-    if (status != LI_OK)
-        napi_throw(c->env, new_error(c->env, status, err));
-    return call_end(c, result);
-}
+    int i;
 
-static inline callback *callback_new(napi_env env, napi_value function)
-{
-    callback *b = calloc(1, sizeof *b);
-
-    if (b && (b->env = env, napi_create_reference(env, function, 1, &b->function)) != napi_ok) {
-        free(b);
-        b = NULL;
+    if (status != LI_OK) {
+        push_error(status, err);
+        raise_error();
     }
-    return b;
-}
-
-static inline void callback_free(void *user)
-{
-    callback *b = user;
-
-    napi_delete_reference(b->env, b->function);
-    free(b);
-}
-
-static inline napi_value callback_call(const callback *b, size_t n, const napi_value *arguments)
-{
-    napi_value global, function, result = NULL;
-
-    napi_get_global(b->env, &global);
-    napi_get_reference_value(b->env, b->function, &function);
-    napi_call_function(b->env, global, function, n, arguments, &result);
-    return result;
+    for (i = 0; i < ARGUMENTS; i++)
+        free(c->texts[i]);
 }
 
 typedef struct stack_list {
@@ -161,6 +133,7 @@ typedef struct stack_list {
 /* What an Engine of JavaScript has in C. */
 typedef struct world {
     li_clock *clock;
+    li_zones *zones;
     li_engine *engine;
     li_api *api;
     stack_list *stacks;
@@ -168,22 +141,15 @@ typedef struct world {
     callback *heard;                        /* the listener for source events */
 } world;
 
-/* The first argument of a call is the number of its world, queue or invocation. */
-#define CALL(name) static napi_value name(napi_env env, napi_callback_info info)
+/* Defines an exported function. Its first argument is the number of its world, queue or invocation. */
+#define CALL(name, exported) EXPORT(exported) void name(void)
 
 #define BEGIN                     \
     li_error err = LI_ERROR_INIT; \
-    call c;                       \
-    (void)err;                    \
-    call_begin(&c, env, info)
-
-/* The functions that each file gives to JavaScript. A table ends with a row of NULL. */
-typedef struct exported {
-    const char *name;
-    napi_callback function;
-} exported;
-extern const exported executor_functions[], request_functions[];
+    call c = { { NULL } };        \
+    (void)err
 
 extern const li_executor_ops javascript_executor; /* its self is a world */
+extern const li_zone_source_ops javascript_zones;
 
 #endif

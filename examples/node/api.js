@@ -4,7 +4,6 @@
 
 const { LambdaError, read, refusing } = require('./errors.js')
 const { REGION } = require('./names.js')
-const addon = require('./native.js')
 
 const CODES = { 404: 'LI_E_NOT_FOUND', 409: 'LI_E_CONFLICT', 413: 'LI_E_TOO_LARGE', 429: 'LI_E_FULL' }
 
@@ -53,7 +52,8 @@ class Api {
     const all = headers.some(([name]) => name.toLowerCase() === 'host') ? headers : [['host', 'localhost'], ...headers]
     const broken = all.find(header => /[\0\r\n]/.test(header))
     if (broken) throw new TypeError(`the header ${JSON.stringify(broken[0])} must not contain a line break or NUL`)
-    refusing(() => addon.request(this.#driver.world, method, target, all.flat().join('\0') + '\0', toBuffer(body), (status, flat, body) => {
+    const { addon, world } = this.#driver
+    refusing(() => addon.request(world, method, target, all.flat().join('\0') + '\0', toBuffer(body), (status, flat, body) => {
       done({ status, headers: Array.from({ length: flat.length / 2 }, (_, i) => [flat[2 * i], flat[2 * i + 1]]), body })
     }))
   }

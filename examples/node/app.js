@@ -8,8 +8,8 @@ const { LambdaFunction } = require('./function.js')
 const { Http, chooseApi } = require('./http.js')
 const { Queue, Stream, Table, Topic } = require('./messaging.js')
 const { SQS_HOST, collection, hide, notFound, withQueueUrls } = require('./names.js')
-const addon = require('./native.js')
 const { PATH, need } = require('./options.js')
+const { fromModule, inMessage, toModule } = require('./paths.js')
 const { Source, pathOf, templateSource, variablesOf } = require('./source.js')
 
 // The collections of an app: the type of their resources, and its name in messages.
@@ -29,13 +29,23 @@ function describeProblem ({ File, Line, Column, Text }) {
   return place ? `${place}: ${Text}` : Text
 }
 
+function withSystemPaths (project) {
+  for (const { Code: code = {} } of project.Resources) {
+    for (const member of ['Folder', 'Packages', 'Source', 'Zip']) if (code[member]) code[member] = fromModule(code[member])
+    if (code.Missing) code.Missing = inMessage(code.Missing)
+  }
+  for (const problem of project.Problems) Object.assign(problem, { File: fromModule(problem.File), Text: inMessage(problem.Text) })
+  return project
+}
+
 // Returns the JSON of li_project_describe.
 function readProject (engine, path, parameters, isApplied) {
   const pairs = Object.entries(parameters).map(([name, value]) => `${name}=${value}\0`).join('')
   const pieces = []
-  const description = () => JSON.parse(withQueueUrls(Buffer.concat(pieces).toString()))
+  const description = () => withSystemPaths(JSON.parse(withQueueUrls(Buffer.concat(pieces).toString())))
+  const { addon, world } = engine._driver
   try {
-    refusing(() => addon.load(engine._driver.world, path, pairs, SQS_HOST, +isApplied, piece => pieces.push(piece)))
+    refusing(() => addon.load(world, toModule(path), pairs, SQS_HOST, +isApplied, piece => pieces.push(piece), toModule(process.cwd())), inMessage)
   } catch (error) {
     const errors = error.code === 'LI_E_INVALID' && pieces.length > 0 ? description().Problems.filter(problem => problem.IsError) : []
     throw errors.length > 0 ? new LambdaError(error.code, `cannot load ${path}:\n${errors.map(problem => `  ${describeProblem(problem)}`).join('\n')}`) : error

@@ -4,7 +4,6 @@
 // was woken, it holds the clock until its promises have run and its real work is done.
 
 const { LambdaError, refusing } = require('./errors.js')
-const addon = require('./native.js')
 const { clock: { real }, scope: { running } } = require('./outer.js')
 const { TimerQueue } = require('./timer-queue.js')
 
@@ -34,15 +33,17 @@ class Driver {
   #nRuns = 0
   #runLimit = Infinity // for #nRuns
   #loopLimit = Infinity // the same, until the clock moves
-  #endedAt = 0
+  #lastNow = 0
+  #trap // the error that has closed the engine
   #alarm
 
   // describeLoop(headline, isIdle) returns the error for work that does not end.
-  constructor (world, isReal, describeLoop) {
+  constructor (addon, world, isReal, describeLoop) {
+    this.addon = addon
     this.#world = world
     this.#describeLoop = describeLoop
     this.isReal = isReal
-    this.startMs = addon.wall(world)
+    this.startMs = this.addon.wall(world)
     this.startPerformance = Math.ceil(real.now())
     this.startHrtime = process.hrtime.bigint()
   }
@@ -52,7 +53,9 @@ class Driver {
   }
 
   check () {
-    if (!this.#world) throw closed()
+    if (this.#world) return
+    if (this.failure === this.#trap) this.failure = undefined
+    throw this.#trap ?? closed()
   }
 
   get world () {
@@ -61,11 +64,12 @@ class Driver {
   }
 
   now () {
-    return this.#world ? addon.now(this.#world) : this.#endedAt
+    if (this.#world) this.#lastNow = this.addon.now(this.#world)
+    return this.#lastNow
   }
 
   wallMs () {
-    return this.#world ? addon.wall(this.#world) : this.startMs + Math.floor(this.#endedAt / 1e6)
+    return this.#world ? this.addon.wall(this.#world) : this.startMs + Math.floor(this.#lastNow / 1e6)
   }
 
   // ---- for invocations
@@ -83,7 +87,7 @@ class Driver {
   hold (invocation) {
     if (this.isReal || invocation.hasEnded || this.#holding.has(invocation)) return
     this.#holding.add(invocation)
-    addon.hold(invocation.handle, 1)
+    this.addon.hold(invocation.handle, 1)
   }
 
   forget (invocation) {
@@ -105,7 +109,7 @@ class Driver {
           caller.nCalls--
           caller.driver.hold(caller)
         }
-        if (this.failure && !caller) reject(this.#takeFailure())
+        if (this.failure && !caller) reject(this.takeFailure())
         else settle(value)
       }
       this.#waiting.add(reject)
@@ -131,7 +135,7 @@ class Driver {
       this.#runLimit = this.#nRuns + maxRuns
       try {
         await this.#pass(0)
-        for (let steps = 0; addon.pending(this.world).length > 0;) {
+        for (let steps = 0; this.addon.pending(this.world).length > 0;) {
           const [before, ns] = [this.#nRuns, this.#untilDue()]
           if (ns === Infinity || steps > MAX_STEPS_WITHOUT_RUN) throw this.#describeLoop('settle() cannot end, because work is pending that never runs', true)
           await this.#pass(ns)
@@ -144,18 +148,27 @@ class Driver {
   }
 
   // Returns the failure that no call has thrown yet, if there is one.
+  takeFailure () {
+    const { failure } = this
+    this.failure = undefined
+    return failure
+  }
+
+  // After a trap. If no call of the test gets the error now, the next one does, even if that is close().
+  abort (error, isUnattended) {
+    this.#trap = error
+    if (isUnattended && this.#waiting.size === 0) this.failure = error
+    this.#stop()
+  }
+
   close () {
-    const world = this.world
-    this.#endedAt = this.now()
-    this.#world = undefined
-    this.#describeLoop = undefined // a handler's promises refer to the driver, and must not keep the whole engine alive
-    real.clearTimeout(this.#alarm)
-    for (const reject of this.#waiting) reject(closed())
-    for (const invocation of [...this.invocations]) invocation.abandon()
+    const { addon, world } = this
+    this.now()
+    this.#stop()
     for (let steps = 0; ; steps++) {
       try {
         refusing(() => addon.close(world))
-        return this.#takeFailure()
+        return
       } catch (error) { // a request or an injected delay may still wait for its time
         if (error.code !== 'LI_E_BUSY' || this.isReal || steps > MAX_STEPS_TO_CLOSE || addon.untilDue(world) === Infinity) throw error
         addon.advance(world, addon.untilDue(world))
@@ -166,17 +179,17 @@ class Driver {
   // Runs what is due now. An invocation calls it after its response, so that its environment is free for the next call.
   step () {
     if (this.isReal) this.wake()
-    else if (this.#world) addon.step(this.#world)
+    else if (this.#world) this.addon.step(this.#world)
   }
 
   // In real time, sets a timer of Node's for the next thing that is due.
   wake () {
     if (!this.isReal || !this.#world) return
     real.clearTimeout(this.#alarm)
-    const ns = addon.untilDue(this.#world)
+    const ns = this.addon.untilDue(this.#world)
     if (ns === Infinity) return
     this.#alarm = outside(() => real.setTimeout(() => {
-      addon.step(this.#world)
+      this.addon.step(this.#world)
       this.wake()
     }, Math.min(Math.ceil(ns / 1e6), 2 ** 31 - 1)))
   }
@@ -189,10 +202,12 @@ class Driver {
     if (this.isReal) throw new LambdaError('LI_E_NOTSUP', 'an engine with realTime uses the real clock, which cannot be advanced')
   }
 
-  #takeFailure () {
-    const { failure } = this
-    this.failure = undefined
-    return failure
+  #stop () {
+    this.#world = undefined
+    this.#describeLoop = undefined // a handler's promises refer to the driver, and must not keep the whole engine alive
+    real.clearTimeout(this.#alarm)
+    for (const reject of this.#waiting) reject(this.#trap ?? closed())
+    for (const invocation of [...this.invocations]) invocation.abandon()
   }
 
   #inTurn (work) {
@@ -202,7 +217,7 @@ class Driver {
   }
 
   #untilDue () {
-    return Math.min(addon.untilDue(this.world), Math.max(0, (this.timers.first?.due ?? Infinity) - this.now()))
+    return Math.min(this.addon.untilDue(this.world), Math.max(0, (this.timers.first?.due ?? Infinity) - this.now()))
   }
 
   // A call of one of this engine's own handlers moves no clock: the test's call does.
@@ -232,16 +247,17 @@ class Driver {
     try {
       for (let movedAt; ;) {
         if (movedAt !== this.now()) [movedAt, this.#loopLimit] = [this.now(), this.#nRuns + MAX_RUNS_AT_ONCE]
-        addon.step(this.world)
+        this.addon.step(this.world)
         if (this.invocations.size > 0) await this.#runHandlers()
-        if (this.failure) throw this.#takeFailure()
+        if (this.failure) throw this.takeFailure()
+        if (this.#trap) throw this.#trap
         const timer = this.timers.first
         const untilTimer = timer ? timer.due - this.now() : Infinity
         if (untilTimer <= 0) {
           timer.scope.invocation.fire(timer)
         } else if (ns > 0) {
-          const step = Math.min(ns, untilTimer, addon.untilDue(this.world))
-          ns -= step - refusing(() => addon.advance(this.world, step))
+          const step = Math.min(ns, untilTimer, this.addon.untilDue(this.world))
+          ns -= step - refusing(() => this.addon.advance(this.world, step))
         } else {
           return
         }
@@ -256,13 +272,13 @@ class Driver {
     for (let quiet = 0, polls = 0; quiet < 2 && this.invocations.size > 0 && !this.failure;) {
       const before = this.#changes
       await (polls > EAGER_TURNS ? pause() : nextTurn())
-      addon.step(this.world)
+      this.addon.step(this.world)
       const isBusy = this.#isBusy()
       polls = isBusy && this.#changes === before ? polls + 1 : 0
       quiet = isBusy || this.#changes !== before || (quiet === 1 && this.#endIdle()) ? 0 : quiet + 1
     }
     if (this.failure) return
-    for (const invocation of this.#holding) addon.hold(invocation.handle, 0)
+    for (const invocation of this.#holding) this.addon.hold(invocation.handle, 0)
     this.#holding.clear()
   }
 

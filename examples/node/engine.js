@@ -6,13 +6,12 @@ const { Api } = require('./api.js')
 const { loadApp } = require('./app.js')
 const { Driver } = require('./driver.js')
 const { Environment } = require('./environment.js')
-const { read, refusing, write } = require('./errors.js')
+const { read, refusing, trapError, write } = require('./errors.js')
 const { LambdaFunction, targetOf } = require('./function.js')
 const { Bus, Queue, Stream, Table, Topic } = require('./messaging.js')
 const { SQS_HOST, collection, hide } = require('./names.js')
-const addon = require('./native.js')
 const { TEXT, checked, need } = require('./options.js')
-const { work } = require('./outer.js')
+const { wasm, work } = require('./outer.js')
 const { describeLoop, prepareReport } = require('./report.js')
 const { remember } = require('./run.js')
 const runner = require('./runner.js')
@@ -32,16 +31,26 @@ class Engine {
   #nEnvironments = 0
   #test // the last test that was told to show the report if it fails
   #lastReport
+  #release // gives the WebAssembly instance back
 
   constructor (options = {}) {
     const { realTime = false, start } = checked('Engine', options)
-    const world = refusing(() => addon.open(realTime ? 1 : 0, start ? Number(start) : 0, SQS_HOST,
+    const { addon, release } = wasm.acquire((cause, isUnattended) => this.#abort(trapError(cause), isUnattended))
+    this.#release = release
+    const open = () => addon.open(realTime ? 1 : 0, start ? Number(start) : 0, SQS_HOST,
       (name, ...version) => this.#createEnvironment(name, version),
       (id, handle, payload, requestId, arn, clientContext) => this.#environments.get(id).run(handle, payload, requestId, arn, clientContext),
       id => this.#environments.get(id).invocation?.timeOut(),
       id => this.#environments.delete(id),
-      (kind, json) => this.#hear(kind, json)))
-    const driver = new Driver(world, realTime, (...what) => describeLoop(this, ...what))
+      (kind, json) => this.#hear(kind, json))
+    let world
+    try {
+      world = refusing(open)
+    } catch (error) {
+      release()
+      throw error
+    }
+    const driver = new Driver(addon, world, realTime, (...what) => describeLoop(this, ...what))
     const own = Object.fromEntries(Object.keys(KINDS).map(kind => [kind, new Map()]))
     hide(this, { _driver: driver, _api: new Api(driver), _own: own, _runs: [], _cleanUps: [] })
     driver.sdk = new Sdk(this)
@@ -59,7 +68,7 @@ class Engine {
 
   function (name, handler, options = {}) {
     const { timeout = 3, memory = 128, concurrency = -1, retries, maxAge, onSuccess, onFailure, deadLetter, env, durable } = checked('function', options)
-    const world = this._driver.world
+    const { addon, world } = this._driver
     const source = sourceOf(name, handler, options)
     const { timeout: ExecutionTimeout = YEAR_S, retentionDays } = checked('durable', typeof durable === 'object' ? durable : {})
     const attributes = JSON.stringify({
@@ -79,7 +88,7 @@ class Engine {
     const { maxReceives = 0, deadLetter, visibility = 30, delay = 0, contentBasedDeduplication } = checked('queue', options)
     const isFifo = String(name).endsWith('.fifo')
     if (contentBasedDeduplication && !isFifo) throw new TypeError(`contentBasedDeduplication needs a FIFO queue, but ${name} does not end in .fifo`)
-    refusing(() => addon.addQueue(this._driver.world, name, visibility * 1000, maxReceives, deadLetter?.name,
+    refusing(() => this._driver.addon.addQueue(this._driver.world, name, visibility * 1000, maxReceives, deadLetter?.name,
       +isFifo, +!!contentBasedDeduplication, delay * 1000))
     return this._add('queues', new Queue(this, name))
   }
@@ -93,7 +102,7 @@ class Engine {
 
   bus (name = 'default') {
     need('the name', TEXT, name)
-    refusing(() => addon.addBus(this._driver.world, name))
+    refusing(() => this._driver.addon.addBus(this._driver.world, name))
     return this._own.buses.get(name) ?? this._add('buses', new Bus(this, name))
   }
 
@@ -134,7 +143,7 @@ class Engine {
     this._watch()
     return this._driver.answered(resolve => {
       const occurrence = write(what, 'what happened')
-      refusing(() => addon.occur(this._driver.world, kind, occurrence, (verdict, status, body, nMatched) => {
+      refusing(() => this._driver.addon.occur(this._driver.world, kind, occurrence, (verdict, status, body, nMatched) => {
         resolve({ verdict, status, body: body === undefined ? undefined : read(body), nMatched })
       }))
     })
@@ -142,15 +151,15 @@ class Engine {
 
   // Let things go wrong on purpose, as faults({ do: 'throttle', times: 3 }); without any all is well again.
   faults (...faults) {
-    refusing(() => addon.faults(this._driver.world, faults.length ? write({ faults }, 'the plan') : undefined))
+    refusing(() => this._driver.addon.faults(this._driver.world, faults.length ? write({ faults }, 'the plan') : undefined))
   }
 
   set (name, value) {
-    refusing(() => addon.set(this._driver.world, name, value))
+    refusing(() => this._driver.addon.set(this._driver.world, name, value))
   }
 
   get now () {
-    return new Date(addon.wall(this._driver.world))
+    return new Date(this._driver.addon.wall(this._driver.world))
   }
 
   async advance (time = {}) {
@@ -175,12 +184,11 @@ class Engine {
 
   // Ends the engine with all that is in it. Handlers that wait are forgotten.
   close () {
-    if (!this._driver.isOpen) return
-    this.#lastReport = prepareReport(this)
-    this._driver.sdk.close()
-    work.close()
-    const failure = this._driver.close()
-    for (const cleanUp of this._cleanUps) cleanUp()
+    if (this._driver.isOpen) {
+      this.#lastReport = prepareReport(this)
+      this.#end(() => this._driver.close())
+    }
+    const failure = this._driver.takeFailure()
     if (failure) throw failure
   }
 
@@ -198,6 +206,25 @@ class Engine {
     if (!test || test === this.#test) return
     this.#test = test
     runner.onFailure(test, this, () => this._runs.length > 0 ? this.report() : '')
+  }
+
+  #end (closeDriver) {
+    this._driver.sdk.close()
+    work.close()
+    closeDriver()
+    this.#release()
+    for (const cleanUp of this._cleanUps) cleanUp()
+  }
+
+  // The WebAssembly module has trapped, perhaps while the engine was created or closed.
+  #abort (error, isUnattended) {
+    if (!this._driver?.isOpen) {
+      this.#release()
+      return error
+    }
+    this.#end(() => this._driver.abort(error, isUnattended))
+    this.#lastReport = prepareReport(this)
+    return error
   }
 
   #createEnvironment (name, version) {

@@ -5,7 +5,6 @@
 // errors belong to a run.
 
 const { FAILED, Invocation } = require('./invocation.js')
-const addon = require('./native.js')
 const { REGION, withQueueUrls } = require('./names.js')
 const { modules: { Code }, scope: { Scope, installVariables, running } } = require('./outer.js')
 const { Run } = require('./run.js')
@@ -19,7 +18,7 @@ const OF_INVOCATION = Object.create(null, {
     enumerable: true,
     get () {
       const invocation = running.getStore()?.invocation
-      return invocation && (invocation.trace ??= addon.trace(invocation.handle))
+      return invocation && (invocation.trace ??= invocation.driver.addon.trace(invocation.handle))
     },
     set (text) {
       const invocation = running.getStore()?.invocation

@@ -1,8 +1,14 @@
 'use strict'
 
+const { sep } = require('node:path')
+const { pathToFileURL } = require('node:url')
+
+// A stack names a file by its path or by its URL. On Windows, vitest writes the path with slashes.
+const OURS = [__dirname + sep, __dirname.replaceAll(sep, '/') + '/', pathToFileURL(__dirname).href + '/']
+
 // The lines of a stack, without those of this package and of what it calls them by.
 const theirs = stack => String(stack ?? '').replace(/\?lambdainvoke=[^:\s]*/g, '').split('\n')
-  .filter(line => !line.includes(__dirname + '/') && !/^ +at (AsyncLocalStorage\.run|new Promise) /.test(line))
+  .filter(line => !OURS.some(folder => line.includes(folder)) && !/^ +at ((AsyncLocalStorage\.run|new Promise) |.*wasm:\/\/wasm\/)/.test(line))
 
 // A call was refused; code names why, as LI_E_NOT_FOUND. lambdainvoke-status(3) has them all.
 class LambdaError extends Error {
@@ -32,12 +38,19 @@ class FunctionError extends Error {
   }
 }
 
+function trapError (cause) {
+  const message = `the engine was closed, because its WebAssembly module stopped with "${cause}". ` +
+    'It ran out of memory or stack, or this is a bug in lambdainvoke. Create a new Engine to go on'
+  return Object.assign(new LambdaError('LI_E_CLOSED', message), { cause })
+}
+
 // Have the addon's errors as ours, thrown from where it was called.
 function refusing (call, reword = message => message) {
   try {
     return call()
   } catch (error) {
-    throw typeof error.code === 'string' && error.code.startsWith('LI_E_') ? new LambdaError(error.code, reword(error.message)) : error
+    const isOfAddon = !(error instanceof LambdaError) && typeof error.code === 'string' && error.code.startsWith('LI_E_')
+    throw isOfAddon ? new LambdaError(error.code, reword(error.message)) : error
   }
 }
 
@@ -65,4 +78,4 @@ function read (text) {
   }
 }
 
-module.exports = { LambdaError, FunctionError, SetupError, asText, refusing, theirs, write, read }
+module.exports = { LambdaError, FunctionError, SetupError, asText, refusing, theirs, trapError, write, read }

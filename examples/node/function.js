@@ -6,7 +6,6 @@ const { Execution, executionsOf } = require('./durable.js')
 const { FunctionError, LambdaError, read, refusing, write } = require('./errors.js')
 const { Http } = require('./http.js')
 const { arnOf, hide, listOf } = require('./names.js')
-const addon = require('./native.js')
 const { QUEUE, STREAM, checked, need } = require('./options.js')
 const { remember } = require('./run.js')
 
@@ -37,7 +36,7 @@ class Event {
   }
 
   #outcome () {
-    return refusing(() => addon.outcome(this.#driver.world, this.requestId))
+    return refusing(() => this.#driver.addon.outcome(this.#driver.world, this.requestId))
   }
 
   // waiting, running, succeeded, delivered (a dead-letter queue or destination has it) or dropped
@@ -80,7 +79,7 @@ class LambdaFunction {
     this._engine._watch()
     return this._driver.answered((resolve, reject) => {
       const payload = write(event, 'the event')
-      refusing(() => addon.invoke(this._driver.world, this.name, payload, (refused, answer, isError, log, requestId, durationMs) => {
+      refusing(() => this._driver.addon.invoke(this._driver.world, this.name, payload, (refused, answer, isError, log, requestId, durationMs) => {
         if (refused) return reject(new LambdaError(refused.code, refused.message))
         const document = read(answer)
         const run = isError && this.#find(requestId)
@@ -92,14 +91,14 @@ class LambdaFunction {
 
   // Queues an event. Its attempts are made when time passes.
   send (event = {}) {
-    const sent = new Event(this._driver, refusing(() => addon.send(this._driver.world, this.name, write(event, 'the event'))))
+    const sent = new Event(this._driver, refusing(() => this._driver.addon.send(this._driver.world, this.name, write(event, 'the event'))))
     this._driver.wake()
     return sent
   }
 
   start (event = {}, options = {}) {
     const { name } = checked('start', options)
-    const arn = refusing(() => addon.startExecution(this._driver.world, this.name, write(event, 'the event'), name))
+    const arn = refusing(() => this._driver.addon.startExecution(this._driver.world, this.name, write(event, 'the event'), name))
     this._driver.wake()
     return new Execution(this._engine._api, arn)
   }
@@ -125,7 +124,7 @@ class LambdaFunction {
       ? `${message}. Valid kinds: ${listOf(this._engine._api.ask('GET', '/_lambdainvoke/trigger-kinds').map(each => each.kind ?? each.name))}`
       : message
     if (kind === 's3') options = { events: ['s3:ObjectCreated:*'], ...options }
-    refusing(() => addon.addTrigger(this._driver.world, kind, this.name, write(options, 'the trigger configuration')), listKinds)
+    refusing(() => this._driver.addon.addTrigger(this._driver.world, kind, this.name, write(options, 'the trigger configuration')), listKinds)
     if (kind === 'events') this._engine.bus(options.bus?.split('/').at(-1))
     this._driver.wake()
     return this
@@ -141,7 +140,7 @@ class LambdaFunction {
     need('the queue', QUEUE, queue)
     const { batch = 10, window = 0, filters, partial } = checked('onQueue', options)
     const responses = partial === undefined ? REPORT_IF_PRESENT : partial ? REPORT_BATCH_ITEM_FAILURES : 0
-    refusing(() => addon.addMapping(this._driver.world, queue.arn, this.name, batch, window * 1000,
+    refusing(() => this._driver.addon.addMapping(this._driver.world, queue.arn, this.name, batch, window * 1000,
       filters && write(filters, 'the list of filters'), responses))
     this._driver.wake()
     return this

@@ -4,7 +4,6 @@
 
 const { LambdaError, SetupError, refusing, write } = require('./errors.js')
 const { callHandler, errorDocument, isThenable } = require('./handler.js')
-const addon = require('./native.js')
 const { clock: { real }, scope: { Exit, running }, streaming, work: { Work } } = require('./outer.js')
 const { Run } = require('./run.js')
 
@@ -60,13 +59,13 @@ class Invocation {
 
   log (text) {
     if (this.run.log.length < MAX_LOG) this.run.log += text.slice(0, MAX_LOG)
-    addon.log(this.handle, text)
+    this.driver.addon.log(this.handle, text)
   }
 
   remainingMs () {
     if (this.hasEnded) return 0
     const ahead = this.driver.isReal ? 0 : this.readClock() - this.driver.now()
-    return Math.max(0, addon.remaining(this.handle) - Math.ceil(ahead / 1e6))
+    return Math.max(0, this.driver.addon.remaining(this.handle) - Math.ceil(ahead / 1e6))
   }
 
   // A loop that waits for the clock would never end, so the handler's time then passes as fast as real time.
@@ -123,7 +122,7 @@ class Invocation {
     this.run.error = error
     this.scope.hasEnded = true
     this.#end()
-    addon.fail(this.handle, JSON.stringify(error))
+    this.driver.addon.fail(this.handle, JSON.stringify(error))
   }
 
   #call (handler, payload, context) {
@@ -131,13 +130,13 @@ class Invocation {
     if (!streaming.isStreaming(handler)) return callHandler(handler, event, context, this)
     const chunks = this.chunks = []
     return streaming.callStreaming(handler, event, context, (chunk, type) => {
-      if (!this.hasEnded) refusing(() => addon.stream(this.handle, chunk, chunks.push(chunk) === 1 ? type : undefined))
+      if (!this.hasEnded) refusing(() => this.driver.addon.stream(this.handle, chunk, chunks.push(chunk) === 1 ? type : undefined))
     })
   }
 
   #end () {
     const now = this.driver.now()
-    if (this.busyUntil > now) addon.simulate(this.handle, this.busyUntil - this.startedAt)
+    if (this.busyUntil > now) this.driver.addon.simulate(this.handle, this.busyUntil - this.startedAt)
     this.run.durationMs = (Math.max(now, this.busyUntil) - this.startedAt) / 1e6
     this.hasEnded = true
     this.scope.invocation = this.environment.invocation = undefined
@@ -155,7 +154,7 @@ class Invocation {
   #respond (value) {
     if (this.hasEnded) return
     try {
-      addon.respond(this.handle, this.#succeed(value))
+      this.driver.addon.respond(this.handle, this.#succeed(value))
     } catch (error) {
       return this.#fail(error)
     }
@@ -171,10 +170,10 @@ class Invocation {
       this.scope.hasEnded = true
       const errorMessage = `RequestId: ${this.run.requestId} Error: Runtime exited with error: exit status ${error.status}`
       this.run.error = { errorType: 'Runtime.ExitError', errorMessage }
-      addon.exit(this.handle, error.status)
+      this.driver.addon.exit(this.handle, error.status)
     } else {
       this.run.error = this.#describe(error)
-      addon.fail(this.handle, JSON.stringify(this.run.error))
+      this.driver.addon.fail(this.handle, JSON.stringify(this.run.error))
     }
     this.driver.wake()
   }

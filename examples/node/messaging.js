@@ -5,7 +5,6 @@
 const { toBuffer } = require('./api.js')
 const { LambdaError, asText, read, refusing, write } = require('./errors.js')
 const { ACCOUNT, SQS_HOST, arnOf, hide } = require('./names.js')
-const addon = require('./native.js')
 const { OBJECT, SUBSCRIBER, TEXT, checked, need, splitOptions } = require('./options.js')
 
 const base64 = data => toBuffer(data).toString('base64')
@@ -31,7 +30,7 @@ class Queue {
     this.name = name
     this.arn = arnOf('sqs', name)
     this.url = `https://${SQS_HOST}/${ACCOUNT}/${name}`
-    hide(this, { _engine: engine, _handle: refusing(() => addon.findQueue(engine._driver.world, name)) })
+    hide(this, { _engine: engine, _handle: refusing(() => engine._driver.addon.findQueue(engine._driver.world, name)) })
   }
 
   send (...args) {
@@ -40,7 +39,7 @@ class Queue {
     driver.check()
     for (const body of bodies.map(body => asText(body, 'the message'))) {
       if (!options && !this.name.endsWith('.fifo')) {
-        refusing(() => addon.sendMessage(this._handle, body))
+        refusing(() => driver.addon.sendMessage(this._handle, body))
         continue
       }
       api.askService('sqs', 'AmazonSQS.SendMessage', {
@@ -57,7 +56,7 @@ class Queue {
 
   get messages () {
     this._engine._driver.check()
-    return Array.from(addon.messages(this._handle), read)
+    return Array.from(this._engine._driver.addon.messages(this._handle), read)
   }
 
   _isContentBased () {
@@ -81,7 +80,8 @@ class Topic {
     if (raw && !isQueue) throw new TypeError(`raw applies only to a queue, but ${subscriber.name} is a function`)
     const target = isQueue && { targetArn: subscriber.arn, rawMessageDelivery: raw }
     const trigger = { topic: this.arn, filterPolicy: filter, filterScope, deadLetterArn: deadLetter?.arn, ...target }
-    refusing(() => addon.addTrigger(this._engine._driver.world, 'sns', isQueue ? undefined : subscriber.name, write(trigger, 'the filter')))
+    const { addon, world } = this._engine._driver
+    refusing(() => addon.addTrigger(world, 'sns', isQueue ? undefined : subscriber.name, write(trigger, 'the filter')))
     return this
   }
 

@@ -3,7 +3,6 @@
 // The text that a failed test shows: each failed run with its stack trace and its output, and a timeline. Also the error for work that never ends.
 
 const { LambdaError, theirs } = require('./errors.js')
-const addon = require('./native.js')
 
 const MAX_FAILURES = 20
 const MAX_TIMELINE = 40
@@ -63,17 +62,19 @@ function describeRun (run) {
 }
 
 function pendingOf (engine) {
-  const flat = addon.pending(engine._driver.world)
+  const flat = engine._driver.addon.pending(engine._driver.world)
   const all = Array.from({ length: flat.length / 2 }, (_, i) => [idOf(engine, flat[2 * i]), flat[2 * i + 1]])
   return [...new Set(all.map(([name, what]) => name ? `${name}: ${what}` : what))]
 }
 
 // Reads what only an open engine can tell, and returns a function that writes the report.
 function prepareReport (engine) {
-  const journal = engine._runs.length > 1 || engine._runs[0]?.error ? engine._api.ask('GET', '/_lambdainvoke/journal') : ''
-  const queues = [...engine._own.queues.values()].map(queue => [queue.name, addon.count(queue._handle)]).filter(([, n]) => n > 0)
-  const pending = pendingOf(engine)
-  const now = engine.now
+  const { isOpen } = engine._driver // a trap has closed it otherwise
+  const journal = isOpen && (engine._runs.length > 1 || engine._runs[0]?.error) ? engine._api.ask('GET', '/_lambdainvoke/journal') : ''
+  const queues = [...isOpen ? engine._own.queues.values() : []].map(queue => [queue.name, engine._driver.addon.count(queue._handle)])
+    .filter(([, n]) => n > 0)
+  const pending = isOpen ? pendingOf(engine) : []
+  const now = new Date(engine._driver.wallMs())
   return () => {
     const lost = (typeof journal === 'string' ? journal.split('\n').filter(Boolean).map(line => JSON.parse(line)) : [journal])
       .filter(line => line.step === 'delivered' || line.step === 'dropped')

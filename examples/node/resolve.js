@@ -31,7 +31,7 @@ const sees = (folder, name) => hasPackage(folder, name) || (dirname(folder) !== 
 // The folder from which to resolve a package that the importing file cannot see. The test's own packages come last, in place of the AWS SDK that
 // Lambda's runtime has.
 function findPackage (specifier, importer, { packages }) {
-  const name = specifier.match(/^(@[^/]+\/)?[^./#:][^/:]*(?=\/|$)/)?.[0]
+  const name = specifier.match(/^(@[^/]+\/)?[^./\\#:][^/:]*(?=\/|$)/)?.[0]
   if (!name || isBuiltin(specifier) || sees(dirname(importer), name)) return undefined
   return packages.find(folder => hasPackage(folder, name)) ?? [process.cwd()].find(folder => sees(folder, name))
 }

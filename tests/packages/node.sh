@@ -4,9 +4,10 @@
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 command -v npm >/dev/null || { echo 'npm is missing'; exit 77; }
 modules=$VENV/node/node_modules
-for needed in node-api-headers vitest jest; do
+for needed in vitest jest; do
     [ -d "$modules/$needed" ] || { echo "$needed is missing: make all-deps"; exit 77; }
 done
+[ -f "$VENV/third-party/libyaml.license" ] || { echo "libyaml's source is missing: make all-deps"; exit 77; }
 tmp=$(mktemp -d) || exit 1
 moto=
 trap '[ -z "$moto" ] || kill "$moto"; rm -rf "$tmp"' EXIT
@@ -19,6 +20,9 @@ quiet() { "$@" >"$tmp/log" 2>&1 || { grep -A 20 "^not ok" "$tmp/log" || tail -n 
 quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" VENV="$VENV" node
 packed=$BUILD/lambdainvoke-$VERSION.tgz
 size=$(stat -c %s "$packed")
+
+mkdir "$tmp/bin" # npm installs it with this PATH, which has no compiler
+for tool in node npm tail grep; do ln -s "$(command -v $tool)" "$tmp/bin"; done
 
 if [ -x "$VENV/bin/moto_server" ]; then
     "$VENV/bin/moto_server" -H 127.0.0.1 -p 0 >"$tmp/moto.log" 2>&1 &
@@ -56,7 +60,7 @@ run_tests() # the folder of a package: its tests and the examples of its README 
     sed -n '/^```js$/,/^```$/{//!p}' "$1/README.md" >"$project/readme.test.js"
     cd "$project" || exit 1
     echo '{"private": true}' >package.json
-    CC=false quiet npm install --offline --ignore-scripts --no-audit --no-fund "$packed"
+    PATH=$tmp/bin quiet npm install --offline --ignore-scripts --no-audit --no-fund "$packed"
     quiet node --test
     said=$(sed -n 's/^[#ℹ] pass \([0-9]*\)$/\1 tests pass/p' "$tmp/log")
     if [ -x "$modules/.bin/tsc" ] && [ -d "$modules/@types/node" ]; then
