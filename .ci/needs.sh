@@ -83,6 +83,7 @@ libc6-dev-s390x-cross  test -f /usr/s390x-linux-gnu/include/stdio.h
 gcc-i686-linux-gnu     command -v i686-linux-gnu-gcc
 libc6-dev-i386-cross   test -f /usr/i686-linux-gnu/include/stdio.h
 gcc-mingw-w64-x86-64-posix  command -v x86_64-w64-mingw32-gcc-posix
+patchelf            command -v patchelf
 wine                command -v wine
 wine64              test -x /usr/lib/wine/wine64
 clang               command -v clang
@@ -250,11 +251,12 @@ cross_python() # the headers of Python for each wheel; for Windows all of it, wi
             find "$to" -mindepth 1 -maxdepth 1 ! -name include -exec rm -rf {} +
         fi
     done
-    to=$VENV/cross-python/win-64/packages
+    to=$VENV/cross-python/win-64/packages    # a newer cryptography needs a DLL that Wine 8 lacks
     [ ! -d "$to" ] || return 0
     # shellcheck disable=SC2046,SC2086  # lists
     "$VENV/bin/pip" install -q --disable-pip-version-check --no-compile --target "$to" --platform win_amd64 --python-version 3.11 --only-binary=:all: \
-        colorama==0.4.6 tzdata==2025.2 $(printf '%s\n' $python_needs | grep -E '^(boto3|pytest|aws-lambda-powertools|cffi|moto|time-machine|pyyaml|aws-durable-execution-sdk-python)[=[]')
+        colorama==0.4.6 tzdata==2025.2 cryptography==42.0.5 \
+        $(printf '%s\n' $python_needs | grep -E '^(boto3|pytest|aws-lambda-powertools|cffi|moto|time-machine|pyyaml|aws-durable-execution-sdk-python)[=[]')
 }
 
 real_extensions() # for `make check-extensions`: two Rust crates, which compile for two minutes, and the web frameworks behind one of them

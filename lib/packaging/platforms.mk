@@ -95,9 +95,11 @@ $(CROSS)/%/extension.o: $(WHEEL_SOURCE)/extension.c
 	$(Q)mkdir -p $(@D) && $(cc.$*) $(CROSS_FLAGS) -DPy_LIMITED_API=0x030b0000 $(if $(filter windows,$*),-DMS_WIN64) -I$(SINGLE) \
 	    -I$(call python_of,$*)/include -I$(call python_of,$*)/include/python3.11 -c -o $@ $<
 
+# zig calls musl's C library libc.so, but the musllinux policy wants Alpine's name.
 define wheel_target
 wheel/$(1): $(CROSS)/$(1)/extension.o $(call cross_objects,$(1))
 	$(Q)$$(cc.$(1)) $(CROSS_OPTIMIZATION) -shared -s -o $(CROSS)/$(1)/extension.so $$^ $$(call wheel_link,$(1))
+	$(if $(filter musllinux-%,$(1)),$(Q)patchelf --replace-needed libc.so libc.musl-$(1:musllinux-%=%).so.1 $(CROSS)/$(1)/extension.so)
 	$(Q)$$(PYTHON_NOW) lib/packaging/pack_wheel.py pack $(WHEEL_SOURCE) $(CROSS)/$(1)/extension.so $(word 1,$(wheel.$(1))) $$(WHEEL_DIR) \
 	    $(if $(filter windows,$(1)),mingw-w64=$(MINGW_LICENSE))
 endef

@@ -215,7 +215,7 @@ suites() # a name, the command that runs a program, the folders of pkg-config, a
     folder=$BUILD/platforms/$1 run=$2 packages=$3
     shift 3
     mkdir -p "$folder/pkgconfig"
-    for package in check libcjson sqlite3 nettle minizip zlib yaml-0.1; do
+    for package in check libsubunit libcjson sqlite3 nettle minizip zlib yaml-0.1; do
         # shellcheck disable=SC2086  # a list
         cp "$(find $packages -name "$package.pc" 2>/dev/null | head -n 1)" "$folder/pkgconfig"
     done
