@@ -1,5 +1,6 @@
 #!/bin/sh
-# lint.sh [FILE...] - look for mistakes in code that is new: clang-tidy on C and C++, ruff on Python, mypy on Python packages.
+# lint.sh [FILE...] - look for mistakes in code that is new: clang-tidy on C and C++, ruff on Python, mypy on Python packages and
+# the scripts in lib.
 #
 # New is what was written after the commit below, and what is not committed yet; a file that was moved is not (new_files.py).
 # Older files are not looked at unless they are named. `make all-deps` brings the tools; VENV has ruff and mypy. Exit 77: skipped.
@@ -51,7 +52,7 @@ for file in "$@"; do
         *.c | *.cc | *.h) c="$c $file" ;;
         *.py) python="$python $file" ;;
     esac
-    case $file in tests/*) ;; */__init__.py) packages="$packages ${file%/__init__.py}" ;; esac
+    case $file in tests/*) ;; */__init__.py) packages="$packages ${file%/__init__.py}" ;; lib/*.py) packages="$packages $file" ;; esac
 done
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
@@ -90,6 +91,6 @@ bad=0
     [ -z "$python" ] || "$VENV/bin/ruff" check --isolated --no-cache --quiet --select=E9,F,B,PLE $python || bad=1
     [ -z "$packages" ] || "$VENV/bin/mypy" --cache-dir="$tmp/mypy" $packages || bad=1
     [ -n "$packages" ] || packages_said='no Python package for mypy'
-    echo "lint: $(count $c) files of C and C++, $(count $python) of Python, ${packages_said:-$(count $packages) Python packages}"
+    echo "lint: $(count $c) files of C and C++, $(count $python) of Python, ${packages_said:-$(count $packages) Python packages and scripts}"
 }
 exit $bad
