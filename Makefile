@@ -198,6 +198,7 @@ run: all ## serve the Lambda API on 127.0.0.1:9001 with the example handlers; OP
 include lib/packaging/packages.mk
 include lib/packaging/platforms.mk
 include lib/packaging/node.mk
+include lib/packaging/server-wheel/server-wheel.mk
 include tests/tests.mk
 include bench/bench.mk
 

@@ -88,9 +88,13 @@ wine                command -v wine
 wine64              test -x /usr/lib/wine/wine64
 clang               command -v clang
 cmake               command -v cmake
+patchelf            command -v patchelf
+debootstrap         test -x /usr/sbin/debootstrap
+iproute2            command -v ip
 python3-venv        python3 -c "import ensurepip"
 '
 zig=ziglang==0.17.1
+oldest_glibc=sysroot_linux-64=2.34 # as SERVER_GLIBC
 actionlint=actionlint=1.7.12
 arm64_libraries='check libsubunit-dev libsubunit0 libcjson-dev libcjson1 libsqlite3-dev libsqlite3-0 nettle-dev libnettle8 libminizip-dev libminizip1
 zlib1g-dev zlib1g libyaml-dev libyaml-0-2'
@@ -272,6 +276,16 @@ real_extensions() # for `make check-extensions`: two Rust crates, which compile 
     rm -rf "$to/target"
 }
 
+debian_root() # a minimal Debian with Python, in which the server's wheel is tested
+{
+    [ ! -d "$VENV/debian-root" ] || return 0
+    [ "$(id -u)" = 0 ] || { echo 'left out: a Debian root, because debootstrap needs root'; return 0; }
+    echo "adding to $VENV: a Debian root"
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Label: Debian' | head -n 1)
+    /usr/sbin/debootstrap --variant=minbase --include=python3-venv bookworm "$VENV/debian-root.new" "$mirror" >/dev/null &&
+        mv "$VENV/debian-root.new" "$VENV/debian-root" || echo "left out: a Debian root; see $VENV/debian-root.new/debootstrap/debootstrap.log"
+}
+
 webassembly_tools() # the compiler and the third-party sources of the npm package
 {
     if ! "$VENV/bin/python" -c 'import ziglang' 2>/dev/null && ! "$VENV/zig/bin/python" -c 'import ziglang' 2>/dev/null; then
@@ -295,6 +309,10 @@ case ${1:-} in
         sysroot s390x libsqlite3-dev
         sysroot i386 libsqlite3-dev
         cross_python
+        [ -d "$VENV/node-windows" ] || ! command -v micromamba >/dev/null ||
+            micromamba create -q -y --no-deps -p "$VENV/node-windows" --platform win-64 -c conda-forge nodejs=20
+        debian_root
+        conda_program glibc x86_64-conda-linux-gnu "$oldest_glibc"
         conda_program actionlint actionlint "$actionlint" ;;
     build) packages "$build_needs" ;;
     test) packages "$build_needs$test_needs" ;;

@@ -18,7 +18,7 @@ const windows = {
     return last.replace(/^\/UNC:/, '/').replaceAll('/', '\\')
   },
 
-  inMessage: text => text.replace(/(?<=^|[\s"'(])\/([a-z]|UNC):\/[^\s"':]*/gi, windows.fromModule)
+  inMessage: text => text.replace(/(?<=^|[\s"'(])\/([a-z]|UNC):\/[^\n"':]*/gi, windows.fromModule)
 }
 
 const same = text => text

@@ -34,17 +34,23 @@ def pack(source: Path, module: Path, tag: str, folder: Path, licenses: list[str]
     about = {name: info / name for name in ("METADATA", "entry_points.txt")} | {f"licenses/{path.name}": path for path in source.glob("LICENSE*")}
     about |= {f"licenses/LICENSE.{name}": Path(path) for name, path in (pair.split("=") for pair in licenses)}
     files = {name: path.read_bytes() for name, path in sorted(paths.items())}
-    files |= {f"{info.name}/{name}": path.read_bytes() for name, path in sorted(about.items())}
-    files[f"{info.name}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: make wheels\nRoot-Is-Purelib: false\nTag: cp311-abi3-{tag}\n".encode()
+    write_wheel(folder, info.stem, f"cp311-abi3-{tag}", files, {name: path.read_bytes() for name, path in sorted(about.items())})
+
+
+def write_wheel(folder: Path, stem: str, tag: str, contents: dict[str, bytes], about: dict[str, bytes]) -> None:
+    """stem is NAME-VERSION, and about has the files of the folder .dist-info. The server's wheel is written with this function too."""
+    info = f"{stem}.dist-info"
+    files = contents | {f"{info}/{name}": data for name, data in about.items()}
+    files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: make wheels\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
     record = "".join(f"{name},sha256={digest(data)},{len(data)}\n" for name, data in files.items())
-    files[f"{info.name}/RECORD"] = f"{record}{info.name}/RECORD,,\n".encode()
+    files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
 
     folder.mkdir(parents=True, exist_ok=True)
-    wheel = folder / f"{info.stem}-cp311-abi3-{tag}.whl"
+    wheel = folder / f"{stem}-{tag}.whl"
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)    # its fixed date makes the wheel reproducible
-            entry.external_attr = (0o100755 if name.endswith(".so") else 0o100644) << 16
+            entry.external_attr = (0o100755 if data.startswith(b"\x7fELF") or name.endswith(".so") else 0o100644) << 16
             archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
     print(wheel)
 

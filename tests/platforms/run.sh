@@ -14,7 +14,9 @@
 #   posix       the suites, on Linux with the backend of macOS and FreeBSD
 #   arm-suites  the suites on ARM under qemu
 #   wheels      auditwheel and abi3audit accept the Linux wheels, and the Python tests pass with the one for this machine
+#   server-wheel  pip installs the server in a Debian root that has only Python, and it runs there, also with glibc 2.34
 #   node        the tests of the Node.js package
+#   node-wine   some of them, with Node.js for Windows under Wine
 #   workflow    actionlint accepts .github/workflows
 #
 # Every simulation must print the hashes of the native build. Everything is compiled with PACKAGE_OPTIMIZATION (default: -O0).
@@ -262,7 +264,30 @@ case_wheels()
     PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$tmp/site "$PYTHON" -m pytest -q -p no:cacheprovider
 }
 
+case_server_wheel()
+{
+    need patchelf
+    build WHEEL_DIR="$tmp" server-wheel
+    sh tests/platforms/server-wheel.sh "$tmp"/*.whl
+}
+
 case_node() { build check-packages T=node; }
+
+# The other tests need programs that are not there for Windows. Node.js needs Windows 10, and cannot write to a pipe of the host.
+case_node_wine()
+{
+    use_wine && need npm "$VENV/node-windows/node.exe"
+    build node
+    mkdir "$tmp/node_modules"
+    cp -R "$BUILD/node" "$tmp/node_modules/lambdainvoke"
+    cp -R examples/node/tests/. "$tmp"
+    cd "$tmp"
+    wine reg add 'HKCU\Software\Wine\AppDefaults\node.exe' /v Version /d win10 /f >/dev/null
+    for file in wasm.test.js orders.test.mjs package.test.js; do
+        wine "$VENV/node-windows/node.exe" $file </dev/null >>log 2>&1 || fail "$(grep -A 20 '^not ok' log || cat log)"
+    done
+    echo "$(awk '/^# pass/ { n += $3 } END { print n }' log) tests pass"
+}
 
 case_workflow()
 {

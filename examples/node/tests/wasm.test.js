@@ -126,9 +126,19 @@ test('schedules follow the rules of their time zones', async t => {
   for (const name of ['Europe/Berln', 'europe/berlin', 'PST', '+01']) await assert.rejects(firings(name, '2026-01-01'), /unknown time zone/)
 })
 
-test('load takes relative and absolute paths, and follows links', async t => {
-  const folder = project(t, { 'code/app.js': APP, 'a/template.json': template('../code'), 'b/template.json': template(join('..', 'link')) })
-  fs.symlinkSync(join(folder, 'code'), join(folder, 'link'), 'junction')
+test('load follows links', async t => {
+  const folder = project(t, { 'code/app.js': APP, 'template.json': template('link') })
+  try {
+    fs.symlinkSync(join(folder, 'code'), join(folder, 'link'), 'junction')
+  } catch (error) {
+    if (error.code === 'ENOTSUP') return t.skip('Wine has no junctions')
+    throw error
+  }
+  assert.deepEqual(await (await open(t).load(folder)).functions.F.invoke(), [join(folder, 'code'), ''])
+})
+
+test('load takes relative and absolute paths', async t => {
+  const folder = project(t, { 'code/app.js': APP, 'a/template.json': template('../code'), 'b/template.json': template(join('..', 'code')) })
   fs.writeFileSync(join(folder, 'absolute.json'), template(join(folder, 'code')))
   for (const path of [join(folder, 'a'), relative('.', join(folder, 'a', 'template.json')), join(folder, 'b'), join(folder, 'absolute.json')]) {
     assert.deepEqual(await (await open(t).load(path)).functions.F.invoke(), [join(folder, 'code'), ''], path)
