@@ -43,12 +43,12 @@ async function timeLoad () {
         Route: { Type: HttpApi, Properties: { Method: POST, Path: /route${i} } }`)
   writeFileSync(join(folder, 'template.yaml'), `Transform: AWS::Serverless-2016-10-31\nResources:${resources.join('')}\n`)
   const times = []
-  for (let round = 0; round < 9; round++) {
+  for (let round = -20; round < 9; round++) { // V8 optimizes the WebAssembly code on other threads during the first ones
     const start = process.cpuUsage()
     const own = new Engine()
     await own.load(folder)
     const used = process.cpuUsage(start)
-    times.push((used.user + used.system) / 1000)
+    if (round >= 0) times.push((used.user + used.system) / 1000)
     own.close()
   }
   rmSync(folder, { recursive: true })
