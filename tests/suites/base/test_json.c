@@ -260,7 +260,7 @@ START_TEST(test_rel_95_tokens_in_any_order_are_judged_alike_both_ways)
         n_known += len >= LII_JSON_SHORT_MIN && len <= LII_JSON_SHORT_MAX && lii_json_is_short(text, len);
     }
     ck_assert_int_gt(n_good, 200);
-#ifdef __SSE2__
+#if defined __SSE2__ || defined __AARCH64EL__
     ck_assert_int_gt(n_known, 50);
 #else
     ck_assert_int_eq(n_known, 0);
