@@ -76,7 +76,8 @@ LI_API int32_t li_durable_callback(li_durable *durable, const char *name, const 
 LI_API int32_t li_durable_invoke(li_durable *durable, const char *name, const char *function, li_slice payload, li_slice *result);
 
 /* Get the TenantId of the chained invoke that caused an invocation, or "" if it has none, and return its length. A runtime process receives it
- * as Lambda-Runtime-Aws-Tenant-Id. Unlike on AWS, all tenants share the execution environments. Threads: any. Spec: DUR-83. Since 0.2. */
+ * as Lambda-Runtime-Aws-Tenant-Id. Tenants share execution environments unless the function has LI_FUNCTION_PER_TENANT.
+ * Threads: any. Spec: DUR-83. Since 0.2. */
 enum { LI_DURABLE_TENANT_SIZE = 257 };
 LI_API size_t li_durable_get_tenant(const li_invocation *invocation, char tenant[LI_DURABLE_TENANT_SIZE]);
 

@@ -19,6 +19,9 @@ enum { LI_GONE = 3 }; /* returned by run if the environment exited while it was 
 /* A capability: the thread that completes a pending invocation holds no lock that a caller could take. The engine may then notify the caller on
  * that thread, which saves a switch to a worker. Since 0.2. */
 enum { LI_EXECUTOR_TELLS = 1 };
+/* A capability: an environment of a function with LI_FUNCTION_MANAGED outlives a timeout. If cancel completes the invocation, the engine uses
+ * the environment again instead of retiring it. Since 0.3. */
+enum { LI_EXECUTOR_MANAGED = 2 };
 
 /* One environment is used by one thread at a time; different environments by many. None may be called under a lock of
  * yours that a callback of the engine takes. self stays yours: published versions run on after a function has changed, so it

@@ -51,8 +51,14 @@ enum {
     LI_RUN_INLINE = 1,  /* on the caller's thread; an overrun is found when the handler returns */
     LI_RUN_WORKER = 2   /* on the engine's threads; a caller gets its time-out at the deadline */
 };
-enum { LI_FUNCTION_RAW = 1,      /* flags: payloads are any bytes, not JSON */
-       LI_FUNCTION_DURABLE = 2 }; /* a durable function (durable.h); since 0.2 */
+enum {
+    LI_FUNCTION_RAW = 1,         /* flags: payloads are any bytes, not JSON */
+    LI_FUNCTION_DURABLE = 2,     /* a durable function (durable.h); since 0.2 */
+    LI_FUNCTION_PER_TENANT = 4,  /* tenant isolation: every invocation names its tenant in li_invoke_options, and an execution environment
+                                  * serves only one tenant. It excludes LI_FUNCTION_MANAGED. Since 0.3 */
+    LI_FUNCTION_MANAGED = 8      /* Lambda Managed Instances: memory_mb may be up to 32768, and the Runtime API runs several invocations at
+                                  * once in one process. Since 0.3 */
+};
 
 /* What the log of an invocation looks like (LogFormat). With JSON the lines of the service are the telemetry objects
  * platform.start, platform.runtimeDone and platform.report, one a line, and both kinds are kept from a level on: start and the
@@ -152,7 +158,8 @@ enum {
     LI_FUNCTION_SET_MEMORY = 4,
     LI_FUNCTION_SET_DEAD_LETTER = 8,
     LI_FUNCTION_SET_LOGGING = 16,    /* format and both levels */
-    LI_FUNCTION_SET_ATTRIBUTES = 32  /* all of them; since 0.2 */
+    LI_FUNCTION_SET_ATTRIBUTES = 32, /* all of them; since 0.2 */
+    LI_FUNCTION_SET_ISOLATION = 64   /* the flags LI_FUNCTION_PER_TENANT and LI_FUNCTION_MANAGED; since 0.3 */
 };
 LI_API li_status li_function_update(li_engine *engine, const li_function_spec *spec, uint32_t mask, li_error *err);
 
@@ -197,7 +204,7 @@ typedef struct li_function_info {
     size_t size;
     char name[72];
     char arn[192];               /* unqualified */
-    char version[16];            /* "$LATEST" */
+    char version[16];            /* "$LATEST" or digits; "$LATEST.PUBLISHED" is truncated here, see full_version */
     char description[264];
     char binding[136];
     char dead_letter_target[264];
@@ -216,6 +223,7 @@ typedef struct li_function_info {
     int32_t application_log_level; /* LI_LEVEL_*; 0 with text */
     int32_t system_log_level;
     uint32_t reserved;           /* 0 */
+    char full_version[24];       /* "$LATEST", "$LATEST.PUBLISHED" or digits; since 0.3 */
 } li_function_info;
 
 /* Describe what is being initialized: the configuration of the version (set info->size first), its attributes as a JSON object that lives as

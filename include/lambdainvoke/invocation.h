@@ -19,12 +19,13 @@ LI_API const char *li_invocation_get_payload(const li_invocation *invocation, si
 LI_API const char *li_invocation_get_request_id(li_invocation *invocation);
 LI_API const char *li_invocation_get_function_name(const li_invocation *invocation);
 LI_API const char *li_invocation_get_invoked_arn(li_invocation *invocation);      /* INV-129 */
-LI_API const char *li_invocation_get_version(const li_invocation *invocation);    /* "$LATEST" or digits */
+LI_API const char *li_invocation_get_version(const li_invocation *invocation);    /* "$LATEST", "$LATEST.PUBLISHED" or digits */
 LI_API const char *li_invocation_get_client_context(const li_invocation *invocation, size_t *len); /* decoded; NULL: none */
 LI_API const char *li_invocation_get_trace(li_invocation *invocation);            /* X-Amzn-Trace-Id of this attempt */
 LI_API uint32_t li_invocation_get_memory_mb(const li_invocation *invocation);
 LI_API uint32_t li_invocation_get_attempt(const li_invocation *invocation);       /* 1, 2, 3 for an event; 1 else */
-/* How its environment came to be, as AWS_LAMBDA_INITIALIZATION_TYPE says it: "on-demand" or "provisioned-concurrency". Static.
+LI_API const char *li_invocation_get_tenant(const li_invocation *invocation);     /* the tenant ID; NULL: none. Since 0.3 */
+/* The value of AWS_LAMBDA_INITIALIZATION_TYPE: "on-demand", "provisioned-concurrency" or "lambda-managed-instances". Static.
  * INV-327 */
 LI_API const char *li_invocation_get_initialization_type(const li_invocation *invocation);
 LI_API uint64_t li_invocation_get_deadline_ms(const li_invocation *invocation);   /* Unix milliseconds */

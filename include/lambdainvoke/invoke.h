@@ -12,7 +12,7 @@ enum { LI_REQUEST_RESPONSE = 0, LI_EVENT = 1, LI_DRY_RUN = 2 };             /* t
 enum { LI_LOG_TYPE_NONE = 0, LI_LOG_TYPE_TAIL = 1 };                        /* log_type */
 enum { LI_INVOKE_TRUSTED = 1,                                               /* flags: the payload is known to be JSON */
        LI_INVOKE_WITH_ID = 2 };                                             /* a synchronous call uses request_id as its request ID; since 0.2 */
-enum { LI_IDEMPOTENCY_KEY_MAX = 256 };
+enum { LI_IDEMPOTENCY_KEY_MAX = 256, LI_TENANT_MAX = 256 };
 enum { LI_FUNCTION_ERROR_NONE = 0, LI_FUNCTION_ERROR_UNHANDLED = 1, LI_FUNCTION_ERROR_HANDLED = 2 };
 
 typedef struct li_invoke_options {
@@ -27,9 +27,11 @@ typedef struct li_invoke_options {
     uint32_t flags;            /* LI_INVOKE_* */
     uint32_t reserved;         /* 0 */
     li_id request_id;          /* with LI_INVOKE_WITH_ID */
+    li_slice tenant;           /* X-Amz-Tenant-Id: 1 to LI_TENANT_MAX letters, digits, spaces and ._:/=+-@. It is required for a function with
+                                * LI_FUNCTION_PER_TENANT and refused for any other (LI_E_INVALID). {NULL, 0}: none. Since 0.3 */
 } li_invoke_options;
 #define LI_INVOKE_OPTIONS_INIT                                                                    \
-    { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } } }
+    { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } }, { NULL, 0 } }
 LI_API li_status li_invoke_options_init(li_invoke_options *options, size_t size);
 
 /* The answer, in the caller's storage. Initialise once, use for any number of calls (its memory is used again), end with
@@ -44,7 +46,7 @@ typedef struct li_invoke_result {
     uint64_t init_ns;          /* 0 unless this call initialised the environment */
     uint64_t billed_ms;
     li_id request_id;          /* li_id_format makes it text */
-    char executed_version[24]; /* "$LATEST" or digits; "" when nothing ran */
+    char executed_version[24]; /* "$LATEST", "$LATEST.PUBLISHED" or digits; "" when nothing ran */
     char trace[128];           /* X-Amzn-Trace-Id of the answer; "" unless options.trace or log_type asked for it */
     int32_t status_code;       /* 200, 202 (event), 204 (dry run) */
     int32_t function_error;    /* LI_FUNCTION_ERROR_* */

@@ -33,7 +33,7 @@ typedef struct li_queue_event {
     const char *tail;            /* header.tail_len bytes: { u16 tag, u16 reserved, u32 length, bytes } repeated */
 } li_queue_event;
 
-enum { LI_TAIL_TRACE = 1, LI_TAIL_CLIENT_CONTEXT = 2, LI_TAIL_IDEMPOTENCY_KEY = 3 }; /* tags */
+enum { LI_TAIL_TRACE = 1, LI_TAIL_CLIENT_CONTEXT = 2, LI_TAIL_IDEMPOTENCY_KEY = 3, LI_TAIL_TENANT = 4 }; /* tags */
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
 typedef struct li_lease {

@@ -6,6 +6,10 @@
  * new execution environment, it calls you to start a process. That process finds your server through AWS_LAMBDA_RUNTIME_API=HOST:PORT. Give each
  * environment its own port, because several clients ignore a path in that variable.
  *
+ * A function with LI_FUNCTION_MANAGED runs several invocations at once in one process, whose client sends that many `next` requests in parallel.
+ * Tell it the number, PerExecutionEnvironmentMaxConcurrency of the function's attributes, in AWS_LAMBDA_MAX_CONCURRENCY. A timeout does not stop
+ * such a process.
+ *
  * These functions are in the optional library liblambdainvoke-api: link with pkg-config lambdainvoke-api. */
 #ifndef LAMBDAINVOKE_RUNTIME_H
 #define LAMBDAINVOKE_RUNTIME_H

@@ -2,7 +2,10 @@
  *
  * $LATEST is what registering and updating change. Publishing freezes it under the next number: code, handler and settings
  * of a version never change. An alias is a name for a version, or for two with a weight. Reserved concurrency, event
- * invoke configs and tags belong to the function or to its qualifiers, not to the frozen version. */
+ * invoke configs and tags belong to the function or to its qualifiers, not to the frozen version.
+ *
+ * $LATEST.PUBLISHED is the one version that can be published again, which replaces it. While it exists, invocations without a
+ * qualifier run it instead of $LATEST. */
 #ifndef LAMBDAINVOKE_VERSION_H
 #define LAMBDAINVOKE_VERSION_H
 
@@ -16,8 +19,10 @@ typedef struct li_version_spec {
     size_t size;
     li_slice description;   /* {NULL, 0}: that of $LATEST */
     li_slice revision_id;   /* {NULL, 0}: any; else publish only if $LATEST has this revision */
+    int32_t is_latest_published; /* 1: publish to $LATEST.PUBLISHED instead of the next number; since 0.3 */
+    uint32_t reserved;      /* 0 */
 } li_version_spec;
-#define LI_VERSION_SPEC_INIT { sizeof(li_version_spec), { NULL, 0 }, { NULL, 0 } }
+#define LI_VERSION_SPEC_INIT { sizeof(li_version_spec), { NULL, 0 }, { NULL, 0 }, 0, 0u }
 LI_API li_status li_version_spec_init(li_version_spec *spec, size_t size);
 
 /* Publish $LATEST as the next version. Nothing changed since the newest version: that one is the answer, and nothing is made.
@@ -31,14 +36,15 @@ LI_API li_status li_version_publish(li_engine *engine, const char *name, size_t 
 /* Remove a published version, with its event config and its permissions. Running invocations finish; waiting events addressed
  * to it end as those of a removed function do, by the config that it had. Its number is not used again. A version that is not
  * there (any more) is LI_OK.
- * Errors: LI_E_NOT_FOUND function; LI_E_VALIDATION not a number; LI_E_CONFLICT an alias uses it (err->subject names it).
+ * Errors: LI_E_NOT_FOUND function; LI_E_VALIDATION neither a number nor $LATEST.PUBLISHED;
+ *         LI_E_CONFLICT an alias uses it (err->subject names it).
  * Threads: any. Since 0.1. */
 LI_API li_status li_version_remove(li_engine *engine, const char *name, size_t name_len, const char *version,
                                    size_t version_len, li_error *err);
 
 #define LI_AFTER_LATEST UINT64_MAX
 
-/* $LATEST and then the versions in order of number, at most max of them. Who lists by pages goes on with the last number.
+/* List $LATEST, the versions in order of number, and $LATEST.PUBLISHED, at most max of them. To get the next page, pass the last number.
  *   after  0: from $LATEST on; LI_AFTER_LATEST: from the first number on; else from the number behind that one
  * each() may call the engine. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
 LI_API li_status li_version_each(li_engine *engine, const char *name, size_t name_len, uint64_t after, size_t max,
@@ -47,7 +53,7 @@ LI_API li_status li_version_each(li_engine *engine, const char *name, size_t nam
 typedef struct li_alias_spec {
     size_t size;
     li_slice name;                /* 1..128 of [a-zA-Z0-9-_], not only digits; required */
-    li_slice function_version;    /* "$LATEST" or digits; required to create, {NULL, 0} keeps it in an update */
+    li_slice function_version;    /* "$LATEST", "$LATEST.PUBLISHED" or digits; required to create, {NULL, 0} keeps it in an update */
     li_slice description;         /* up to 256 bytes; {NULL, 0}: none, or kept */
     li_slice additional_version;  /* the second version; {NULL, 0}: none, or kept; "" clears it in an update */
     li_slice revision_id;         /* update: only if the alias has this revision */

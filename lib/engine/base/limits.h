@@ -89,7 +89,9 @@
     X(history_payload_bytes, "history.payload_bytes", 1048576, 0, INT32_MAX,                                                              \
       "size at which the history truncates an event, response or message (lambdainvoked without --admin: 0)")                             \
     X(journal_lines, "journal.lines", 1024, 0, 10000000, "number of journal lines kept in memory; 0: none")                               \
-    X(journal_steps, "journal.steps", 0, 0, 1, "1: the in-memory journal also keeps step lines")
+    X(journal_steps, "journal.steps", 0, 0, 1, "1: the in-memory journal also keeps step lines")                                        \
+    X(idle_tenants, "env.idle_tenants", 100, 0, 1000000,                                                                                  \
+      "maximum idle execution environments of a function version with tenant isolation; the least recently used are shut down")
 
 typedef struct lii_config {
 #define LII_CONFIG_FIELD(field, name, standard, lowest, highest, help) atomic_llong field;

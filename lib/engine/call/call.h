@@ -12,7 +12,7 @@
 static inline uint64_t lii_call_asks(const li_invoke_options *o)
 {
     return (uint64_t)(uintptr_t)o->qualifier.ptr | (uint64_t)(uintptr_t)o->idempotency_key.ptr |
-           (uint64_t)(uintptr_t)o->trace.ptr | (uint64_t)(uintptr_t)o->client_context.ptr |
+           (uint64_t)(uintptr_t)o->trace.ptr | (uint64_t)(uintptr_t)o->client_context.ptr | (uint64_t)(uintptr_t)o->tenant.ptr |
            ((uint32_t)o->type ^ LI_REQUEST_RESPONSE) | ((uint32_t)o->log_type ^ LI_LOG_TYPE_NONE) |
            (o->flags & ~(uint32_t)LI_INVOKE_TRUSTED);
 }
@@ -29,7 +29,7 @@ li_status lii_call_returned(li_invocation *invocation, int32_t verdict, li_invok
 li_status lii_call_options(li_invoke_options *storage, const li_invoke_options *given, const li_invoke_options **out,
                            li_error *err);
 li_status lii_call_check(li_engine *engine, const li_invoke_options *options, li_error *err); /* what they ask for */
-/* Check the payload for what the function is now: size, JSON, and its state (lii_payload_check). */
+/* Check the payload for what the function is now: size, JSON, and its state (lii_payload_check). Then check the tenant. */
 li_status lii_call_payload(li_engine *engine, li_function *function, const char *qualifier, const char **payload, size_t *len,
                            const li_invoke_options *options, li_error *err);
 /* *caller: the invocation that this thread is inside, or NULL. LI_E_DEPTH: there are too many of them. */

@@ -21,7 +21,7 @@ li_status lii_call_check(li_engine *engine, const li_invoke_options *o, li_error
     if ((lii_measured(o->client_context).len + 2) / 3 * 4 > (uint64_t)limit)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, "client_context",
                          "client context must have at most %lld bytes as base64", (long long)limit);
-    return LI_OK;
+    return lii_tenant_check_text(o->tenant, err);
 }
 
 /* Frames of this engine on this thread: how deep synchronous calls are nested. */
@@ -288,13 +288,15 @@ li_status lii_call_payload(li_engine *engine, li_function *function, const char 
 {
     lii_code raw;                /* the two members that are asked for */
     const lii_code *code;
+    li_status status;
 
     pthread_mutex_lock(&engine->lock);
-    code = lii_code_locked(function, qualifier);
+    code = lii_code_invoked_locked(function, qualifier);
     raw.flags = code ? code->flags : 0;
     raw.active_ns = code ? code->active_ns : 0;
     pthread_mutex_unlock(&engine->lock);
-    return lii_payload_check(engine, &raw, o->type, o->flags, payload, len, err);
+    status = lii_payload_check(engine, &raw, o->type, o->flags, payload, len, err);
+    return status == LI_OK && (o->type != LI_DRY_RUN || o->tenant.ptr) ? lii_tenant_check(raw.flags, o->tenant, err) : status;
 }
 
 /* ---- durable functions */
@@ -347,7 +349,7 @@ static li_status invoke_found(li_function *function, const char *qualifier, cons
     li_status status;
 
     /* the code can change until an environment is held; its checks are the same but for the raw flag */
-    status = lii_env_acquire_named(function, qualifier, &env, &detail);
+    status = lii_env_acquire_named(function, qualifier, lii_measured(o->tenant), &env, &detail);
     if (status == LI_E_NOT_FOUND)
         return lii_call_throttled(function, qualifier, status, detail, err);
     if (status == LI_E_THROTTLED || status == LI_E_NOMEM) {
@@ -362,6 +364,8 @@ static li_status invoke_found(li_function *function, const char *qualifier, cons
         return refused != LI_OK ? refused : lii_call_throttled(function, qualifier, status, detail, err);
     }
     status = lii_payload_check(engine, env->code, o->type, o->flags, &payload, &len, err);
+    if (status == LI_OK && !(o->flags & LII_INVOKE_TURNS))       /* a replay has no tenant */
+        status = lii_tenant_check(env->code->flags, o->tenant, err);
     if (status == LI_OK)
         status = lii_recursion_check(function, o, err);
     if (status == LI_OK)
@@ -393,7 +397,7 @@ li_status lii_wait_by_handle(li_function *function, const char *payload, size_t 
     if (status != LI_OK)
         return status;
     o = lii_trace_inherit(function->engine, o, &storage);
-    if (!o->qualifier.ptr && o->type == LI_REQUEST_RESPONSE && !o->client_context.ptr && !o->idempotency_key.ptr &&
+    if (!o->qualifier.ptr && o->type == LI_REQUEST_RESPONSE && !o->client_context.ptr && !o->idempotency_key.ptr && !o->tenant.ptr &&
         !(o->flags & ~(uint32_t)LI_INVOKE_TRUSTED)) {
         if (!atomic_load_explicit(&function->exists, memory_order_relaxed))
             return lii_not_there(function, "", err);

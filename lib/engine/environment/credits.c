@@ -41,14 +41,12 @@ void lii_credit_give_locked(li_function *function, lii_env *env)
         function->engine->locked.pool.unreserved_credits--;
 }
 
-static int steal_from_locked(li_function *function, const lii_version *wanting)
+static int steal_from_locked(li_function *function)
 {
     lii_version *version;
     lii_env *env;
 
     for (version = &function->latest; version; version = version->next) {
-        if (version == wanting)
-            continue;
         lii_idle_gather_locked(version);
         for (env = version->locked.idle; env; env = env->next_idle)
             if (env->has_credit) {
@@ -59,22 +57,22 @@ static int steal_from_locked(li_function *function, const lii_version *wanting)
     return 0;
 }
 
-int lii_credit_steal_locked(li_function *function, const lii_version *wanting)
+int lii_credit_steal_locked(li_function *function)
 {
     li_function *other;
     size_t i = 0;
 
-    if (function->locked.credits > 0 && steal_from_locked(function, wanting))
+    if (function->locked.credits > 0 && steal_from_locked(function))
         return 1;
     while (function->locked.reserved < 0 && (other = lii_function_next_locked(function->engine, &i)) != NULL)
-        if (other != function && other->locked.reserved < 0 && other->locked.credits > 0 && steal_from_locked(other, NULL))
+        if (other != function && other->locked.reserved < 0 && other->locked.credits > 0 && steal_from_locked(other))
             return 1;
     return 0;
 }
 
 void lii_credits_trim_locked(li_function *function)
 {
-    while (lii_credits_used_locked(function) > lii_credit_limit_locked(function) && lii_credit_steal_locked(function, NULL)) {
+    while (lii_credits_used_locked(function) > lii_credit_limit_locked(function) && lii_credit_steal_locked(function)) {
     }
 }
 

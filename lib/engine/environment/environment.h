@@ -8,6 +8,9 @@
  * environment keeps its credit while it waits in a slot, so that a call takes no lock; the pool takes it back when others need
  * it. Provisioned environments have none: they are paid for by their version.
  *
+ * An environment that was created for a tenant serves no other. It waits in the idle list and never in a slot, so the fast paths
+ * do not see it.
+ *
  * Calls and lanes of events ask here for an environment, run an invocation in it, and give it back. What waits for a free slot
  * is told through lii_slot_users. */
 #ifndef LII_ENGINE_ENVIRONMENT_ENVIRONMENT_H
@@ -44,13 +47,13 @@ struct lii_env {
     int32_t is_abandoned;        /* engine.lock: state is LII_ENV_ABANDONED. The fast paths write state without the lock */
     int32_t is_provisioned;      /* paid for by its version's provisioned concurrency instead of a credit */
     char log_stream[136];        /* "" until lii_env_log_stream is called */
+    char tenant[LI_TENANT_MAX + 1]; /* never changes; "": none */
 };
 
 /* ---- pool.c, credits.c, idle.c, life.c: environments and admission */
 
 /* Get an environment with a credit. LI_E_THROTTLED with its detail; LI_E_NOMEM; LI_E_NOT_FOUND: the version is removed. */
-li_status lii_env_acquire(lii_version *version, lii_env **env, int32_t *detail);
-li_status lii_env_acquire_named(li_function *function, const char *qualifier, lii_env **env, int32_t *detail);
+li_status lii_env_acquire_named(li_function *function, const char *qualifier, li_slice tenant, lii_env **env, int32_t *detail);
 void lii_env_release(lii_env *env);          /* idle again, or retired when its function has changed */
 void lii_env_release_slow(lii_env *env);     /* the same by the lock: to where others see it */
 void lii_env_discard(lii_env *env, int32_t reason); /* not used again: the credit goes back, then as lii_env_retire */

@@ -74,17 +74,36 @@ int lii_idle_enter_locked(lii_env *env)
     return 1;
 }
 
-lii_env *lii_idle_pop_locked(lii_version *version, int which)
+lii_env *lii_idle_pop_locked(lii_version *version, int which, li_slice tenant)
 {
     lii_env **link = &version->locked.idle, *env;
 
     for (; (env = *link) != NULL; link = &env->next_idle)
-        if (which == LII_POP_PROVISIONED ? env->is_provisioned : !env->is_provisioned && (env->has_credit || which == LII_POP_ANY)) {
+        if ((which == LII_POP_PROVISIONED ? env->is_provisioned : !env->is_provisioned && (env->has_credit || which == LII_POP_ANY)) &&
+            (tenant.len > 0 ? lii_slice_is(tenant, env->tenant) : env->tenant[0] == '\0')) {
             *link = env->next_idle;
             env->next_idle = NULL;
             return env;
         }
     return NULL;
+}
+
+lii_env *lii_idle_evict_locked(lii_version *version)
+{
+    int64_t left = LII_CONFIG(version->engine, idle_tenants);
+    lii_env **link = &version->locked.idle, *env, *evicted = NULL;
+
+    while ((env = *link) != NULL) {
+        if (!env->tenant[0] || left-- > 0) {
+            link = &env->next_idle;
+            continue;
+        }
+        *link = env->next_idle;
+        lii_env_unlink_locked(env);
+        env->next_idle = evicted;
+        evicted = env;
+    }
+    return evicted;
 }
 
 void lii_version_changed_locked(lii_version *version, lii_env **retired)

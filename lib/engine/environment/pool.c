@@ -10,7 +10,7 @@ static int32_t throttle_detail(const li_function *function)
     return function->locked.reserved >= 0 ? LI_DETAIL_RESERVED_CONCURRENCY : LI_DETAIL_ACCOUNT_CONCURRENCY;
 }
 
-static li_status acquire_locked(lii_version *version, lii_env **out, int32_t *detail)
+static li_status acquire_locked(lii_version *version, li_slice tenant, lii_env **out, int32_t *detail)
 {
     li_function *function = version->function;
     int32_t ignored;             /* why none of the provisioned: what is on demand says why not */
@@ -21,27 +21,29 @@ static li_status acquire_locked(lii_version *version, lii_env **out, int32_t *de
     *detail = throttle_detail(function);
     if (function->locked.reserved == 0)
         return LI_E_THROTTLED;
-    env = lii_rate_has_room_locked(version, 1, &ignored) ? lii_idle_pop_locked(version, LII_POP_PROVISIONED) : NULL;
+    env = lii_rate_has_room_locked(version, 1, &ignored) ? lii_idle_pop_locked(version, LII_POP_PROVISIONED, tenant) : NULL;
     if (!env && !lii_rate_has_room_locked(version, 0, detail))
         return LI_E_THROTTLED;
     if (!env && lii_credit_limit_locked(function) == 0)
         return LI_E_THROTTLED;
     if (!env)
-        env = lii_idle_pop_locked(version, LII_POP_WITH_CREDIT);
+        env = lii_idle_pop_locked(version, LII_POP_WITH_CREDIT, tenant);
     if (!env) {
         lii_idle_gather_locked(version);
-        env = lii_idle_pop_locked(version, LII_POP_WITH_CREDIT);
+        env = lii_idle_pop_locked(version, LII_POP_WITH_CREDIT, tenant);
     }
     if (!env) {
-        if (lii_credits_used_locked(function) >= lii_credit_limit_locked(function) && !lii_credit_steal_locked(function, version))
+        if (lii_credits_used_locked(function) >= lii_credit_limit_locked(function) && !lii_credit_steal_locked(function))
             return LI_E_THROTTLED;
-        env = lii_idle_pop_locked(version, LII_POP_ANY);
+        env = lii_idle_pop_locked(version, LII_POP_ANY, tenant);
         if (!env) {
             if (lii_scale_budget_locked(function) == 0)
                 return LI_E_THROTTLED;
             env = lii_env_new_locked(version);
             if (!env)
                 return LI_E_NOMEM;
+            if (tenant.len > 0)
+                memcpy(env->tenant, tenant.ptr, tenant.len < LI_TENANT_MAX ? tenant.len : LI_TENANT_MAX);
             lii_scale_spend_locked(function);
         }
         lii_credit_take_locked(function, env);
@@ -57,7 +59,7 @@ static li_status acquire_locked(lii_version *version, lii_env **out, int32_t *de
     return LI_OK;
 }
 
-li_status lii_env_acquire(lii_version *version, lii_env **out, int32_t *detail)
+static li_status acquire_of_version(lii_version *version, li_slice tenant, lii_env **out, int32_t *detail)
 {
     lii_env *env;
     li_status status;
@@ -66,7 +68,7 @@ li_status lii_env_acquire(lii_version *version, lii_env **out, int32_t *detail)
         *detail = LI_DETAIL_ACCOUNT_CONCURRENCY;
         return LI_E_THROTTLED;
     }
-    env = LII_CONFIG(version->engine, request_rate) ? NULL : lii_slot_take(version);
+    env = LII_CONFIG(version->engine, request_rate) || tenant.len > 0 ? NULL : lii_slot_take(version);
     if (env && lii_env_is_current(env)) {
         env->state = LII_ENV_BUSY;
         *out = env;
@@ -76,22 +78,22 @@ li_status lii_env_acquire(lii_version *version, lii_env **out, int32_t *detail)
         lii_env_release(env);
     do {
         pthread_mutex_lock(&version->engine->lock);
-        status = acquire_locked(version, out, detail);
+        status = acquire_locked(version, tenant, out, detail);
         pthread_mutex_unlock(&version->engine->lock);
     } while (status == LI_E_THROTTLED && lii_credits_borrow(version->function));
     return status;
 }
 
-li_status lii_env_acquire_named(li_function *function, const char *qualifier, lii_env **out, int32_t *detail)
+li_status lii_env_acquire_named(li_function *function, const char *qualifier, li_slice tenant, lii_env **out, int32_t *detail)
 {
     lii_version *version = &function->latest;
 
-    if (qualifier[0] != '\0') {
+    if (qualifier[0] != '\0' || atomic_load_explicit(&version->is_shared, memory_order_relaxed)) {
         pthread_mutex_lock(&function->engine->lock);
-        version = lii_version_locked(function, qualifier, 1);
+        version = lii_version_invoked_locked(function, qualifier, 1);
         pthread_mutex_unlock(&function->engine->lock);
     }
-    return version ? lii_env_acquire(version, out, detail) : LI_E_NOT_FOUND;
+    return version ? acquire_of_version(version, tenant, out, detail) : LI_E_NOT_FOUND;
 }
 
 /* ---- an environment comes back */
@@ -101,6 +103,7 @@ void lii_env_release_slow(lii_env *env)
     lii_version *version = env->version;
     li_function *function = env->function;
     li_engine *engine = function->engine;
+    lii_env *evicted = NULL;
     int goes;
 
     pthread_mutex_lock(&engine->lock);
@@ -112,14 +115,17 @@ void lii_env_release_slow(lii_env *env)
         if (env->has_credit && lii_credits_used_locked(function) > lii_credit_limit_locked(function))
             lii_credit_give_locked(function, env);
         env->epoch = atomic_load_explicit(&version->epoch, memory_order_relaxed);
-        if (lii_env_is_shared(env) || !lii_idle_enter_locked(env))
+        if (lii_env_is_shared(env) || env->tenant[0] || (env->code->flags & LI_FUNCTION_PER_TENANT) || !lii_idle_enter_locked(env))
             lii_idle_push_locked(version, env);
+        if (env->tenant[0])
+            evicted = lii_idle_evict_locked(version);
     }
     if (atomic_load_explicit(&engine->n_blocked, memory_order_relaxed) > 0)
         engine->slot_users->slot_free_locked(function);
     pthread_mutex_unlock(&engine->lock);
     if (goes)
         lii_env_retire(env, LI_RETIRE_UPDATED);
+    lii_envs_retire_list(evicted, LI_RETIRE_SPINDOWN);
 }
 
 void lii_env_release(lii_env *env)
@@ -183,7 +189,7 @@ uint64_t lii_pool_make_room_locked(li_function *function, const lii_version *wan
         mine += version == wanted ? here : 0;
         others += version == wanted ? 0 : here;
     }
-    if (mine + others == 0 && limit > 0 && used >= limit && lii_credit_steal_locked(function, NULL))
+    if (mine + others == 0 && limit > 0 && used >= limit && lii_credit_steal_locked(function))
         used--;
     fresh = others + (limit > used ? limit - used : 0);
     if (lii_scale_budget_locked(function) < fresh)

@@ -8,12 +8,13 @@
 uint64_t lii_credit_limit_locked(const li_function *function);
 uint64_t lii_credits_used_locked(const li_function *function);
 void lii_credit_take_locked(li_function *function, lii_env *env);
-/* The pool is dry: take back the credit of one idle environment of another version, or of another function that shares it. */
-int lii_credit_steal_locked(li_function *function, const lii_version *wanting);
+/* The pool is dry: take back the credit of one idle environment of this function, or of another function that shares it. */
+int lii_credit_steal_locked(li_function *function);
 
 /* ---- idle.c: environments that wait, newest first */
 enum { LII_POP_PROVISIONED, LII_POP_WITH_CREDIT, LII_POP_ANY };
-lii_env *lii_idle_pop_locked(lii_version *version, int which);
+lii_env *lii_idle_pop_locked(lii_version *version, int which, li_slice tenant);
+lii_env *lii_idle_evict_locked(lii_version *version); /* unlinks and returns the tenants' environments beyond env.idle_tenants */
 void lii_idle_push_locked(lii_version *version, lii_env *env);
 void lii_idle_gather_locked(lii_version *version);   /* idle slots into the list, so that all are in one place */
 /* A released environment becomes the slot's of this thread, instead of an idle older one. 0: another is out of it. */

@@ -515,6 +515,20 @@ static LII_COLD void abandon(li_invocation *inv)
     inv->env->is_abandoned = 1;
 }
 
+/* On Managed Instances, other invocations run in the same process, so a timeout does not end the environment. */
+static LII_COLD void outlive_timeout(li_invocation *inv)
+{
+    lii_env *env = inv->env;
+
+    pthread_mutex_lock(&inv->engine->lock);
+    env->is_abandoned = 0;
+    pthread_mutex_unlock(&inv->engine->lock);
+    env->last_used_ns = inv->end_ns;
+    leave_environment(env);
+    lii_invocation_free(inv);
+    give_back(env, LII_ANSWER_NONE);
+}
+
 /* Nobody has answered in time. The caller is told now; the environment goes when the late answer comes, or at once when nobody
  * works on it. */
 static LII_COLD void time_out_pending_locked(li_invocation *inv)
@@ -546,7 +560,10 @@ static LII_COLD void time_out_pending_locked(li_invocation *inv)
     if (!is_over)
         return;
     lii_turn_left(inv);
-    lii_env_discard(inv->env, LI_RETIRE_TIMEOUT);
+    if ((inv->code->flags & LI_FUNCTION_MANAGED) && (inv->code->handler.executor.caps & LI_EXECUTOR_MANAGED))
+        outlive_timeout(inv);
+    else
+        lii_env_discard(inv->env, LI_RETIRE_TIMEOUT);
 }
 
 /* The answer came from elsewhere. Its declared duration may still have to pass. */
@@ -686,5 +703,12 @@ void lii_invocation_attach(li_invocation *inv, lii_env *env)
 
 const char *li_invocation_get_initialization_type(const li_invocation *inv)
 {
+    if (inv->code->flags & LI_FUNCTION_MANAGED)
+        return "lambda-managed-instances";
     return inv->env->is_provisioned ? "provisioned-concurrency" : "on-demand";
+}
+
+const char *li_invocation_get_tenant(const li_invocation *inv)
+{
+    return inv->env->tenant[0] ? inv->env->tenant : NULL;
 }

@@ -144,13 +144,20 @@ static LII_COLD li_status add_tail(lii_buf *tails, uint16_t what, li_slice text,
 
 enum { TRACE_MAX = 4096 };
 
-/* The trace of its caller, so that all attempts share its root, and its idempotency key. */
+/* The trace of its caller, so that all attempts share its root, its tenant and its idempotency key. */
 static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, uint32_t *len)
 {
     li_slice trace = lii_measured(o->trace);
     li_status status = add_tail(tails, LI_TAIL_TRACE, trace.len > TRACE_MAX ? lii_piece(NULL, 0) : trace, len);
 
+    if (status == LI_OK)
+        status = add_tail(tails, LI_TAIL_TENANT, lii_measured(o->tenant), len);
     return status == LI_OK ? add_tail(tails, LI_TAIL_IDEMPOTENCY_KEY, lii_measured(o->idempotency_key), len) : status;
+}
+
+static int has_tails(const li_invoke_options *o)
+{
+    return o->trace.ptr || o->idempotency_key.ptr || o->tenant.ptr;
 }
 
 typedef struct submission {
@@ -193,7 +200,7 @@ static LII_COLD li_status make_lane(submission *s, const lii_target_ref *target,
     li_status status;
 
     pthread_mutex_lock(&engine->lock);
-    code = lii_code_locked(target->function, target->qualifier);
+    code = lii_code_invoked_locked(target->function, target->qualifier);
     s->last_flags = code ? code->flags : 0;
     s->last_active_ns = code ? code->active_ns : 0;
     status = lii_lane_get_locked(target->function, target->qualifier, &s->a->lanes[i], err);
@@ -243,7 +250,9 @@ static li_status read_options(submission *s, const li_invoke_options *given, li_
         s->has_keys = 1;
         status = lii_key_check(lii_measured(s->o->idempotency_key), err);
     }
-    s->last_options = status == LI_OK && !s->o->idempotency_key.ptr && !s->o->trace.ptr ? given : NULL;
+    if (status == LI_OK && s->o->tenant.ptr)
+        status = lii_tenant_check_text(s->o->tenant, err);
+    s->last_options = status == LI_OK && !has_tails(s->o) ? given : NULL;
     return status;
 }
 
@@ -266,8 +275,10 @@ static li_status read_request(submission *s, const li_event_request *given, size
     status = read_options(s, given->options, err);
     if (status == LI_OK)
         status = find_lane(s, given, lii_measured(s->o->qualifier), i, err);
+    if (status == LI_OK && (s->o->tenant.ptr || (s->last_flags & LI_FUNCTION_PER_TENANT)))
+        status = lii_tenant_check(s->last_flags, s->o->tenant, err);
     s->last_given = given->name;
-    s->is_repeatable = status == LI_OK && !s->o->trace.ptr && !s->o->idempotency_key.ptr;
+    s->is_repeatable = status == LI_OK && !has_tails(s->o);
     return status;
 }
 
@@ -308,7 +319,7 @@ static li_status check_request(submission *s, const li_event_request *given, siz
         raw.active_ns = s->last_active_ns;
         status = lii_payload_check(engine, &raw, s->o->flags & LII_INVOKE_TURNS ? s->o->type : LI_EVENT, s->o->flags, &payload, &len, err);
     }
-    if (status == LI_OK && (s->o->trace.ptr || s->o->idempotency_key.ptr) && add_tails(&s->tails, s->o, &event->header.tail_len) != LI_OK)
+    if (status == LI_OK && has_tails(s->o) && add_tails(&s->tails, s->o, &event->header.tail_len) != LI_OK)
         status = lii_no_memory(err, "an event");
     if (status != LI_OK)
         return status;

@@ -12,7 +12,7 @@
 static uint64_t asks(const li_invoke_options *o)
 {
     return (uint64_t)(uintptr_t)o->qualifier.ptr | (uint64_t)(uintptr_t)o->idempotency_key.ptr |
-           (uint64_t)(uintptr_t)o->trace.ptr | o->not_before_ms;
+           (uint64_t)(uintptr_t)o->trace.ptr | (uint64_t)(uintptr_t)o->tenant.ptr | o->not_before_ms;
 }
 
 /* No line is written, nothing is remembered, no fault strikes, and no trace is inherited from a handler on this thread. */
@@ -22,7 +22,7 @@ static int is_quiet(const li_engine *engine)
            !lii_fault_armed(engine, LII_FAULTS_ACCEPT) && !lii_inside_any() && (engine->queue_ops.caps & LI_QUEUE_AT_ONCE);
 }
 
-/* The lane of a function that is active, named without a qualifier and had events before; NULL: a detour has to look. */
+/* The lane of a function that is active, needs no tenant, is named without a qualifier and had events before; NULL: a detour has to look. */
 static lii_lane *fast_lane(li_engine *engine, li_slice name, uint32_t *flags)
 {
     const li_function *function = name.ptr ? lii_index_find(&engine->index, name.ptr, lii_len(name.ptr, name.len)) : NULL;
@@ -32,7 +32,7 @@ static lii_lane *fast_lane(li_engine *engine, li_slice name, uint32_t *flags)
         return NULL;
     found = atomic_load_explicit(&function->fast_flags, memory_order_relaxed);
     *flags = found & ~(unsigned)LII_FAST_LANE;
-    return found & LII_FAST_LANE ? atomic_load_explicit(&function->fast_lane, memory_order_acquire) : NULL;
+    return (found & (LII_FAST_LANE | LI_FUNCTION_PER_TENANT)) == LII_FAST_LANE ? atomic_load_explicit(&function->fast_lane, memory_order_acquire) : NULL;
 }
 
 static void put_done(void *user, li_status status)

@@ -66,6 +66,15 @@ LII_COLD void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event
     ending->payload_len = header->payload_len;
 }
 
+LII_COLD void lii_ending_read_tail(lii_ending *ending, const li_lease *lease)
+{
+    li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
+
+    ending->trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    if (tenant.len > 0)
+        snprintf(ending->tenant, sizeof ending->tenant, "%.*s", LII_TEXT(tenant));
+}
+
 LII_COLD void lii_lease_lost(lii_lane *lane, const li_event_header *header)
 {
     li_engine *engine = lane->engine;
@@ -96,6 +105,8 @@ LII_COLD void lii_attempt_end(li_invocation *inv)
 
     lii_ending_init(&ending, inv->lane, &inv->header, inv->lease_token, inv->lease_payload);
     ending.invocation = inv;
+    if (inv->env->tenant[0])
+        memcpy(ending.tenant, inv->env->tenant, sizeof ending.tenant);
     ending.status_code = 200;
     ending.version = inv->code->version;
     ending.function_error = inv->answer.function_error;
@@ -193,7 +204,7 @@ static LII_COLD void attempt_gone(lii_lane *lane, const li_lease *lease)
     }
     lii_function_arn(lane->function, lane->qualifier[0] ? lane->qualifier : "$LATEST", message + 20, sizeof message - 20);
     lii_ending_init(&ending, lane, &header, lease->token, lease->payload);
-    ending.trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    lii_ending_read_tail(&ending, lease);
     ending.status_code = 404;
     ending.error_message = message;
     ending.leased = lease->header;
@@ -207,7 +218,7 @@ static LII_COLD void end_zero(lii_lane *lane, const li_lease *lease)
     lii_ending ending;
 
     lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    ending.trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    lii_ending_read_tail(&ending, lease);
     ending.condition = LI_CONDITION_ZERO_CONCURRENCY;
     ending.drop_reason = LI_DROP_ZERO_CONCURRENCY;
     lii_delivery_begin(lane->engine, &ending);
@@ -218,7 +229,7 @@ static LII_COLD void end_too_old(lii_lane *lane, const li_lease *lease, int32_t 
     lii_ending ending;
 
     lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    ending.trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    lii_ending_read_tail(&ending, lease);
     ending.condition = LI_CONDITION_EVENT_AGE_EXCEEDED;
     ending.drop_reason = LI_DROP_EVENT_AGE;
     ending.status_code = status_code;
@@ -233,7 +244,7 @@ static LII_COLD void end_unanswered(lii_lane *lane, const li_lease *lease, int32
     lii_ending ending;
 
     lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    ending.trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    lii_ending_read_tail(&ending, lease);
     ending.condition = LI_CONDITION_RETRIES_EXHAUSTED;
     ending.drop_reason = drop_reason;
     ending.status_code = 200;
@@ -265,7 +276,7 @@ static LII_COLD void end_recursion(lii_lane *lane, const li_lease *lease)
 
     lii_recursion_count(lane->function, &lease->header->id);
     lii_ending_init(&ending, lane, lease->header, lease->token, lease->payload);
-    ending.trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    lii_ending_read_tail(&ending, lease);
     ending.condition = LI_CONDITION_RETRIES_EXHAUSTED;
     ending.drop_reason = LI_DROP_RECURSION;
     ending.status_code = 400;
@@ -430,6 +441,7 @@ static LII_COLD int attempt(lii_lane *lane, const li_lease *lease)
 {
     char version[24];
     li_slice trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
     uint64_t now_ms = li_engine_now_ms(lane->engine);
     lii_env *env = NULL;
     int32_t detail;
@@ -437,7 +449,7 @@ static LII_COLD int attempt(lii_lane *lane, const li_lease *lease)
 
     if (end_unstarted(lane, lease, now_ms, trace))
         return 1;
-    status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), &env, &detail);
+    status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), tenant, &env, &detail);
     if (status == LI_E_NOT_FOUND && lease->header->function_failures == LII_TURNS) {
         attempt_gone(lane, lease);
         return 1;

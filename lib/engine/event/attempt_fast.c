@@ -163,7 +163,8 @@ static int run_one(fast *f, const li_lease *lease)
     if (f->now_ms > lease->header->accepted_ms + AGE_MIN_MS || !asks_little(f->lane) || lease->outcome != 0 ||
         lease->lost_starts >= LII_LOST_STARTS || lease->header->function_failures == LII_FAILED_FOR_GOOD ||
         (lease->header->tail_len &&
-         lii_recursion_stops(f->lane->function, lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE))))
+         (lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT).len > 0 ||
+          lii_recursion_stops(f->lane->function, lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE)))))
         return 0;
     if (f->n_done > 0 && f->now_ns - f->first_done_ns > LI_MS_NS)
         settle_done(f);          /* whoever waits for it has waited long enough */

@@ -507,6 +507,7 @@ void lii_delivery_begin_again(lii_lane *lane, const li_lease *lease)
     ending.token = lease->token;
     ending.payload = lease->payload;
     ending.payload_len = lease->header->payload_len;
+    lii_ending_read_tail(&ending, lease);
     read_record(&ending, lease);
     finish(lane->engine, &ending, lease);
 }

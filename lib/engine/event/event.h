@@ -73,6 +73,7 @@ typedef struct lii_ending {
     li_invocation *invocation;   /* whose trace the record carries on; NULL: trace is the event's own */
     li_slice trace;
     const li_event_header *leased; /* as it was taken, where header has counted on; NULL: header */
+    char tenant[LI_TENANT_MAX + 1]; /* for a redrive; "": none */
 } lii_ending;
 
 /* ---- accept.c, accept_fast.c */
@@ -161,6 +162,7 @@ void lii_lane_throttled(lii_lane *lane);             /* no slot is free for its 
 void lii_lease_lost(lii_lane *lane, const li_event_header *header); /* what was done under it came too late (REL-17) */
 li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted); /* one of an event's extras; length 0: it has none */
 void lii_ending_init(lii_ending *ending, lii_lane *lane, const li_event_header *header, uint64_t token, const char *payload);
+void lii_ending_read_tail(lii_ending *ending, const li_lease *lease); /* sets its trace and its tenant */
 int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header); /* 1: the success is not recorded, it runs again */
 
 /* ---- postponed.c: when memory runs out while an event ends */
@@ -211,7 +213,7 @@ void lii_outcome_counted(li_engine *engine, int32_t state, uint64_t n);
 void lii_outcome_forget(li_engine *engine, const li_id *id);
 lii_lane *lii_outcome_lane(li_engine *engine, const li_id *id, int32_t *state); /* and its state; NULL: nothing is remembered */
 void lii_outcome_keep(li_engine *engine, const lii_ending *ending); /* the payload of a failed event, for a redrive */
-/* Take a kept payload, once. LI_E_NOT_FOUND, or LI_E_STATE with its detail. The caller frees it, or gives it back. */
+/* Take a kept payload, once. The tenant ID follows it as a string. LI_E_NOT_FOUND, or LI_E_STATE with its detail. The caller frees it, or gives it back. */
 li_status lii_outcome_payload_take(li_engine *engine, const li_id *id, lii_lane **lane, char **payload, size_t *len,
                                    li_error *err);
 void lii_outcome_payload_give(li_engine *engine, const li_id *id, char *payload, size_t len);

@@ -10,7 +10,7 @@ struct lii_outcome_entry {
     li_outcome outcome;
     li_id id;
     lii_lane *lane;
-    char *payload;               /* of a failed event, for a redrive; NULL: not kept */
+    char *payload;               /* of a failed event, for a redrive, followed by its tenant ID as a string; NULL: not kept */
     size_t payload_len;
     lii_outcome_entry *next_kept, *prev_kept; /* oldest first */
     int32_t is_used;
@@ -405,12 +405,13 @@ LII_COLD void lii_outcome_keep(li_engine *engine, const lii_ending *e)
         return;
     pthread_mutex_lock(&engine->outcomes.lock);
     entry = find_locked(engine, &e->header.id);
-    payload = entry && !entry->payload ? lii_alloc(&engine->allocator, e->payload_len + 1) : NULL;
+    payload = entry && !entry->payload ? lii_alloc(&engine->allocator, e->payload_len + strlen(e->tenant) + 1) : NULL;
     if (payload) {
         while (engine->outcomes.kept_first && engine->outcomes.kept_bytes > room - e->payload_len)
             lii_free(&engine->allocator, payload_out(engine, engine->outcomes.kept_first));
         if (e->payload_len > 0)
             memcpy(payload, e->payload, e->payload_len);
+        memcpy(payload + e->payload_len, e->tenant, strlen(e->tenant) + 1);
         payload_in(engine, entry, payload, e->payload_len);
     }
     pthread_mutex_unlock(&engine->outcomes.lock);

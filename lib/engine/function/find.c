@@ -23,15 +23,32 @@ int lii_function_exists_locked(const li_function *function)
     return function->latest.locked.code != NULL;
 }
 
+int lii_version_parse(li_slice text, uint64_t *number)
+{
+    int is_published = lii_slice_is(text, "$LATEST.PUBLISHED");
+
+    *number = is_published ? LII_LATEST_PUBLISHED : lii_version_number(text);
+    return is_published || lii_qualifier_is_version(text);
+}
+
+void lii_version_format(uint64_t number, char out[24])
+{
+    if (number == 0 || number == LII_LATEST_PUBLISHED)
+        snprintf(out, 24, "%s", number == 0 ? "$LATEST" : "$LATEST.PUBLISHED");
+    else
+        snprintf(out, 24, "%llu", (unsigned long long)number);
+}
+
 lii_version *lii_version_locked(li_function *function, const char *qualifier, int draw)
 {
     lii_version *version = NULL;
     const lii_alias *alias;
+    uint64_t number;
 
     if (qualifier[0] == '\0' || strcmp(qualifier, "$LATEST") == 0)
         return lii_function_exists_locked(function) ? &function->latest : NULL;
-    if (lii_qualifier_is_version(lii_slice(qualifier, LI_Z)))
-        return lii_version_number_locked(function, lii_version_number(lii_slice(qualifier, LI_Z)));
+    if (lii_version_parse(lii_slice(qualifier, LI_Z), &number))
+        return lii_version_number_locked(function, number);
     for (alias = function->locked.aliases; alias; alias = alias->next)
         if (strcmp(alias->name, qualifier) == 0)
             break;
@@ -46,6 +63,20 @@ lii_version *lii_version_locked(li_function *function, const char *qualifier, in
     if (alias->version == 0)
         return &function->latest;
     return version ? version : lii_version_number_locked(function, alias->version);
+}
+
+lii_version *lii_version_invoked_locked(li_function *function, const char *qualifier, int draw)
+{
+    if (qualifier[0] == '\0' && atomic_load_explicit(&function->latest.is_shared, memory_order_relaxed))
+        return lii_version_number_locked(function, LII_LATEST_PUBLISHED);
+    return lii_version_locked(function, qualifier, draw);
+}
+
+const lii_code *lii_code_invoked_locked(li_function *function, const char *qualifier)
+{
+    const lii_version *version = lii_version_invoked_locked(function, qualifier, 0);
+
+    return version ? version->locked.code : NULL;
 }
 
 lii_code *lii_code_locked(li_function *function, const char *qualifier)
@@ -141,7 +172,8 @@ void lii_describe_locked(const lii_version *version, const lii_code *code, li_fu
     info->size = sizeof *info;
     memcpy(info->name, function->name, sizeof info->name);
     lii_function_arn(function, "", info->arn, sizeof info->arn);
-    memcpy(info->version, code->version, sizeof info->version);
+    memcpy(info->version, code->version, sizeof info->version - 1);
+    memcpy(info->full_version, code->version, sizeof info->full_version);
     memcpy(info->description, code->description, sizeof info->description);
     memcpy(info->binding, code->binding_text, sizeof info->binding);
     memcpy(info->dead_letter_target, code->dead_letter, sizeof info->dead_letter_target);

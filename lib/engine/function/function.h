@@ -54,7 +54,7 @@ typedef struct lii_code {
     uint32_t memory_mb;
     int32_t binding;             /* LII_BIND_* */
     lii_handler handler;         /* LII_BIND_C: as registered when the code was made; handler NULL: not bound */
-    char version[16];
+    char version[24];
     uint64_t active_ns;          /* the function is Pending before; 0: it never was */
     int32_t is_parked;           /* read from the store: events wait until its handler is registered */
     uint8_t log_format;          /* LI_LOG_FORMAT_* */
@@ -106,6 +106,9 @@ typedef struct lii_provisioned {
     lii_timer timer;
 } lii_provisioned;
 
+/* The number of $LATEST.PUBLISHED. No other version gets it, since their numbers have at most 18 digits. */
+#define LII_LATEST_PUBLISHED ((uint64_t)INT64_MAX)
+
 /* $LATEST, or a published version, with its environments. */
 typedef struct lii_version lii_version;
 
@@ -113,8 +116,9 @@ struct lii_version {
     li_engine *engine;
     li_function *function;
     atomic_uint epoch;               /* raised by every change; an environment of an older one is looked at under lock */
-    atomic_int is_shared;            /* 1: environments go through the lock: provisioned ones are used first */
-    uint64_t number;                 /* 0: $LATEST */
+    atomic_int is_shared;            /* 1: environments go through the lock, because provisioned ones are used first or, for $LATEST,
+                                      * because calls without a qualifier go to $LATEST.PUBLISHED */
+    uint64_t number;                 /* 0: $LATEST; LII_LATEST_PUBLISHED */
     lii_version *next;               /* $LATEST, then the newest published first; engine.lock */
     struct {                         /* engine.lock */
         lii_code *code;              /* NULL when removed */
@@ -211,6 +215,11 @@ void lii_function_arn(const li_function *function, const char *qualifier, char *
 /* The version that a qualifier names now, or NULL. An alias with weights gives its main version or, with draw, one of its two
  * by their weights (INV-130). */
 lii_version *lii_version_locked(li_function *function, const char *qualifier, int draw);
+/* The same for an invocation, which runs $LATEST.PUBLISHED if that exists and there is no qualifier. */
+lii_version *lii_version_invoked_locked(li_function *function, const char *qualifier, int draw);
+const lii_code *lii_code_invoked_locked(li_function *function, const char *qualifier);
+int lii_version_parse(li_slice text, uint64_t *number);      /* 1: it is digits or $LATEST.PUBLISHED */
+void lii_version_format(uint64_t number, char out[24]);
 lii_version *lii_version_number_locked(li_function *function, uint64_t number); /* NULL: it is not there, or not any more */
 void lii_describe_locked(const lii_version *version, const lii_code *code, li_function_info *info);
 

@@ -259,6 +259,8 @@ void lii_poll_end(li_function *function);    /* the engine is being freed */
 /* Check the shape, size and JSON of a payload, then the state of the function, in the order of the service (INV-175). */
 li_status lii_payload_check(li_engine *engine, const lii_code *code, int32_t type, uint32_t flags, const char **payload,
                             size_t *payload_len, li_error *err);
+li_status lii_tenant_check_text(li_slice tenant, li_error *err);     /* its length and characters; {NULL, 0} passes */
+li_status lii_tenant_check(uint32_t function_flags, li_slice tenant, li_error *err); /* there is one if and only if the function needs one */
 
 /* ---- answer.c: the documents that we write */
 

@@ -1,4 +1,4 @@
-/* payload.c - whether a payload is what the function takes now: size, JSON, the function's state. */
+/* payload.c - checks whether the function accepts a request now: the payload's size and JSON, the function's state, and the tenant. */
 #include "engine/invocation/invocation.h"
 #include "json/scan.h"
 
@@ -28,4 +28,34 @@ li_status lii_payload_check(li_engine *engine, const lii_code *code, int32_t typ
                          (long long)LII_CONFIG(engine, pending_ms));
     *payload_len = len;
     return LI_OK;
+}
+
+li_status lii_tenant_check_text(li_slice tenant, li_error *err)
+{
+    size_t i;
+
+    if (!tenant.ptr)
+        return LI_OK;
+    tenant = lii_measured(tenant);
+    if (tenant.len == 0 || tenant.len > LI_TENANT_MAX)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TENANT, "tenant", "a tenant ID must have 1 to %d characters, but has %zu",
+                         LI_TENANT_MAX, tenant.len);
+    for (i = 0; i < tenant.len; i++) {
+        char c = tenant.ptr[i];
+
+        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') && (c == '\0' || !strchr("._:/=+-@ ", c)))
+            return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TENANT, "tenant",
+                             "a tenant ID may contain only letters, digits, spaces and ._:/=+-@, but character %zu is none of these", i + 1);
+    }
+    return LI_OK;
+}
+
+/* The messages follow AWS's wording. */
+li_status lii_tenant_check(uint32_t function_flags, li_slice tenant, li_error *err)
+{
+    if (!(function_flags & LI_FUNCTION_PER_TENANT) == !tenant.ptr)
+        return LI_OK;
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_TENANT, "tenant", "%s",
+                     tenant.ptr ? "The invoked function is not enabled with tenancy configuration. Remove the tenant ID from your request and try again."
+                                : "The invoked function is enabled with tenancy configuration. Add a valid tenant ID in your request and try again.");
 }

@@ -29,23 +29,15 @@ lii_alias *lii_alias_find_locked(const li_function *function, li_slice name)
     return alias;
 }
 
-static void number_text(char *out, size_t size, uint64_t number)
-{
-    if (number == 0)
-        snprintf(out, size, "$LATEST");
-    else
-        snprintf(out, size, "%llu", (unsigned long long)number);
-}
-
 static void fill_locked(const li_function *function, const lii_alias *alias, li_alias_info *info)
 {
     memset(info, 0, sizeof *info);
     info->size = sizeof *info;
     memcpy(info->name, alias->name, sizeof info->name);
     lii_function_arn(function, alias->name, info->arn, sizeof info->arn);
-    number_text(info->function_version, sizeof info->function_version, alias->version);
+    lii_version_format(alias->version, info->function_version);
     if (alias->additional)
-        number_text(info->additional_version, sizeof info->additional_version, alias->additional);
+        lii_version_format(alias->additional, info->additional_version);
     memcpy(info->description, alias->description, sizeof info->description);
     memcpy(info->revision_id, alias->revision, sizeof info->revision_id);
     info->weight = alias->weight;
@@ -66,10 +58,10 @@ static li_status read_version_locked(li_function *function, li_slice text, uint6
     char qualifier[136];
 
     text = lii_measured(text);
-    *number = lii_version_number(text);
+    *number = 0;
     if (lii_slice_is(text, "$LATEST"))
         return LI_OK;
-    if (!lii_qualifier_is_version(text))
+    if (!lii_version_parse(text, number))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_QUALIFIER, text, "a version must be $LATEST or a number, but is \"%.*s\"");
     snprintf(qualifier, sizeof qualifier, "%.*s", LII_TEXT(text));
     if (!lii_version_number_locked(function, *number))

@@ -148,8 +148,9 @@ static li_status change_version_locked(row_change *c)
 {
     lii_version *old, *fresh = NULL;
     lii_code *code = NULL;
+    uint64_t number;
 
-    if (!lii_qualifier_is_version(lii_slice(c->row.qualifier, LI_Z)))
+    if (!lii_version_parse(lii_slice(c->row.qualifier, LI_Z), &number))
         return LI_E_CORRUPT;
     old = lii_version_locked(c->function, c->row.qualifier, 0);
     if (!lii_function_exists_locked(c->function) || (old && lii_row_has_revision(&c->row, old->locked.revision)))
@@ -163,7 +164,7 @@ static li_status change_version_locked(row_change *c)
     if (old)
         lii_code_release(c->engine, lii_version_end_locked(old, &c->retired));
     if (fresh) {
-        lii_row_to_version_locked(&c->row, c->function, fresh, code);
+        lii_row_to_version_locked(&c->row, c->function, fresh, code, &c->retired);
         lii_wake_lanes_locked(c->function, 0);
     }
     return LI_OK;

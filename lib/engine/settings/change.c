@@ -95,16 +95,24 @@ li_status lii_find_unqualified(li_engine *engine, const char *name, size_t name_
     return LI_OK;
 }
 
+enum { ISOLATION_FLAGS = LI_FUNCTION_PER_TENANT | LI_FUNCTION_MANAGED };
+
 /* What of a spec an update takes over, on top of what the code is. */
 static li_status merge_code(li_engine *engine, lii_code *code, const li_function_spec *s, uint32_t mask, li_error *err)
 {
-    li_status status = LI_OK;
+    li_function_spec merged = *s;
+    li_status status;
 
+    if (mask & LI_FUNCTION_SET_ISOLATION)
+        code->flags = (code->flags & ~(uint32_t)ISOLATION_FLAGS) | (s->flags & ISOLATION_FLAGS);
     if (mask & LI_FUNCTION_SET_TIMEOUT)
         lii_code_set_timeout(engine, code, s->timeout_ms);
     if (mask & LI_FUNCTION_SET_MEMORY)
         code->memory_mb = s->memory_mb;
-    if (mask & LI_FUNCTION_SET_DESCRIPTION)
+    merged.flags = code->flags;
+    merged.memory_mb = code->memory_mb;
+    status = lii_numbers_check(engine, &merged, err);    /* the largest memory size depends on the flags */
+    if (status == LI_OK && (mask & LI_FUNCTION_SET_DESCRIPTION))
         status = lii_read_text(code->description, sizeof code->description - 7, s->description, LI_DETAIL_TEXT, "description", err);
     if (status == LI_OK && (mask & LI_FUNCTION_SET_LOGGING))
         status = lii_logging_read(code, s, err);
@@ -128,8 +136,15 @@ static li_status check_dead_letter(li_engine *engine, const li_function_spec *s,
     return status == LI_OK && target[0] ? lii_dead_letter_check(engine, target, err) : status;
 }
 
+/* Checks the numbers that do not depend on the function. */
+static li_status check_before_merge(li_engine *engine, li_function_spec s, li_error *err)
+{
+    s.memory_mb = 128;
+    return lii_numbers_check(engine, &s, err);
+}
+
 enum { ALL_SETTINGS = LI_FUNCTION_SET_DESCRIPTION | LI_FUNCTION_SET_TIMEOUT | LI_FUNCTION_SET_MEMORY | LI_FUNCTION_SET_DEAD_LETTER |
-                      LI_FUNCTION_SET_LOGGING | LI_FUNCTION_SET_ATTRIBUTES };
+                      LI_FUNCTION_SET_LOGGING | LI_FUNCTION_SET_ATTRIBUTES | LI_FUNCTION_SET_ISOLATION };
 
 li_status li_function_update(li_engine *engine, const li_function_spec *spec, uint32_t mask, li_error *err)
 {
@@ -149,10 +164,8 @@ li_status li_function_update(li_engine *engine, const li_function_spec *spec, ui
     }
     if (!(mask & LI_FUNCTION_SET_TIMEOUT))
         s.timeout_ms = 1;        /* what is not taken over is not looked at */
-    if (!(mask & LI_FUNCTION_SET_MEMORY))
-        s.memory_mb = 128;
     if (status == LI_OK)
-        status = lii_numbers_check(engine, &s, err);
+        status = check_before_merge(engine, s, err);
     if (status == LI_OK && (mask & LI_FUNCTION_SET_DEAD_LETTER))
         status = check_dead_letter(engine, &s, err);
     if (status != LI_OK)

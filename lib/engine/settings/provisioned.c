@@ -34,7 +34,7 @@ li_status lii_provisioned_may_follow_locked(li_function *function, const char *a
 
     if (!of_alias_locked(function, alias, before))
         return LI_OK;
-    if (!to)
+    if (!to || after == LII_LATEST_PUBLISHED)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_LATEST, alias,
                          "provisioned concurrency requires a published version or an alias of one");
     if (to->locked.provisioned.requested > 0)
@@ -146,6 +146,11 @@ li_status li_provisioned_put(li_engine *engine, const char *name, size_t name_le
         status = version ? lii_error(err, LI_E_INVALID, LI_DETAIL_PROVISIONED_LATEST, "qualifier",
                                      "the alias points to $LATEST, which cannot be provisioned")
                          : lii_not_there(target.function, target.qualifier, err);
+    else if (version->number == LII_LATEST_PUBLISHED || (version->locked.code->flags & (LI_FUNCTION_PER_TENANT | LI_FUNCTION_MANAGED)))
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "qualifier", "provisioned concurrency is not supported for %s",
+                           version->locked.code->flags & LI_FUNCTION_PER_TENANT ? "functions with tenant isolation"
+                           : version->locked.code->flags & LI_FUNCTION_MANAGED  ? "functions on Managed Instances"
+                                                                                : "$LATEST.PUBLISHED");
     else if (version->locked.provisioned.requested > 0 &&
              strcmp(version->locked.provisioned.qualifier, target.qualifier) != 0)
         status = lii_error(err, LI_E_CONFLICT,

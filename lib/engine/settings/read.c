@@ -73,7 +73,7 @@ lii_code *lii_row_code(li_engine *engine, const lii_settings_row *row)
         lii_free(&engine->allocator, code);
         return NULL;
     }
-    snprintf(code->version, sizeof code->version, "%.15s", lii_qualifier_or_latest(row->qualifier));
+    snprintf(code->version, sizeof code->version, "%.23s", lii_qualifier_or_latest(row->qualifier));
     code->binding = strcmp(code->binding_text, "poll:") == 0 ? LII_BIND_POLL : LII_BIND_C;
     code->is_parked = code->binding != LII_BIND_POLL;
     return code;
@@ -94,22 +94,14 @@ void lii_row_to_function_locked(const lii_settings_row *row, li_function *functi
         lii_function_resume_locked(function);
 }
 
-void lii_row_to_version_locked(const lii_settings_row *row, li_function *function, lii_version *version, lii_code *code)
+void lii_row_to_version_locked(const lii_settings_row *row, li_function *function, lii_version *version, lii_code *code, lii_env **retired)
 {
-    lii_version **link = &function->latest.next;
-
-    version->engine = function->engine;
-    version->function = function;
-    version->number = strtoull(row->qualifier, NULL, 10);
+    lii_version_parse(lii_slice(row->qualifier, LI_Z), &version->number);
     version->locked.code = code;
     version->locked.generation = (uint64_t)lii_row_integer(row, "generation", 0);
     version->locked.modified_ms = (uint64_t)lii_row_integer(row, "modifiedMs", 0);
     text_of(row, "revision", version->locked.revision, sizeof version->locked.revision);
-    while (*link && (*link)->number > version->number)
-        link = &(*link)->next;
-    version->next = *link;
-    *link = version;
-    function->engine->locked.known.n_versions++;
+    lii_version_link_locked(function, version, retired);
 }
 
 void lii_row_alias(const lii_settings_row *row, lii_alias *alias)

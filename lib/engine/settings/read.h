@@ -24,7 +24,7 @@ void lii_row_config(const lii_settings_row *row, lii_event_config *config);
 /* Set everything of a function except its code and its annotations. */
 void lii_row_to_function_locked(const lii_settings_row *row, li_function *function);
 /* Fill a new version, which takes the code, and add it to the function. */
-void lii_row_to_version_locked(const lii_settings_row *row, li_function *function, lii_version *version, lii_code *code);
+void lii_row_to_version_locked(const lii_settings_row *row, li_function *function, lii_version *version, lii_code *code, lii_env **retired);
 
 /* Create a local queue from its row, or change it. */
 li_status lii_row_to_queue(li_engine *engine, li_slice key, li_slice value, li_error *err);

@@ -51,19 +51,23 @@ static li_status check_name(li_slice name, li_error *err)
 
 li_status lii_numbers_check(li_engine *engine, const li_function_spec *s, li_error *err)
 {
+    uint32_t most_mb = s->flags & LI_FUNCTION_MANAGED ? 32768 : 10240;
+
     if (s->timeout_ms < 1 || s->timeout_ms > LII_CONFIG(engine, timeout_max_ms))
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TIMEOUT, "timeout_ms", "timeout_ms must be between 1 and %lld, but is %u",
                          (long long)LII_CONFIG(engine, timeout_max_ms), s->timeout_ms);
-    if (s->memory_mb < 128 || s->memory_mb > 10240)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MEMORY, "memory_mb", "memory_mb must be between 128 and 10240, but is %u",
-                         s->memory_mb);
+    if (s->memory_mb < 128 || s->memory_mb > most_mb)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MEMORY, "memory_mb", "memory_mb must be between 128 and %u, but is %u",
+                         most_mb, s->memory_mb);
     if (s->reserved_concurrency < LI_UNRESERVED)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RESERVED_MINIMUM, "reserved_concurrency",
                          "reserved_concurrency must be LI_UNRESERVED or at least 0, but is %lld", (long long)s->reserved_concurrency);
     if (s->run_on != LI_RUN_INLINE && s->run_on != LI_RUN_WORKER)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "run_on", "run_on must be LI_RUN_INLINE or LI_RUN_WORKER");
-    if (s->flags & ~(uint32_t)(LI_FUNCTION_RAW | LI_FUNCTION_DURABLE))
+    if (s->flags & ~(uint32_t)(LI_FUNCTION_RAW | LI_FUNCTION_DURABLE | LI_FUNCTION_PER_TENANT | LI_FUNCTION_MANAGED))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "flags", "unknown bits in flags: 0x%x", s->flags);
+    if ((s->flags & LI_FUNCTION_PER_TENANT) && (s->flags & LI_FUNCTION_MANAGED))
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TENANT, "flags", "tenant isolation is not supported for functions on Managed Instances");
     return LI_OK;
 }
 

@@ -61,6 +61,7 @@ static int32_t take_version(void *user, li_slice key, li_slice value)
     restorer *r = user;
     lii_version *version;
     li_function *function;
+    lii_env *retired = NULL;     /* none exists yet */
     lii_code *code;
 
     if (!begin(r, key, value) || (function = function_of(r)) == NULL || !function->latest.locked.code)
@@ -71,7 +72,7 @@ static int32_t take_version(void *user, li_slice key, li_slice value)
         lii_code_release(r->engine, code);
         return no_memory(r);
     }
-    lii_row_to_version_locked(&r->row, function, version, code);
+    lii_row_to_version_locked(&r->row, function, version, code, &retired);
     return 0;
 }
 

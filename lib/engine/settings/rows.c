@@ -257,13 +257,15 @@ li_status lii_settings_version_locked(li_function *function, const lii_code *cod
 
     if (!function->engine->store_is_given)
         return LI_OK;
-    snprintf(text, sizeof text, "%llu", (unsigned long long)number);
+    lii_version_format(number, text);
     if (!code)
         return write_end_locked(function, add_end_of_version, text, err);
     rows_init(&r, function->engine);
     lii_function_row_locked(function, &row);
-    row.n_published = number;
-    row.revision = latest_revision;
+    if (number != LII_LATEST_PUBLISHED) {
+        row.n_published = number;
+        row.revision = latest_revision;
+    }
     add_function(&r, function, &row);
     row_begin(&r, "version", function, text);
     lii_json_begin(&w, &r.text);
@@ -349,7 +351,7 @@ static void remove_parts(rows *r, const li_function *function)
     char text[24];
 
     for (version = function->latest.next; version; version = version->next) {
-        snprintf(text, sizeof text, "%llu", (unsigned long long)version->number);
+        lii_version_format(version->number, text);
         add_removal(r, "version", function, text);
         add_removal(r, "provisioned", function, text);
         add_removal(r, "policy", function, text);

@@ -47,6 +47,7 @@ void lii_functions_free(li_engine *engine);
 /* ---- version.c, alias.c */
 
 lii_version *lii_version_new(li_engine *engine);
+void lii_version_link_locked(li_function *function, lii_version *version, lii_env **retired); /* it has its number and its code */
 lii_code *lii_version_end_locked(lii_version *version, lii_env **retired);  /* returns its code, which the caller releases */
 void lii_versions_remove_locked(li_function *function, lii_env **retired); /* the function itself goes, or is gone */
 void lii_versions_free(li_function *function);
