@@ -181,9 +181,10 @@ static void check_object(checker *c, const place *at, const cJSON *object, const
 static void check_one(checker *c, const place *at, const cJSON *item, const lii_member *m)
 {
     static const char *const right[] = { NULL, "a string", "a string",
-                                         "a whole number", "true or false", "an object", "a list", "an object" };
+                                         "a whole number", "true or false", "an object", "a list", "an object", "a number" };
     int is_right = m->type <= LII_WORD_MEMBER     ? cJSON_IsString(item)
                    : m->type == LII_WHOLE_MEMBER  ? cJSON_IsNumber(item) && item->valuedouble == floor(item->valuedouble)
+                   : m->type == LII_NUMBER_MEMBER ? cJSON_IsNumber(item)
                    : m->type == LII_BOOL_MEMBER   ? cJSON_IsBool(item)
                    : m->type == LII_LIST_MEMBER   ? cJSON_IsArray(item)
                                                   : cJSON_IsObject(item);
@@ -201,8 +202,8 @@ static void check_one(checker *c, const place *at, const cJSON *item, const lii_
     few = size > ITEMS_MAX ? NULL : item;
     if (m->type <= LII_WORD_MEMBER) {
         check_text(c, at, item, m);
-    } else if (m->type == LII_WHOLE_MEMBER) {
-        check_range(c, at, item, "value", item->valuedouble > 1e15 ? INT64_MAX : item->valuedouble < -1e15 ? INT64_MIN : (int64_t)item->valuedouble,
+    } else if (m->type == LII_WHOLE_MEMBER || m->type == LII_NUMBER_MEMBER) {
+        check_range(c, at, item, "value", item->valuedouble > (double)m->high ? INT64_MAX : item->valuedouble < (double)m->low ? INT64_MIN : m->low,
                     m->low, m->high);
     } else if (m->type == LII_OBJECT_MEMBER) {
         check_object(c, at, item, m->inner);

@@ -13,7 +13,8 @@ enum {
     LII_BOOL_MEMBER,
     LII_OBJECT_MEMBER,   /* its members are `inner` */
     LII_LIST_MEMBER,     /* low..high items, each as the one row of `inner` */
-    LII_MAP_MEMBER       /* of texts: keys as the first row of `inner`, values as the second */
+    LII_MAP_MEMBER,      /* of texts: keys as the first row of `inner`, values as the second */
+    LII_NUMBER_MEMBER    /* low..high, with a fraction or without */
 };
 
 typedef struct lii_member {

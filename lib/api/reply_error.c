@@ -119,9 +119,7 @@ static const struct wording {
     { LI_DETAIL_FUNCTION_EXISTS, 409, CONFLICT, "User", "Function already exist: {subject}" },
     { LI_DETAIL_FUNCTION_STATE, 409, CONFLICT, "User",
       "The operation cannot be performed at this time. The function is currently in the following state: Pending" },
-    { LI_DETAIL_MEMORY, 400, VALIDATION, NULL,
-      "1 validation error detected: Value at 'memorySize' failed to satisfy constraint: Member must have value between 128 and "
-      "10240" },
+    { LI_DETAIL_MEMORY, 400, VALIDATION, NULL, "'MemorySize' value failed to satisfy constraint: Member must have value less than or equal to 10240" },
 
     { LI_DETAIL_REQUEST_SIZE, 413, "RequestEntityTooLargeException", "User",
       "Request must be smaller than {1} bytes for the InvokeFunction operation" },

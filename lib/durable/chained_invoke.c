@@ -51,8 +51,8 @@ li_status lii_target_name(lii_durables *r, lii_update *u, char arn[LI_DURABLE_AR
         return LI_OK;                    /* it is said when it is invoked (DUR-82) */
     memset(&head, 0, sizeof head);
     memcpy(head.function, info.name, sizeof head.function);
-    memcpy(head.version, info.version, sizeof info.version);
-    memcpy(version, info.version, sizeof info.version);
+    memcpy(head.version, info.full_version, sizeof info.full_version);
+    memcpy(version, info.full_version, sizeof info.full_version);
     u->version = lii_slice(version, LI_Z);
     if (!(info.flags & LI_FUNCTION_DURABLE) || (is_foreign && !has_qualifier(u->function)))
         return LI_OK;
@@ -228,6 +228,8 @@ static li_status invoke_plain(call *c, const lii_operation *o, li_slice trace, l
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "You cannot invoke a durable function using an unqualified ARN.");
     options.trace = trace;
     options.client_context = o->called->context;
+    if (o->called->tenant.len > 0 && (info.flags & LI_FUNCTION_PER_TENANT))
+        options.tenant = o->called->tenant;
     if (o->called->tenant.len > 0) {
         lii_engine_new_id(r->engine, &c->request);
         options.flags = LI_INVOKE_WITH_ID;

@@ -69,7 +69,7 @@ static li_status check(lii_durables *r, li_durable_job *job, li_function_info *i
         return status;
     if (!(info->flags & LI_FUNCTION_DURABLE))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info->name, LI_Z, "%s is not a durable function", info->name);
-    if (version.ptr && !lii_slice_is(version, info->version))
+    if (version.ptr && !lii_slice_is(version, info->full_version))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, version.ptr, version.len,
                         "%.*s is an alias; specify $LATEST or a version number to stop executions",
                         LII_TEXT(version));
@@ -81,7 +81,7 @@ static li_status check(lii_durables *r, li_durable_job *job, li_function_info *i
     if (job->reason.len > REASON_MOST)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes", REASON_MOST);
     job->function = lii_slice(info->name, LI_Z);
-    job->version = version.ptr ? lii_slice(info->version, LI_Z) : version;
+    job->version = version.ptr ? lii_slice(info->full_version, LI_Z) : version;
     job->start_ms = now_ms;
     job->end_ms = job->n_found = job->n_stopped = 0;
     job->status = LI_DURABLE_JOB_IN_PROGRESS;

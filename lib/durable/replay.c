@@ -383,7 +383,7 @@ static li_status check_function(li_engine *engine, li_slice name, const program 
                         "li_durable_replay_program", info.name);
     memset(head, 0, sizeof *head);       /* without a status no list shows it */
     snprintf(head->function, sizeof head->function, "%s", info.name);
-    snprintf(head->version, sizeof head->version, "%s", info.version);
+    snprintf(head->version, sizeof head->version, "%s", info.full_version);
     return LI_OK;
 }
 

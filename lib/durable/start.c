@@ -112,7 +112,8 @@ static int find_named(lii_durables *r, const lii_head *head, li_slice payload, c
     if (arn)
         memcpy(arn, text, sizeof text);
     has_ended = l->x.status != LI_DURABLE_RUNNING;
-    if (!lii_slice_equal(l->x.input, payload) || strcmp(l->head.version, head->version) != 0)
+    if (!lii_slice_equal(l->x.input, payload) || strcmp(l->head.version, head->version) != 0 ||
+        !lii_slice_equal(l->x.tenant, lii_measured(o->tenant)))
         *status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, text, LI_Z, "Execution already started: %s", text);
     else
         *status = lii_waiter_add(l, o);
@@ -130,7 +131,11 @@ static int find_named(lii_durables *r, const lii_head *head, li_slice payload, c
 static li_status put_event(lii_live *l, li_slice payload, li_slice trace, int32_t type, li_error *err)
 {
     li_invoke_options o = LI_INVOKE_OPTIONS_INIT;
+    li_function_info info = { .size = sizeof info };
 
+    if (l->x.tenant.len > 0 && li_function_describe(l->registry->engine, l->head.function, LI_Z, l->head.version, LI_Z, &info, NULL) == LI_OK &&
+        (info.flags & LI_FUNCTION_PER_TENANT))
+        o.tenant = l->x.tenant;
     o.qualifier = lii_slice(l->head.version, LI_Z);
     o.request_id = l->id;
     o.trace = trace;
@@ -246,7 +251,7 @@ li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent
     lii_retention_sweep(r);
     memset(&head, 0, sizeof head);
     memcpy(head.function, info.name, sizeof head.function);
-    memcpy(head.version, info.version, sizeof info.version);
+    memcpy(head.version, info.full_version, sizeof info.full_version);
     lii_head_text(head.name, sizeof head.name, name);
     if (!name.ptr)
         return begin(r, id, parent, &head, payload, o, arn, err);

@@ -22,6 +22,8 @@ static lii_live *adopt(li_invocation *inv, li_slice payload, li_status *status)
     const char *binding;
 
     start.payload = payload;
+    if (li_invocation_get_tenant(inv))
+        start.tenant = lii_slice(li_invocation_get_tenant(inv), LI_Z);
     start.flags = LII_STARTED_ASYNC;
     return lii_live_begin(r, lii_invocation_id(inv, &binding), "", lii_slice(li_invocation_get_function_name(inv), LI_Z),
                           lii_slice(li_invocation_get_version(inv), LI_Z), lii_slice(NULL, 0), &start, status, NULL);

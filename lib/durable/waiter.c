@@ -168,6 +168,7 @@ li_status lii_durable_call(li_engine *engine, const char *function, const char *
         o.qualifier = lii_slice(qualifier, LI_Z);
     o.trace = options->trace;
     o.client_context = options->client_context;
+    o.tenant = options->tenant;
     o.ended = call_ended;
     o.user = c;
     o.patience_ms = 900000;              /* of a synchronous caller (DUR-9) */

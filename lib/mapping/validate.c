@@ -60,6 +60,10 @@ li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li
     if (s->function.len == 0 || s->function.len >= sizeof ((li_mapping_info *)0)->function ||
         li_function_describe(engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NOT_FOUND, s->function.ptr, s->function.len, "Function does not exist");
+    if (info.flags & LI_FUNCTION_PER_TENANT)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_TENANT, s->function.ptr, s->function.len,
+                        "%s has tenant isolation, which event source mappings do not support; map to a function that invokes it with a tenant ID",
+                        info.name);
     if (on_failure.len > 0 && !is_destination(on_failure))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, "on_failure", LI_Z,
                         "on_failure must be a standard queue, a topic, a bucket or a target of li_destination_add, but is %.*s", LII_TEXT(on_failure));

@@ -3,6 +3,7 @@
 #include "service/quotas.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 enum { SOURCE_MAX = 1024 };
 
@@ -131,10 +132,25 @@ static void rest_build(const li_trigger *t, const lii_occurrence *o, lii_buf *ev
         lii_buf_add_z(event, "{}");
 }
 
+static void rest_tenant(const li_trigger *t, const lii_occurrence *o, lii_buf *out)
+{
+    static const char name[] = "\"integration.request.header.X-Amz-Tenant-Id\"";
+    lii_gateway_scope scope = { .route = t, .request = o };
+    lii_json_value key, expression;
+    size_t at = 0;
+
+    while (out->len == 0 && lii_json_next(lii_option_json(t, "requestParameters"), &at, &key, &expression))
+        if (key.len == sizeof name - 1 && strncasecmp(key.ptr, name, key.len) == 0)
+            lii_gateway_value_of(&scope, expression, out);
+}
+
 static void rest_answer(const li_trigger *t, const lii_occurrence *o, li_status status, const li_invoke_result *result,
                         lii_reaction *a)
 {
-    if (is_custom(t))
+    if ((status == LI_E_INVALID || status == LI_E_VALIDATION) &&
+        (li_function_get_flags(t->engine, t->function.ptr, t->function.len) & LI_FUNCTION_PER_TENANT))
+        lii_gateway_message(a, 400, "invalid", "The invoked function is enabled with tenancy configuration. Add a valid tenant ID in your request and try again.");
+    else if (is_custom(t))
         lii_custom_answer(t, o, status, result, a);
     else
         lii_rest_answer(t, o, status, result, a);
@@ -217,7 +233,7 @@ static li_status direct(li_trigger *t, const lii_occurrence *o, li_slice event, 
 static const lii_kind_code rest_code = { .prepare = rest_prepare, .read = lii_http_read, .forget = lii_http_forget,
                                          .matches = gateway_matches, .where = gateway_where, .better = gateway_better, .build = rest_build,
                                          .answer = rest_answer, .nobody = rest_nobody, .refuse = gateway_refuse,
-                                         .admit = lii_gateway_admit, .is_direct = is_direct, .direct = direct };
+                                         .admit = lii_gateway_admit, .is_direct = is_direct, .direct = direct, .tenant = rest_tenant };
 static const lii_kind_code http_api_code = { .prepare = http_api_prepare, .read = lii_http_read,
                                              .forget = lii_http_forget, .matches = gateway_matches, .where = gateway_where,
                                              .better = gateway_better, .build = http_api_build,
@@ -275,8 +291,9 @@ static const lii_field rest_fields[] = {
       .help = "arn:aws:apigateway:REGION:SERVICE:action/NAME or …:path/PATH; the trigger needs no function" },
     { .name = "integrationMethod", .label = "Service's HTTP method", .type = LII_FIELD_ENUM, .standard = "\"POST\"", NON_PROXY,
       .choices = "ANY|GET|POST|PUT|DELETE|PATCH|HEAD|OPTIONS" },
-    { .name = "requestParameters", .label = "Request parameters", .type = LII_FIELD_KEYVALUE, .max = 100, NON_PROXY,
-      .help = "maps integration.request.header.NAME, .querystring.NAME and .path.NAME to expressions" },
+    { .name = "requestParameters", .label = "Request parameters", .type = LII_FIELD_KEYVALUE, .max = 100,
+      .help = "maps integration.request.header.NAME, .querystring.NAME and .path.NAME to expressions; a proxy integration uses only the "
+          "header X-Amz-Tenant-Id" },
     { .name = "requestTemplates", .label = "Request templates", .type = LII_FIELD_KEYVALUE, .max = 50, NON_PROXY,
       .help = "a mapping template (VTL) for each content type" },
     { .name = "passthroughBehavior", .label = "Passthrough", .type = LII_FIELD_ENUM, .choices = "WHEN_NO_MATCH|WHEN_NO_TEMPLATES|NEVER",

@@ -172,8 +172,8 @@ static void write_command(const li_trigger_spec *spec, const lii_trigger_kind *k
 
 static void write_version(void *user, const li_function_info *info)
 {
-    if (strcmp(info->version, "$LATEST") != 0)
-        lii_json_string(user, info->version, LI_Z);
+    if (strcmp(info->full_version, "$LATEST") != 0)
+        lii_json_string(user, info->full_version, LI_Z);
 }
 
 static void write_alias(void *user, const li_alias_info *info)

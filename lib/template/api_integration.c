@@ -192,9 +192,9 @@ static void put_proxy(li_template *t, lii_api_route *route, lii_node *options)
 
     if (lii_api_is_rest(route) && (lii_api_is(mode, "STREAM") || lii_api_is(mode, "RESPONSE_STREAM")))
         lii_tree_put_text(&t->tree, options, "responseTransferMode", "STREAM");
-    if (lii_api_is_rest(route) || lii_api_is_websocket(route))
+    if (lii_api_is_websocket(route))
         return;
-    if (lii_tree_is_scalar(version) && version->text[0] == '1')
+    if (!lii_api_is_rest(route) && lii_tree_is_scalar(version) && version->text[0] == '1')
         lii_tree_put_text(&t->tree, options, "payloadFormat", "1.0");
     lii_api_put_texts(t, options, "requestParameters", "", get(t, route, "RequestParameters"));
 }

@@ -65,7 +65,7 @@ static int is_plain_text(const char *key)
                                            "MinimumPollers", "MaximumPollers", "Size", "MaxAge", "ReservedConcurrentExecutions", "Enabled",
                                            "ProvisionedConcurrentExecutions", "MaximumEventAgeInSeconds", "BisectBatchOnFunctionError",
                                            "AllowCredentials", "RetentionPeriodInDays", "ExecutionTimeout", "VisibilityTimeout", "DelaySeconds",
-                                           "HealthCheckIntervalSeconds",
+                                           "HealthCheckIntervalSeconds", "PerExecutionEnvironmentMaxConcurrency", "ExecutionEnvironmentMemoryGiBPerVCpu",
                                            "IntegrationTimeout", "TimeoutInMillis", "ShardCount", "maxReceiveCount", "ReadCapacityUnits", "WriteCapacityUnits" };
     size_t i;
 
@@ -84,7 +84,7 @@ static lii_node typed(li_template *t, const char *key, const lii_node *value)
     out.is_given = value->is_given;
     if (lii_tree_is_scalar(value)) {
         if (value->kind == LII_TEXT && !is_plain_text(key) && value->text[0]) {
-            if (strspn(value->text, "-0123456789") == strlen(value->text))
+            if (strspn(value->text, strstr(key, "GiB") ? ".0123456789" : "-0123456789") == strlen(value->text))
                 out.kind = LII_NUMBER;
             else if (lii_tree_is_true(value) || strcasecmp(value->text, "false") == 0) {
                 out.kind = LII_BOOL;
@@ -209,10 +209,31 @@ static void put_setting(li_template *t, lii_resource *r, const lii_node *propert
     lii_copy(t, input, NULL, properties, key);
 }
 
+/* SAM has the members of LambdaManagedInstancesCapacityProviderConfig one level higher. CloudFormation publishes a function on Managed
+ * Instances to $LATEST.PUBLISHED unless the template turns that off. */
+static void put_capacity(li_template *t, lii_node *input, const lii_node *properties)
+{
+    static const char inner[] = "LambdaManagedInstancesCapacityProviderConfig";
+    const lii_node *config = lii_value_get(t, properties, "CapacityProviderConfig"), *publishes = lii_value_get(t, properties, "PublishToLatestPublished");
+    int is_managed = lii_tree_is_map(config);
+    lii_node *to;
+
+    if (lii_tree_is_scalar(publishes) ? lii_tree_is_true(publishes) : is_managed)
+        lii_tree_put_text(&t->tree, input, "PublishTo", "LATEST_PUBLISHED");
+    if (!is_managed)
+        return;
+    to = lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, input, "CapacityProviderConfig"), inner);
+    if (lii_tree_get(config, inner))
+        config = lii_tree_get(config, inner);
+    lii_copy(t, to, "CapacityProviderArn", config, lii_tree_get(config, "Arn") ? "Arn" : "CapacityProviderArn");
+    lii_copy(t, to, NULL, config, "PerExecutionEnvironmentMaxConcurrency");
+    lii_copy(t, to, NULL, config, "ExecutionEnvironmentMemoryGiBPerVCpu");
+}
+
 void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
 {
     static const char *const same[] = { "Handler", "Runtime", "Description", "Timeout", "MemorySize", "Layers", "Architectures", "PackageType",
-                                        "EphemeralStorage", "DurableConfig", "DeadLetterConfig", "LoggingConfig" };
+                                        "EphemeralStorage", "DurableConfig", "DeadLetterConfig", "LoggingConfig", "TenancyConfig" };
     lii_node *input = lii_call_add(t, r, r->at, "CreateFunction"), *code;
     const char *const keys[] = { "CodeUri", "InlineCode", "ImageUri", "Code" };
     const char *dead = lii_tree_text(lii_value_get(t, properties, "DeadLetterQueue"), "TargetArn");      /* as SAM calls it */
@@ -226,6 +247,7 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
     if (dead)
         lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, input, "DeadLetterConfig"), "TargetArn", dead);
     put_variables(t, input, properties);
+    put_capacity(t, input, properties);
     code = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
     for (i = 0; i < sizeof keys / sizeof keys[0]; i++)
         lii_copy(t, code, NULL, properties, keys[i]);

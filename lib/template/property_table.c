@@ -29,15 +29,11 @@ const lii_property_row lii_property_rows[] = {
 
     /* ---- Lambda */
     { FUNCTIONS, LII_APPLIED,
-      "Architectures Description DurableConfig/m Environment/m EphemeralStorage FunctionName/s Handler/s Layers/l LoggingConfig MemorySize "
-      "PackageType RecursiveLoop ReservedConcurrentExecutions Runtime/s Timeout", NULL },
+      "Architectures CapacityProviderConfig/m Description DurableConfig/m Environment/m EphemeralStorage FunctionName/s Handler/s Layers/l "
+      "LoggingConfig MemorySize PackageType PublishToLatestPublished RecursiveLoop ReservedConcurrentExecutions Runtime/s TenancyConfig Timeout", NULL },
     { FUNCTIONS, LII_IRRELEVANT,
-      "CodeSigningConfigArn FunctionScalingConfig/m ImageConfig KmsKeyArn PublishToLatestPublished Role/s RuntimeManagementConfig SnapStart/m "
-      "VpcConfig", NULL },
+      "CodeSigningConfigArn FunctionScalingConfig/m ImageConfig KmsKeyArn Role/s RuntimeManagementConfig SnapStart/m VpcConfig", NULL },
     { FUNCTIONS, LII_UNSUPPORTED, "FileSystemConfigs", "no file system is mounted; create the LocalMountPath as a directory on this machine" },
-    { FUNCTIONS, LII_UNSUPPORTED, "TenancyConfig", "tenants share execution environments; test their isolation on AWS" },
-    { FUNCTIONS, LII_UNSUPPORTED, "CapacityProviderConfig/m",
-      "an execution environment runs one invocation at a time; test concurrent invocations of one process on AWS" },
     { "AWS::Serverless::Function", LII_APPLIED,
       "AutoPublishAlias/s CodeUri DeadLetterQueue/m EventInvokeConfig/m Events/m FunctionUrlConfig/m InlineCode ProvisionedConcurrencyConfig", NULL },
     { "AWS::Serverless::Function", LII_IRRELEVANT,

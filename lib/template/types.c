@@ -16,6 +16,8 @@ static const lii_type types[] = {
     { "AWS::Lambda::EventSourceMapping", NULL, "%n", "Id=%n|EventSourceMappingArn=" ARN("lambda", "event-source-mapping:%n"), 0 },
     { "AWS::Lambda::LayerVersion", "LayerName", ARN("lambda", "layer:%n:1"), "LayerVersionArn=" ARN("lambda", "layer:%n:1"), 0 },
     { "AWS::Serverless::LayerVersion", "LayerName", ARN("lambda", "layer:%n:1"), "LayerVersionArn=" ARN("lambda", "layer:%n:1"), 0 },
+    { "AWS::Lambda::CapacityProvider", "CapacityProviderName", "%n", "Arn=" ARN("lambda", "capacity-provider:%n") "|State=Active", 0 },
+    { "AWS::Serverless::CapacityProvider", "CapacityProviderName", "%n", "Arn=" ARN("lambda", "capacity-provider:%n") "|State=Active", 0 },
     { "AWS::SQS::Queue", "QueueName", QUEUE, "Arn=" ARN("sqs", "%n") "|QueueName=%n|QueueUrl=" QUEUE, LII_FIFO },
     { "AWS::SNS::Topic", "TopicName", ARN("sns", "%n"), "TopicArn=" ARN("sns", "%n") "|TopicName=%n", LII_FIFO },
     { "AWS::S3::Bucket", "BucketName", "%n",

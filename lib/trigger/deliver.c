@@ -452,6 +452,7 @@ static void start(lii_trigger_delivery *d)
     li_trigger *t = d->trigger;
     li_status status;
     char key[sizeof t->id + 24];
+    lii_buf tenant;
 
     count_attempt(d);
     if (t->is_direct) {
@@ -465,11 +466,17 @@ static void start(lii_trigger_delivery *d)
         snprintf(key, sizeof key, "%s %llu", t->id, (unsigned long long)d->occasion->occurrence.time_ms);
         options.idempotency_key = lii_slice(key, LI_Z);
     }
+    lii_buf_init(&tenant, lii_triggers_bare(t->engine)->allocator);
+    if (d->occasion && t->kind->code && t->kind->code->tenant)
+        t->kind->code->tenant(t, &d->occasion->occurrence, &tenant);
+    if (tenant.len > 0)
+        options.tenant = lii_piece(tenant.data, tenant.len);
     if (status == LI_OK && t->type == LI_EVENT)
         status = li_event_submit(t->engine, t->function.ptr, t->function.len, d->event.data, d->event.len, &options, accepted,
                                  d, NULL);
     else if (status == LI_OK)
         status = ask(d, &options);
+    lii_buf_fini(&tenant);
     if (status == LI_OK)
         return;
     if (t->type == LI_EVENT)

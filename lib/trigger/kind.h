@@ -84,6 +84,8 @@ typedef struct lii_kind_code {
     /* Checks a source event before it is delivered, for a kind that is LII_KIND_ONE. It takes over a reference to both arguments, and
      * ends, perhaps later, with lii_occasion_deliver, or with its own response and lii_occasion_settle. */
     void (*admit)(li_trigger *t, struct lii_occasion *occasion);
+    /* Appends the tenant ID with which the service invokes the function. Nothing is appended if there is none. */
+    void (*tenant)(const li_trigger *t, const lii_occurrence *o, lii_buf *out);
 } lii_kind_code;
 
 struct lii_trigger_kind {

@@ -19,13 +19,12 @@ QUEUE = "arn:aws:sqs:us-east-1:000000000000:q"
 # A regular expression for "Operation.Member.Member kind", and the reason.
 DIFFERENCES = {
     r".*\.Timeout at max": "the setting limits.timeout_max_ms decides",
-    r".*\.MemorySize at max": "more than 10240 MB needs Managed Instances",
+    r".*\.MemorySize at max": "more than 10240 MB needs a CapacityProviderConfig",
     r".*\.ProvisionedPollerConfig\..* at min": "the mapping reads an SQS queue, for which AWS's minimum is 2",
     r".*\.FileSystemConfigs\.Arn\[\] pattern": "a template's access point is not created, so its ARN is a placeholder",
     r"InvokeWithResponseStream\.InvocationType enum": "AWS ignores this header",
     r"ListLayers\.States.*": "CreateLayer is not implemented, so layers have no state",
     r"UntagResource\.TagKeys.*": "no tag can have such a key, so nothing is removed",
-    r".*(PublishTo|TenancyConfig|CapacityProviderConfig|Alias.*FunctionVersion).*": "not implemented",
 }
 
 

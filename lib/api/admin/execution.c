@@ -5,7 +5,7 @@ enum { LIST_MOST = 1000, HISTORY_MOST = 128 << 20 };     /* of all that an execu
 
 typedef struct listing {
     lii_json_writer w;
-    char version[16];                 /* ""; all */
+    char version[24];                 /* ""; all */
     size_t n;
 } listing;
 
@@ -46,8 +46,8 @@ static void list_executions(lii_request *request)
             lii_reply_status(request, status, &err);
             return;
         }
-        if (strcmp(f.version, "$LATEST") != 0 || strstr(function, ":$LATEST"))
-            memcpy(l.version, f.version, sizeof l.version);
+        if (strcmp(f.full_version, "$LATEST") != 0 || strstr(function, ":$LATEST"))
+            memcpy(l.version, f.full_version, sizeof l.version);
     }
     lii_reply_list(request, &l.w, "Executions");
     status = li_durable_each(request->engine, function[0] ? f.name : NULL, LI_Z, 0, list_one, &l, &err);

@@ -106,10 +106,10 @@ static int check_version(lii_request *request, const char *version)
 
     if (lii_check_length(request, "functionVersion", text, 1024) != 0)
         return -1;
-    if (lii_slice_is(text, "$LATEST") || (text.len > 0 && strspn(version, "0123456789") == text.len))
+    if (lii_slice_is(text, "$LATEST") || lii_slice_is(text, "$LATEST.PUBLISHED") || (text.len > 0 && strspn(version, "0123456789") == text.len))
         return 0;
     lii_reply_validation(request, "functionVersion", version,
-                         text.len > 0 ? "Member must satisfy regular expression pattern: (\\$LATEST|[0-9]+)"
+                         text.len > 0 ? "Member must satisfy regular expression pattern: (\\$LATEST(\\.PUBLISHED)?|[0-9]+)"
                                       : "Member must have length greater than or equal to 1");
     return -1;
 }

@@ -82,12 +82,20 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
 static li_status describe_changed(lii_request *request, li_slice name, const cJSON *body, const lii_draft *s, li_function_info *info, li_error *err)
 {
     li_slice hash = lii_body_text(s->attributes, "CodeSha256");          /* of an image there is none */
+    int is_numbered = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(body, "Publish"));
+    li_version_spec version = LI_VERSION_SPEC_INIT;
+    li_status status = LI_OK;
     lii_json_writer w;
 
-    if (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(body, "Publish")))
+    version.is_latest_published = lii_body_text(body, "PublishTo").ptr != NULL;
+    if (version.is_latest_published)
+        status = li_version_publish(request->engine, name.ptr, name.len, &version, info, err);
+    if (status != LI_OK)
+        return status;
+    if (is_numbered && !version.is_latest_published)
         return li_version_publish(request->engine, name.ptr, name.len, NULL, info, err);
     if (!(request->given.flags & LI_API_OF_HOST))
-        return li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, err);
+        return version.is_latest_published ? LI_OK : li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, err);
     lii_json_begin(&w, &request->out);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "CodeSha256", hash.ptr ? hash.ptr : "", LI_Z);
@@ -98,12 +106,12 @@ static li_status describe_changed(lii_request *request, li_slice name, const cJS
 /* AWS reports a version that a change has published as Pending. The ARN that CreateFunction returns is never qualified. */
 static void reply_changed(lii_request *request, int32_t http, int how, li_status status, const li_function_info *info, const li_error *err)
 {
-    int is_version = strcmp(info->version, "$LATEST") != 0;
+    int is_version = strcmp(info->full_version, "$LATEST") != 0;
     lii_json_writer w;
 
     lii_json_begin(&w, &request->out);
     if (status == LI_OK && request->out.len == 0)        /* a trial, and what the host gets, is written already */
-        lii_configuration_write(request->engine, &w, info, is_version && how != LII_CREATED ? info->version : "", is_version ? LII_CREATED : how);
+        lii_configuration_write(request->engine, &w, info, is_version && how != LII_CREATED ? info->full_version : "", is_version ? LII_CREATED : how);
     lii_code_reply(request, http, status, err);
 }
 
@@ -112,6 +120,7 @@ static void reply_changed(lii_request *request, int32_t http, int how, li_status
 static const lii_member create_members[] = { { "FunctionName", LII_TEXT_MEMBER, 1, 1, 140, LII_MODEL_FUNCTION, NULL },
                                              { "Code", LII_OBJECT_MEMBER, 1, 0, 0, NULL, code_members },
                                              { "Publish", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
+                                             { "PublishTo", LII_WORD_MEMBER, 0, 0, 0, "LATEST_PUBLISHED", NULL },
                                              { "CodeSigningConfigArn", LII_TEXT_MEMBER, 0, 0, 200,
                                                LII_MODEL_LAMBDA "code-signing-config:csc-[a-z0-9]{17}", NULL },
                                              { "Tags", LII_MAP_MEMBER, 0, 0, 0, NULL, lii_tag_members },
@@ -173,10 +182,11 @@ static li_status create(lii_request *request, cJSON *body, li_slice zip, li_func
 
     if (status != LI_OK)
         return status;
-    lii_draft_begin(engine, body, NULL, &s);
+    status = lii_draft_begin(request, body, NULL, &s, err);
     s.spec.name = name;
     s.spec.binding = binding;
-    status = s.attributes ? take_code(request, code, zip, s.attributes, 0, err) : LI_E_NOMEM;
+    if (status == LI_OK)
+        status = take_code(request, code, zip, s.attributes, 0, err);
     if (status == LI_OK)
         status = check_program(engine, name, s.attributes, binding, err);
     if (status == LI_OK)
@@ -225,6 +235,7 @@ static const lii_member code_architecture = { "", LII_WORD_MEMBER, 0, 0, 0, LII_
 static const lii_member update_code_members[] = { { "Architectures", LII_LIST_MEMBER, 0, 1, 1, NULL, &code_architecture },
                                                   { "DryRun", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
                                                   { "Publish", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
+                                                  { "PublishTo", LII_WORD_MEMBER, 0, 0, 0, "LATEST_PUBLISHED", NULL },
                                                   { "RevisionId", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
                                                   LII_MEMBERS_END };
 

@@ -20,7 +20,7 @@ static void read_hash(void *user, const char *json, size_t len)
 void lii_code_sha256(li_engine *engine, const li_function_info *f, char out[48])
 {
     memcpy(out, LII_CODE_SHA256, sizeof LII_CODE_SHA256);
-    li_function_get_attributes(engine, f->name, LI_Z, f->version, LI_Z, read_hash, out, NULL);
+    li_function_get_attributes(engine, f->name, LI_Z, f->full_version, LI_Z, read_hash, out, NULL);
 }
 
 void lii_code_url(const lii_request *request, const char *hash, char *out, size_t size)
@@ -50,7 +50,7 @@ void lii_code_location(lii_request *request, const li_function_info *f, lii_json
     char hash[48], url[400] = "";
     size_t len = request->out.len;
 
-    li_function_get_attributes(request->engine, f->name, LI_Z, f->version, LI_Z, write_image, w, NULL);
+    li_function_get_attributes(request->engine, f->name, LI_Z, f->full_version, LI_Z, write_image, w, NULL);
     if (request->out.len > len)
         return;
     lii_code_sha256(request->engine, f, hash);

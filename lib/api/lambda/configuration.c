@@ -81,7 +81,7 @@ static int is_changing(li_engine *engine, const li_function_info *f)
     int64_t pending_ms = 0;
 
     li_config_get(engine, "state.pending_ms", &pending_ms);
-    return strcmp(f->version, "$LATEST") == 0 && li_engine_now_ms(engine) < f->modified_ms + (uint64_t)pending_ms;
+    return strcmp(f->full_version, "$LATEST") == 0 && li_engine_now_ms(engine) < f->modified_ms + (uint64_t)pending_ms;
 }
 
 /* While a function changes it has a revision of its own, which its next one ends. */
@@ -189,11 +189,17 @@ static void write_configuration(void *user, const char *json, size_t len)
     lii_json_member_u64(w, "MemorySize", f->memory_mb);
     lii_time_offset(f->modified_ms, modified);
     lii_json_member_string(w, "LastModified", modified, LI_Z);
-    lii_json_member_string(w, "Version", f->version, LI_Z);
+    lii_json_member_string(w, "Version", f->full_version, LI_Z);
     if (f->dead_letter_target[0]) {
         lii_json_key(w, "DeadLetterConfig");
         lii_json_open(w, '{');
         lii_json_member_string(w, "TargetArn", f->dead_letter_target, LI_Z);
+        lii_json_close(w, '}');
+    }
+    if (f->flags & LI_FUNCTION_PER_TENANT) {
+        lii_json_key(w, "TenancyConfig");
+        lii_json_open(w, '{');
+        lii_json_member_string(w, "TenantIsolationMode", "PER_TENANT", LI_Z);
         lii_json_close(w, '}');
     }
     write_state(c);
@@ -208,7 +214,7 @@ void lii_configuration_write(li_engine *engine, lii_json_writer *w, const li_fun
 {
     configuration c = { engine, w, f, qualifier, how, { { 0 } } };
 
-    if (li_function_get_attributes(engine, f->name, LI_Z, f->version, LI_Z, write_configuration, &c, NULL) != LI_OK)
+    if (li_function_get_attributes(engine, f->name, LI_Z, f->full_version, LI_Z, write_configuration, &c, NULL) != LI_OK)
         write_configuration(&c, "{}", 2);        /* it has just gone */
 }
 
@@ -266,11 +272,11 @@ static li_status change(lii_request *request, cJSON *body, li_function_info *inf
     status = describe(request, info, err);
     if (status == LI_OK)
         status = lii_configuration_may_change(request->engine, body, info, err);
-    if (status == LI_OK) {
-        lii_draft_begin(request->engine, body, info, &s);
+    if (status == LI_OK)
+        status = lii_draft_begin(request, body, info, &s, err);
+    if (status == LI_OK)
         status = lii_draft_close(request, &s, err);
-        s.spec.name = request->parts[0];
-    }
+    s.spec.name = request->parts[0];
     if (status == LI_OK)
         status = li_function_update(request->engine, &s.spec, s.mask, err);
     if (status == LI_OK)

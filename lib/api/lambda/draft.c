@@ -57,7 +57,7 @@ static const lii_member members[] = {
     { "Runtime", LII_TEXT_MEMBER, 0, 1, 256, NULL, NULL },
     { "Handler", LII_TEXT_MEMBER, 0, 0, 128, "[^\\s]+", NULL },
     { "Description", LII_TEXT_MEMBER, 0, 0, 256, NULL, NULL },
-    { "MemorySize", LII_WHOLE_MEMBER, 0, 128, 10240, NULL, NULL },
+    { "MemorySize", LII_WHOLE_MEMBER, 0, 128, 32768, NULL, NULL },
     { "VpcConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, vpc },
     { "PackageType", LII_WORD_MEMBER, 0, 0, 0, "Zip, Image", NULL },
     { "DeadLetterConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, dead_letter },
@@ -74,6 +74,8 @@ static const lii_member members[] = {
     { "RevisionId", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
     { "RuntimeConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, runtime_config },
     { "DurableConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, durable },
+    { "TenancyConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, lii_tenancy_members },
+    { "CapacityProviderConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, lii_capacity_members },
     LII_MEMBERS_END
 };
 
@@ -162,13 +164,13 @@ static int32_t level(const cJSON *logging_config, const char *name, int32_t stan
 }
 
 /* What is not given stays as it was, but for the levels of a format that becomes another (INV-706). */
-static void read_logging(const cJSON *config, const li_function_info *was, lii_draft *s)
+static void read_logging(const cJSON *config, const li_function_info *was, int is_managed, lii_draft *s)
 {
     li_slice format = lii_body_text(config, "LogFormat");
     int is_same;
 
     s->mask |= LI_FUNCTION_SET_LOGGING;
-    s->spec.log_format = was->log_format;
+    s->spec.log_format = was->name[0] || !is_managed ? was->log_format : LI_LOG_FORMAT_JSON;
     if (format.ptr)
         s->spec.log_format = lii_slice_is(format, "JSON") ? LI_LOG_FORMAT_JSON : LI_LOG_FORMAT_TEXT;
     is_same = s->spec.log_format == was->log_format;
@@ -198,9 +200,9 @@ static void read_engine_settings(const cJSON *body, const li_function_info *was,
         s->mask |= LI_FUNCTION_SET_DEAD_LETTER;
     }
     if (cJSON_IsObject(config))
-        read_logging(config, was, s);
+        read_logging(config, was, cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(body, "CapacityProviderConfig")), s);
     if (cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(body, "DurableConfig")))
-        s->spec.flags |= LI_FUNCTION_DURABLE;    /* of a new function: an update changes no flags */
+        s->spec.flags |= LI_FUNCTION_DURABLE;    /* of a new function: an update does not change this flag */
 }
 
 /* ---- what is kept for the next read, in the form that answers have */
@@ -211,7 +213,7 @@ int lii_configuration_is_ours(const char *name)
     static const char *const ours[] = { "FunctionName", "FunctionArn", "Description", "Timeout", "MemorySize", "LastModified", "Version",
                                         "DeadLetterConfig", "RevisionId", "State", "StateReason", "StateReasonCode", "LastUpdateStatus",
                                         "LastUpdateStatusReason", "LastUpdateStatusReasonCode", "LoggingConfig", "TemplateCodeSha256",
-                                        "RuntimeVersionConfig" };
+                                        "RuntimeVersionConfig", "TenancyConfig" };
     size_t i = 0;
 
     while (i < sizeof ours / sizeof ours[0] && (ours[i][0] != name[0] || strcmp(ours[i], name) != 0))
@@ -330,25 +332,30 @@ cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f)
 {
     cJSON *attributes = NULL;
 
-    li_function_get_attributes(engine, f->name, LI_Z, f->version, LI_Z, parse, &attributes, NULL);
+    li_function_get_attributes(engine, f->name, LI_Z, f->full_version, LI_Z, parse, &attributes, NULL);
     return attributes;
 }
 
 /* ---- all of it */
 
-void lii_draft_begin(li_engine *engine, cJSON *body, const li_function_info *was, lii_draft *s)
+li_status lii_draft_begin(const lii_request *request, cJSON *body, const li_function_info *was, lii_draft *s, li_error *err)
 {
     static const li_function_info nothing = { .size = sizeof nothing };
     cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "DurableConfig");
+    li_status status;
 
     memset(s, 0, sizeof *s);
     li_function_spec_init(&s->spec, sizeof s->spec);
     read_engine_settings(body, was ? was : &nothing, s);
-    s->attributes = was ? lii_attributes_of(engine, was) : cJSON_CreateObject();
+    s->attributes = was ? lii_attributes_of(request->engine, was) : cJSON_CreateObject();
+    if (!s->attributes)
+        return lii_no_memory(err, "a function");
     if (cJSON_IsObject(config))
         complete(config, cJSON_GetObjectItemCaseSensitive(s->attributes, "DurableConfig"));
-    if (s->attributes)
+    status = lii_isolation_read(request, body, was, s, err);
+    if (status == LI_OK)
         keep(s->attributes, body);
+    return status;
 }
 
 li_status lii_draft_close(const lii_request *request, lii_draft *s, li_error *err)

@@ -367,8 +367,9 @@ int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
         lii_reply_error(request, 400, "InvalidParameterValueException", "User", "You cannot invoke a durable function using an unqualified ARN.");
         return 1;
     }
-    if (type == LI_DRY_RUN)
+    if (type == LI_DRY_RUN || !options->tenant.ptr != !(info.flags & LI_FUNCTION_PER_TENANT))       /* the engine refuses the latter */
         return 0;
+    o.tenant = options->tenant;
     o.qualifier = request->qualifier;
     o.name = wanted;
     o.trace = trace_of(request, options->trace, trace);

@@ -162,7 +162,7 @@ static void list_jobs(lii_request *request)
     }
     l.is_dry = is_dry;
     if (lii_request_qualifier(request)[0])
-        snprintf(l.version, sizeof l.version, "%s", info.version);
+        snprintf(l.version, sizeof l.version, "%s", info.full_version);
     lii_query_all(request, "JobStatuses", l.statuses);
     if (lii_page_of(request, &l.page, "Jobs", "jobs", lii_durable_max(request)) != 0)
         return;

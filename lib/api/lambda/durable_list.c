@@ -142,7 +142,7 @@ static void list_executions(lii_request *request)
         lii_page_of(request, &l.page, "DurableExecutions", "executions", lii_durable_max(request)) != 0)
         return;
     if (lii_request_qualifier(request)[0])
-        snprintf(l.version, sizeof l.version, "%s", info.version);
+        snprintf(l.version, sizeof l.version, "%s", info.full_version);
     lii_request_query(request, "DurableExecutionName", l.name, sizeof l.name);
     lii_query_all(request, "Statuses", l.statuses);
     if (read_time(request, "StartedAfter", INT64_MIN, &l.started_after_ms) != 0 || read_time(request, "StartedBefore", INT64_MAX, &l.started_before_ms) != 0 ||

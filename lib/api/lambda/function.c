@@ -41,7 +41,7 @@ typedef struct listing {
     lii_json_writer w;
     size_t n, max;
     int with_versions, has_more;
-    char name[72], version[16];      /* of the last one */
+    char name[72], version[24];      /* of the last one */
 } listing;
 
 static void list_one(void *user, const li_function_info *info)
@@ -54,8 +54,8 @@ static void list_one(void *user, const li_function_info *info)
     }
     l->n++;
     memcpy(l->name, info->name, sizeof l->name);
-    memcpy(l->version, info->version, sizeof l->version);
-    lii_configuration_write(l->engine, &l->w, info, l->with_versions ? info->version : "", LII_LISTED);
+    memcpy(l->version, info->full_version, sizeof l->version);
+    lii_configuration_write(l->engine, &l->w, info, l->with_versions ? info->full_version : "", LII_LISTED);
 }
 
 static void list_versions_of(listing *l, const char *name, uint64_t after)
@@ -80,7 +80,7 @@ static int read_marker(lii_request *request, listing *l)
     }
     slash = marker[0] ? strchr(marker + 10, '/') : NULL;
     if (slash) {
-        snprintf(l->version, sizeof l->version, "%.15s", slash + 1);
+        snprintf(l->version, sizeof l->version, "%.23s", slash + 1);
         *slash = '\0';
     }
     if (marker[0])
@@ -97,7 +97,7 @@ static void write_functions(listing *l)
         li_function_each(l->engine, after, LI_Z, l->max + 1, list_one, l);
         return;
     }
-    if (l->version[0])
+    if (l->version[0] && strcmp(l->version, "$LATEST.PUBLISHED") != 0)      /* that one is a function's last */
         list_versions_of(l, after, l->version[0] == '$' ? LI_AFTER_LATEST : strtoull(l->version, NULL, 10));
     li_function_each(l->engine, after, LI_Z, SIZE_MAX, list_with_versions, l);
 }
@@ -194,7 +194,7 @@ static void delete_function(lii_request *request)
         delete_all(request);
     } else if (strcmp(qualifier, "$LATEST") == 0) {
         lii_reply_invalid(request, "$LATEST version cannot be deleted without deleting the function.");
-    } else if (lii_qualifier_is_version(name.qualifier)) {
+    } else if (lii_qualifier_is_version(name.qualifier) || strcmp(qualifier, "$LATEST.PUBLISHED") == 0) {
         delete_version(request, qualifier);
     } else if (!strchr(qualifier, '$')) {
         lii_reply_invalid(request, "Deletion of aliases is not currently supported.");

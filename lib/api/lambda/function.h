@@ -5,7 +5,7 @@
 #ifndef LII_API_LAMBDA_FUNCTION_H
 #define LII_API_LAMBDA_FUNCTION_H
 
-#include "api/request.h"
+#include "api/members.h"
 
 /* ---- configuration.c */
 
@@ -34,17 +34,22 @@ typedef struct lii_draft {
 
 /* Check the members that CreateFunction and UpdateFunctionConfiguration have in common, and those that only a new one has; NULL: it is
  * not new. 0, or -1. */
-struct lii_member;
-int lii_draft_check(lii_request *request, const struct cJSON *body, const struct lii_member *of_new);
+int lii_draft_check(lii_request *request, const struct cJSON *body, const lii_member *of_new);
 /* Take them over, on top of what the function was; was NULL: it is new. The body loses what is kept as it came, and has to be there until the
  * end, which is due. */
-void lii_draft_begin(li_engine *engine, struct cJSON *body, const li_function_info *was, lii_draft *draft);
+li_status lii_draft_begin(const lii_request *request, struct cJSON *body, const li_function_info *was, lii_draft *draft, li_error *err);
 li_status lii_draft_close(const lii_request *request, lii_draft *draft, li_error *err);   /* attributes into the spec, once all are set */
 void lii_draft_end(lii_draft *draft);
 /* Whether a member of a configuration says what the engine knows itself, whatever a request or an attribute says. */
 int lii_configuration_is_ours(const char *name);
 /* The attributes of a function to be changed, ended by cJSON_Delete; NULL: no memory. */
 struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
+
+/* ---- isolation.c */
+
+extern const lii_member lii_tenancy_members[], lii_capacity_members[];
+/* Sets the draft's flags, and adds the defaults of Managed Instances to the draft and to the body. was is NULL for a new function. */
+li_status lii_isolation_read(const lii_request *request, struct cJSON *body, const li_function_info *was, lii_draft *draft, li_error *err);
 
 /* ---- code_source.c */
 

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "api/lambda/durable.h"
+#include "api/members.h"
 #include "base/base64.h"
 #include "base/error.h"
 #include "json/scan.h"
@@ -85,21 +86,32 @@ static int read_context(lii_request *request, li_slice *context)
     return 0;
 }
 
-/* Headers that promise what nothing here keeps: without an error a caller would rely on it. */
-static int check_promises(lii_request *request)
+/* Only Invoke starts durable executions. Without an error, a caller would rely on the name. */
+static int check_execution_name(lii_request *request)
 {
-    static const char *const promises[][2] = { { "X-Amz-Tenant-Id", "uses tenant isolation" },
-                                               { "X-Amz-Durable-Execution-Name", "is durable" } };
-    size_t i;
+    if (!lii_request_header(request, "X-Amz-Durable-Execution-Name").ptr || strcmp(request->operation, "Invoke") == 0)
+        return 0;
+    lii_reply_error(request, 400, "InvalidParameterValueException", "User", "X-Amz-Durable-Execution-Name is set, but %s does not support it",
+                    request->operation);
+    return -1;
+}
 
-    for (i = 0; i < 2; i++)
-        if (lii_request_header(request, promises[i][0]).ptr && !(i == 1 && strcmp(request->operation, "Invoke") == 0)) {
-            lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s is set, but no function on this server %s",
-                            promises[i][0],
-                            promises[i][1]);
-            return -1;
-        }
-    return 0;
+static int read_tenant(lii_request *request, li_slice *tenant)
+{
+    static const char pattern[] = "[a-zA-Z0-9\\._:\\/=+\\-@ ]+";
+    char text[LI_TENANT_MAX + 1], what[100];
+
+    *tenant = lii_request_header(request, "X-Amz-Tenant-Id");
+    if (!tenant->ptr)
+        return 0;
+    if (lii_check_length(request, "tenantId", *tenant, LI_TENANT_MAX) != 0)
+        return -1;
+    snprintf(text, sizeof text, "%.*s", LII_TEXT_OF(*tenant));
+    if (lii_pattern_fits(request->api, pattern, text))
+        return 0;
+    snprintf(what, sizeof what, "Member must satisfy regular expression pattern: %s", pattern);
+    lii_reply_validation(request, "tenantId", text, text[0] ? what : "Member must have length greater than or equal to 1");
+    return -1;
 }
 
 int lii_invoke_head(lii_request *request, li_invoke_options *options)
@@ -107,7 +119,8 @@ int lii_invoke_head(lii_request *request, li_invoke_options *options)
     li_slice log = lii_request_header(request, "X-Amz-Log-Type");
     char text[64];
 
-    if (check_promises(request) != 0 || read_context(request, &options->client_context) != 0)
+    if (check_execution_name(request) != 0 || read_tenant(request, &options->tenant) != 0 ||
+        read_context(request, &options->client_context) != 0)
         return -1;
     if (log.ptr && !lii_slice_is(log, "Tail") && !lii_slice_is(log, "None")) {
         snprintf(text, sizeof text, "%.*s", LII_TEXT_OF(log));

@@ -95,8 +95,8 @@ static void list_qualifier(listing *l, const char *qualifier)
 
 static void list_version(void *user, const li_function_info *info)
 {
-    if (strcmp(info->version, "$LATEST") != 0)
-        list_qualifier(user, info->version);
+    if (strcmp(info->full_version, "$LATEST") != 0)
+        list_qualifier(user, info->full_version);
 }
 
 static void list_alias(void *user, const li_alias_info *info)

@@ -99,6 +99,10 @@ static int read_function(lii_request *request, li_function_info *info, char qual
     info->size = sizeof *info;
     status = li_function_describe(request->engine, request->parts[0].ptr, request->parts[0].len, request->qualifier.ptr, request->qualifier.len, info, &err);
     is_missing = status == LI_E_NOT_FOUND && err.detail == LI_DETAIL_FUNCTION_NOT_FOUND;
+    if (status == LI_OK && (info->flags & LI_FUNCTION_PER_TENANT) && strncmp(request->operation, "Create", 6) == 0) {
+        lii_reply_invalid(request, "Function URLs are not supported for functions with tenant isolation.");
+        return -1;
+    }
     if (status == LI_OK || (is_missing && needs_config && li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, NULL) == LI_OK))
         return 0;
     if (is_missing && !needs_config)

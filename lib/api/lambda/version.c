@@ -27,6 +27,8 @@ static int check_sha(lii_request *request, const cJSON *body)
     return -1;
 }
 
+static const lii_member publish_members[] = { { "PublishTo", LII_WORD_MEMBER, 0, 0, 0, "LATEST_PUBLISHED", NULL }, LII_MEMBERS_END };
+
 static void publish_version(lii_request *request)
 {
     li_slice name = request->parts[0];
@@ -39,11 +41,12 @@ static void publish_version(lii_request *request)
 
     if (!body)
         return;
-    if (check_sha(request, body) != 0) {
+    if (lii_members_check(request, body, publish_members, NULL) != 0 || check_sha(request, body) != 0) {
         cJSON_Delete(body);
         return;
     }
     spec.description = lii_body_text(body, "Description");
+    spec.is_latest_published = lii_body_text(body, "PublishTo").ptr != NULL;
     spec.revision_id = lii_body_text(body, "RevisionId");
     if (lii_check_length(request, "description", spec.description, 256) != 0) {
         cJSON_Delete(body);
@@ -56,7 +59,7 @@ static void publish_version(lii_request *request)
         return;
     }
     lii_json_begin(&w, &request->out);
-    lii_configuration_write(request->engine, &w, &info, info.version, LII_READ);
+    lii_configuration_write(request->engine, &w, &info, info.full_version, LII_READ);
     lii_reply(request, 201);
 }
 
@@ -78,8 +81,8 @@ static void list_one(void *user, const li_function_info *info)
         l->more = 1;
     } else {
         l->n++;
-        memcpy(l->last, info->version, sizeof info->version);
-        lii_configuration_write(l->engine, &l->w, info, info->version, LII_LISTED);
+        memcpy(l->last, info->full_version, sizeof info->full_version);
+        lii_configuration_write(l->engine, &l->w, info, info->full_version, LII_LISTED);
     }
 }
 

@@ -60,7 +60,7 @@ static void describe_function(lii_extensions *all, li_init *init)
 
     li_init_describe(init, &info);
     all->memory_mb = info.memory_mb;
-    snprintf(all->version, sizeof all->version, "%s", info.version);
+    snprintf(all->version, sizeof all->version, "%s", info.full_version);
     if (handler.type == LII_JSON_STRING)
         lii_json_text(handler, all->handler, sizeof all->handler - 1);
     all->initialization = li_init_get_initialization_type(init);

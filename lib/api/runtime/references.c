@@ -25,6 +25,8 @@ void li_runtime_release(li_runtime *runtime)
     if (!runtime || atomic_fetch_sub_explicit(&runtime->refs, 1, memory_order_acq_rel) != 1)
         return;
     lii_extensions_free(runtime->extensions);
+    li_runtime_release(runtime->host);
+    lii_free(&lii_malloc_allocator, runtime->shared);
     lii_buf_fini(&runtime->log);
     lii_free(&lii_malloc_allocator, runtime->function);
     lii_runtimes_release(runtime->runtimes);

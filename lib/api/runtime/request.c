@@ -143,7 +143,9 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
     if (request->what == LII_ASKS_INIT_ERROR)
         return;
     pthread_mutex_lock(&request->runtime->runtimes->lock);
-    begin_answer_locked(request, id, is_streamed(head, mode, type));
+    request->is_dropped = request->runtime->shared && !lii_host_route_locked(request, id);
+    if (!request->is_dropped)
+        begin_answer_locked(request, id, is_streamed(head, mode, type));
     pthread_mutex_unlock(&request->runtime->runtimes->lock);
     if (!request->invocation || request->what != LII_ASKS_RESPONSE)
         return;
@@ -240,8 +242,9 @@ static void release_body(void *user, char *data)
 /* What its program has printed belongs to the log of what ends here. Then it is ours to settle; NULL: somebody else did. */
 static li_invocation *take(li_runtime_request *request)
 {
-    li_runtime *runtime = request->runtime;
+    li_runtime *runtime = request->runtime, *host = runtime->host ? runtime->host : runtime;
     li_invocation *inv = NULL;
+    int is_late;
 
     lii_runtime_drain(runtime);
     pthread_mutex_lock(&runtime->runtimes->lock);
@@ -254,8 +257,11 @@ static li_invocation *take(li_runtime_request *request)
         else
             lii_platform_runtime_done_locked(runtime, "success", NULL, request->body.len);
     }
+    is_late = !inv && host->shared && lii_host_take_late_locked(host);
     pthread_mutex_unlock(&runtime->runtimes->lock);
-    if (!inv)
+    if (is_late)                 /* an error would end the process, and the other invocations with it */
+        accept(request);
+    else if (!inv)
         lii_ask_refuse(request, 400, "InvalidRequestID", "Invalid request ID");
     return inv;
 }
@@ -361,11 +367,12 @@ static void end_init_error(li_runtime_request *request)
         if (init && li_init_fail_document(init, request->body.data, request->body.len) != LI_OK)
             li_init_fail(init, request->texts.data, "Invalid error body");
         is_ours = init && li_init_complete(init, LI_FAILED);
-        accept(request);
     }
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (is_ours)
-        lii_runtime_over(runtime, LI_RETIRE_FAILURE);
+        lii_runtime_init_failed(runtime, lii_piece(request->body.data, request->body.len));
+    if (request->what != LII_ASKS_REFUSED)
+        accept(request);
 }
 
 /* It asks for work: what it worked on is over, and its first question ends the initialisation (INV-402). 1: it waits. */
@@ -383,8 +390,8 @@ static int end_next(li_runtime_request *request)
     } else if (runtime->is_over) {
         lii_ask_refuse(request, 500, "InternalServerError", "The execution environment has been shut down.");
     } else {
-        before = runtime->parked;
-        runtime->parked = request;
+        before = runtime->shared ? lii_host_park_locked(runtime, request) : runtime->parked;
+        runtime->parked = runtime->shared ? NULL : request;
         runtime->state = LII_RUNTIME_READY;
         waits = 1;
         lii_runtime_advance_locked(runtime);

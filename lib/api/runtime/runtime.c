@@ -43,8 +43,7 @@ static void flush_log_locked(li_runtime *runtime)
 
 /* ---- its event */
 
-/* With the lock: the `next` that gets the event, which is written into it, or that nobody waits for any more. NULL: neither. */
-static li_runtime_request *match_locked(li_runtime *runtime)
+li_runtime_request *lii_runtime_match_locked(li_runtime *runtime)
 {
     const li_runtimes_options *o = &runtime->runtimes->options;
     li_runtime_request *request = runtime->parked;
@@ -86,6 +85,8 @@ void lii_runtime_advance_locked(li_runtime *runtime)
     lii_platform_init_end_locked(runtime, "success", NULL);
     li_init_complete(runtime->init, LI_DONE);
     runtime->init = NULL;
+    if (runtime->shared)
+        lii_host_ready_locked(runtime);
 }
 
 void lii_runtime_meet(li_runtime *runtime)
@@ -93,9 +94,11 @@ void lii_runtime_meet(li_runtime *runtime)
     li_runtime_request *request;
     int has_extensions;
 
+    runtime = runtime->host ? runtime->host : runtime;
+    li_runtime_retain(runtime);  /* a guest may be retired as soon as it has its event */
     do {
         pthread_mutex_lock(&runtime->runtimes->lock);
-        request = match_locked(runtime);
+        request = runtime->shared ? lii_host_match_locked(runtime) : lii_runtime_match_locked(runtime);
         has_extensions = lii_has_extensions(runtime);
         pthread_mutex_unlock(&runtime->runtimes->lock);
         if (request && has_extensions)
@@ -103,6 +106,7 @@ void lii_runtime_meet(li_runtime *runtime)
         if (request)
             lii_ask_answer(request);
     } while (request);
+    li_runtime_release(runtime);
 }
 
 li_invocation *lii_runtime_take_locked(li_runtime *runtime)
@@ -167,7 +171,20 @@ void lii_runtime_fail_unlock(li_runtime *runtime)
     li_invocation_release(inv);
 }
 
-void lii_runtime_end_unlock(li_runtime *runtime)
+void lii_runtime_init_failed(li_runtime *runtime, li_slice document)
+{
+    li_runtime *founder = runtime->shared ? lii_host_take_founder(runtime) : NULL;
+
+    li_runtime_retain(runtime);
+    lii_runtime_over(runtime, LI_RETIRE_FAILURE);
+    if (runtime->shared)
+        lii_host_fail_guests(runtime, document);
+    if (founder)
+        lii_runtime_over(founder, LI_RETIRE_FAILURE);
+    li_runtime_release(runtime);
+}
+
+static void end_own_unlock(li_runtime *runtime)
 {
     li_init *init = runtime->init;
     const char *message, *type = find_failure_locked(runtime, &message);
@@ -195,7 +212,16 @@ void lii_runtime_end_unlock(li_runtime *runtime)
     is_ours = li_init_complete(init, LI_FAILED);
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (is_ours)
-        lii_runtime_over(runtime, LI_RETIRE_FAILURE);
+        lii_runtime_init_failed(runtime, lii_slice(NULL, 0));
+}
+
+void lii_runtime_end_unlock(li_runtime *runtime)
+{
+    li_runtime_retain(runtime);
+    end_own_unlock(runtime);
+    if (runtime->shared)
+        lii_host_fail_guests(runtime, lii_slice(NULL, 0));
+    li_runtime_release(runtime);
 }
 
 void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_memory)
@@ -229,6 +255,7 @@ void lii_runtime_drain(li_runtime *runtime)
     const li_runtimes_options *o = &runtime->runtimes->options;
     int is_due;
 
+    runtime = runtime->host ? runtime->host : runtime;
     pthread_mutex_lock(&runtime->runtimes->lock);
     is_due = o->drain && runtime->has_program && !runtime->is_drained;
     if (is_due)
@@ -281,6 +308,10 @@ void lii_runtime_over(li_runtime *runtime, int32_t reason)
     }
     if (inv)
         li_invocation_release(inv);
+    if (runtime->shared)
+        lii_host_close(runtime);
+    if (runtime->host && !was_over)
+        lii_guest_leave(runtime, reason);
     if (!was_over)
         li_runtime_release(runtime);
 }
@@ -292,9 +323,27 @@ void li_runtime_set_memory_used(li_runtime *runtime, uint64_t bytes)
     pthread_mutex_lock(&runtime->runtimes->lock);
     if (runtime->invocation)
         li_invocation_set_memory_used(runtime->invocation, bytes);
+    if (runtime->shared)
+        lii_host_set_memory_locked(runtime, bytes);
     if (runtime->extensions)
         runtime->extensions->report.memory_bytes = bytes;
     pthread_mutex_unlock(&runtime->runtimes->lock);
+}
+
+static void log_shared_locked(const li_runtime *host, const char *text, size_t len)
+{
+    while (len > 0) {
+        const char *end = memchr(text, '\n', len);
+        size_t n = end ? (size_t)(end + 1 - text) : len;
+        const li_runtime *writer = lii_host_find_writer_locked(host, lii_piece(text, n));
+
+        if (writer)
+            li_invocation_log(writer->invocation, text, n);
+        else
+            print_locked(host, text, n);
+        text += n;
+        len -= n;
+    }
 }
 
 void li_runtime_log(li_runtime *runtime, const char *text, size_t len)
@@ -303,6 +352,8 @@ void li_runtime_log(li_runtime *runtime, const char *text, size_t len)
     pthread_mutex_lock(&runtime->runtimes->lock);
     if (runtime->init) {
         li_init_log(runtime->init, text, len);
+    } else if (runtime->shared) {
+        log_shared_locked(runtime, text, len);
     } else if (runtime->invocation && !runtime->is_deferred) {
         li_invocation_log(runtime->invocation, text, len);
     } else if (runtime->log.len + len > IDLE_LOG || lii_buf_add(&runtime->log, text, len) != LI_OK) {

@@ -6,6 +6,7 @@
  *   runtime.c   one of them: its states, its program, its log
  *   request.c   the HTTP side: a request from its head to its answer
  *   event.c     an event as the answer to `next`
+ *   shared.c    Managed Instances: one process for several environments
  *   extension.h the Extensions API and the Telemetry API
  *
  * All runtimes of an engine share one lock, held for a few stores and, when an event goes out, for a copy of it. The engine is asked
@@ -39,6 +40,7 @@ enum { LII_RUNTIME_STATES(LII_RUNTIME_ENUM) };
 enum { LII_EXITED_FIRST = 1, LII_EXITED_WHEN_OVER };
 
 typedef struct lii_extensions lii_extensions;
+typedef struct lii_shared_process lii_shared_process;
 
 struct li_runtimes {
     li_engine *engine;
@@ -48,6 +50,7 @@ struct li_runtimes {
     pthread_mutex_t lock;        /* of what follows, and of all runtimes */
     uint32_t n_registrations;    /* of extensions, for their identifiers */
     li_runtime *attached;
+    li_runtime *hosts;           /* of Managed Instances, oldest first */
     li_runtime_request *waiting; /* for the readers of streamed answers */
 };
 
@@ -75,7 +78,9 @@ struct li_runtime {
     uint64_t sent_ms;            /* when it has answered */
     lii_buf log;                 /* printed between two invocations, and kept for the next */
     lii_extensions *extensions;  /* NULL: the server has set none, and none has registered */
-    li_runtime *next;            /* attached ones */
+    li_runtime *host;            /* of a guest: the runtime that has its process; retained. It is set before any other thread sees it */
+    lii_shared_process *shared;  /* of a host, likewise */
+    li_runtime *next;            /* in the list of attached ones, of hosts, or of a host's guests */
     char *function;              /* of an attached one; NULL: it is an environment */
     char id[LI_ID_TEXT_SIZE];    /* of the event that it has, or had last; "": of none */
     char name[75];               /* of the function of an environment */
@@ -125,8 +130,35 @@ void lii_runtime_fail_unlock(li_runtime *runtime);
 void lii_runtime_end_unlock(li_runtime *runtime);
 /* End the initialization or the last invocation, if the runtime and all extensions have asked for their next event. */
 void lii_runtime_advance_locked(li_runtime *runtime);
+/* Its initialization has failed, and the engine leaves the cleanup to us. document is the runtime's own error, or empty. */
+void lii_runtime_init_failed(li_runtime *runtime, li_slice document);
+/* Returns the `next` that gets the event, which is written into it, or a `next` whose client has gone. NULL: neither. */
+li_runtime_request *lii_runtime_match_locked(li_runtime *runtime);
 /* Give the event that waits to the `next` that waits, if both are there. */
 void lii_runtime_meet(li_runtime *runtime);
+
+/* ---- shared.c */
+
+/* Make the guest share a process that has capacity, and return LI_DONE or LI_PENDING. If there is none, *founded is a new host, retained, which
+ * the caller must start. LI_FAILED: out of memory. */
+int32_t lii_guest_join(li_runtime *guest, li_init *init, const li_function_info *info, li_runtime **founded);
+int lii_guest_can_run_locked(const li_runtime *guest);
+void lii_guest_timed_out_locked(li_runtime *guest);
+int lii_guest_is_founder_locked(const li_runtime *guest);    /* the initialization of its host is its own, and has not succeeded */
+void lii_guest_leave(li_runtime *guest, int32_t reason);     /* the last one stops the process */
+/* Queue a `next`. Returns one that it displaces, or NULL. */
+li_runtime_request *lii_host_park_locked(li_runtime *host, li_runtime_request *request);
+li_runtime_request *lii_host_match_locked(li_runtime *host); /* lii_runtime_match_locked for any of its guests */
+void lii_host_ready_locked(li_runtime *host);                /* its initialization has succeeded */
+/* Direct a response to the guest that has this invocation. Returns 0 if it belongs to an invocation that has timed out. */
+int lii_host_route_locked(li_runtime_request *request, li_slice id);
+int lii_host_take_late_locked(li_runtime *host);             /* 1: a response for an invocation that has timed out was due */
+li_runtime *lii_host_take_founder(li_runtime *host);         /* NULL: there is none */
+void lii_host_fail_guests(li_runtime *host, li_slice document);      /* all except the founder: the process has failed */
+void lii_host_close(li_runtime *host);
+/* The guest to whose log a line of output belongs, or NULL. */
+li_runtime *lii_host_find_writer_locked(const li_runtime *host, li_slice line);
+void lii_host_set_memory_locked(const li_runtime *host, uint64_t bytes);
 
 /* ---- response.c */
 

@@ -86,10 +86,30 @@ static int32_t start(li_runtime *runtime, li_init *init)
     return verdict;
 }
 
+/* The caller holds a reference to the guest. */
+static int32_t start_shared(li_runtime *guest, li_init *init, const li_function_info *info)
+{
+    li_runtime *host;
+    int32_t verdict = lii_guest_join(guest, init, info, &host);
+
+    if (verdict == LI_FAILED) {
+        li_init_fail(init, "Runtime.OutOfMemory", "Out of memory for another execution environment");
+        lii_runtime_over(guest, LI_RETIRE_FAILURE);
+    }
+    if (!host)
+        return verdict;
+    verdict = start(host, init);
+    if (verdict != LI_PENDING)
+        lii_runtime_init_failed(host, lii_slice(NULL, 0));
+    li_runtime_release(host);
+    return verdict;
+}
+
 static int32_t init(void *self, li_init *init, void **environment)
 {
     li_runtimes *runtimes = self;
     li_runtime *runtime = lii_runtime_new(runtimes);
+    li_function_info info = { .size = sizeof info };
     int32_t verdict = LI_DONE;
     int is_attached;
 
@@ -103,8 +123,9 @@ static int32_t init(void *self, li_init *init, void **environment)
     is_attached = find_attached_locked(runtimes, li_init_get_function_name(init)) != NULL;
     pthread_mutex_unlock(&runtimes->lock);
     li_runtime_retain(runtime);  /* its program may end at any moment */
+    li_init_describe(init, &info);
     if (!is_attached)            /* else its program starts when it is needed */
-        verdict = start(runtime, init);
+        verdict = info.flags & LI_FUNCTION_MANAGED ? start_shared(runtime, init, &info) : start(runtime, init);
     li_runtime_release(runtime);
     return verdict;
 }
@@ -120,20 +141,38 @@ static int32_t can_run(void *self, const li_function_info *function, const char 
     return is_attached || !runtimes->options.can_run || runtimes->options.can_run(runtimes->options.user, function, attributes, len, why);
 }
 
-static void cancel_init(void *self, li_init *init, void *environment)
+static void time_out_init(li_runtime *runtime)
 {
-    li_runtimes *runtimes = self;
-    li_runtime *runtime = environment;
-
-    (void)init;
     lii_runtime_drain(runtime);
-    pthread_mutex_lock(&runtimes->lock);
+    pthread_mutex_lock(&runtime->runtimes->lock);
     if (lii_has_extensions(runtime))
         lii_extensions_log_states_locked(runtime);
     lii_platform_init_end_locked(runtime, "timeout", NULL);
     runtime->init = NULL;
-    pthread_mutex_unlock(&runtimes->lock);
+    pthread_mutex_unlock(&runtime->runtimes->lock);
     lii_runtime_over(runtime, LI_RETIRE_TIMEOUT);
+}
+
+static void cancel_init(void *self, li_init *init, void *environment)
+{
+    li_runtimes *runtimes = self;
+    li_runtime *runtime = environment;
+    int is_founder;
+
+    (void)init;
+    pthread_mutex_lock(&runtimes->lock);
+    is_founder = lii_guest_is_founder_locked(runtime);
+    pthread_mutex_unlock(&runtimes->lock);
+    if (is_founder) {
+        time_out_init(runtime->host);
+        lii_host_fail_guests(runtime->host, lii_slice(NULL, 0));
+    }
+    time_out_init(runtime);
+}
+
+static int can_take_locked(const li_runtime *runtime)
+{
+    return runtime->host ? lii_guest_can_run_locked(runtime) : runtime->has_program && !runtime->has_exited && !lii_extensions_are_late_locked(runtime);
 }
 
 static int32_t run(void *self, li_invocation *inv, void *environment)
@@ -143,7 +182,7 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
 
     pthread_mutex_lock(&runtimes->lock);
     own->deputy = find_attached_locked(runtimes, li_invocation_get_function_name(inv));
-    worker = own->deputy ? own->deputy : own->has_program && !own->has_exited && !lii_extensions_are_late_locked(own) ? own : NULL;
+    worker = own->deputy ? own->deputy : can_take_locked(own) ? own : NULL;
     if (worker) {
         li_invocation_retain(inv);
         worker->invocation = inv;
@@ -158,7 +197,7 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
     return LI_PENDING;
 }
 
-/* Its time is over. To the engine it is as if the program had ended at this moment. */
+/* Its time is over. To the engine it is as if the program had ended at this moment, but a shared process keeps running. */
 static void cancel(void *self, li_invocation *inv, void *environment)
 {
     li_runtimes *runtimes = self;
@@ -168,6 +207,8 @@ static void cancel(void *self, li_invocation *inv, void *environment)
     lii_runtime_drain(worker);
     pthread_mutex_lock(&runtimes->lock);
     if (worker->invocation == inv) {
+        if (worker->host)
+            lii_guest_timed_out_locked(worker);
         taken = lii_runtime_take_locked(worker);
         worker->id[0] = '\0';
         lii_platform_runtime_done_locked(worker, "timeout", NULL, 0);
@@ -202,7 +243,8 @@ void li_runtimes_free(li_runtimes *runtimes)
 
 li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options, li_runtimes **out, li_error *err)
 {
-    static const li_executor_ops ops = { sizeof ops, 1, LI_EXECUTOR_TELLS, "runtimes", init, run, cancel, retire, cancel_init, can_run };
+    static const li_executor_ops ops = { sizeof ops, 1, LI_EXECUTOR_TELLS | LI_EXECUTOR_MANAGED, "runtimes", init, run, cancel, retire,
+                                         cancel_init, can_run };
     li_runtimes_options o = LI_RUNTIMES_OPTIONS_INIT;
     li_status status = lii_options_read(&o, sizeof o, options, "li_runtimes_options", err);
     li_executor executor = { &ops, NULL };

@@ -170,8 +170,8 @@ temp_folder *temp_folder_take(runtimes *all, const process_spec *of, li_error *e
     char key[sizeof ((temp_folder *)NULL)->key] = "";
     temp_folder *folder;
 
-    if (!cJSON_HasObjectItem(of->attributes, "TenancyConfig") && !of->is_replay)         /* the next one may be another tenant's */
-        snprintf(key, sizeof key, "%u %s:%s %.100s", (unsigned)all->n_generations, of->info.name, of->info.version, member_text(of->attributes, "CodeSha256"));
+    if (!(of->info.flags & LI_FUNCTION_PER_TENANT) && !of->is_replay)         /* the next one may be another tenant's */
+        snprintf(key, sizeof key, "%u %s:%s %.100s", (unsigned)all->n_generations, of->info.name, of->info.full_version, member_text(of->attributes, "CodeSha256"));
     folder = key[0] ? take_spare(all, key) : NULL;
     if (folder)
         return folder;

@@ -256,6 +256,20 @@ static char **set_keys(const process_spec *of, char **variables)
     return variables;
 }
 
+/* AWS's runtime clients send this many `next` requests in parallel. */
+static char **set_concurrency(const process_spec *of, char **variables)
+{
+    const cJSON *config = cJSON_GetObjectItemCaseSensitive(of->attributes, "CapacityProviderConfig");
+    const cJSON *instances = cJSON_GetObjectItemCaseSensitive(config, "LambdaManagedInstancesCapacityProviderConfig");
+    const cJSON *most = cJSON_GetObjectItemCaseSensitive(instances, "PerExecutionEnvironmentMaxConcurrency");
+    char text[16];
+
+    if (!(of->info.flags & LI_FUNCTION_MANAGED) || of->is_replay)
+        return variables;
+    snprintf(text, sizeof text, "%d", cJSON_IsNumber(most) ? most->valueint : 1);
+    return set(variables, "AWS_LAMBDA_MAX_CONCURRENCY", text);
+}
+
 /* What a function cannot change (INV-420). */
 static char **set_reserved(const process_spec *of, char **variables)
 {
@@ -267,7 +281,7 @@ static char **set_reserved(const process_spec *of, char **variables)
     variables = set(variables, "AWS_REGION", region);
     variables = set_keys(of, variables);
     variables = set(variables, "AWS_LAMBDA_FUNCTION_NAME", of->info.name);
-    variables = set(variables, "AWS_LAMBDA_FUNCTION_VERSION", of->info.version);
+    variables = set(variables, "AWS_LAMBDA_FUNCTION_VERSION", of->info.full_version);
     snprintf(text, sizeof text, "%u", of->info.memory_mb);
     variables = set(variables, "AWS_LAMBDA_FUNCTION_MEMORY_SIZE", text);
     variables = set(variables, "AWS_LAMBDA_INITIALIZATION_TYPE", of->initialization);
@@ -278,7 +292,7 @@ static char **set_reserved(const process_spec *of, char **variables)
         snprintf(text, sizeof text, "AWS_Lambda_%.60s", of->runtime);
         variables = set(variables, "AWS_EXECUTION_ENV", text);
     }
-    return set_log(of, variables);
+    return set_log(of, set_concurrency(of, variables));
 }
 
 char **variables_make(const process_spec *of, int is_extension)

@@ -9,6 +9,23 @@ static const char *find_sent(const lii_apply *a, const char *text)
     return a->is_first && strcmp(lii_member_text(a->sent, "Code"), text) == 0 ? lii_member_text(a->sent, "CodeSha256") : "";
 }
 
+/* After an update, $LATEST.PUBLISHED follows it, or is deleted if the template no longer asks for it. */
+static int publish_latest(lii_apply *a, const cJSON *before, const cJSON *input)
+{
+    cJSON *request = cJSON_CreateObject();
+    int publishes = lii_member(input, "PublishTo") != NULL, result = 0;
+    char hash[LII_HASH_SIZE];
+    int32_t status;
+
+    cJSON_AddStringToObject(request, "FunctionName", lii_member_text(input, "FunctionName"));
+    cJSON_AddStringToObject(request, "PublishTo", "LATEST_PUBLISHED");
+    if (publishes || lii_member(before, "PublishTo"))
+        result = lii_apply_request_hash(a, publishes ? "POST /2015-03-31/functions/{FunctionName}/versions"
+                                                     : "DELETE /2015-03-31/functions/{FunctionName}?Qualifier=%24LATEST.PUBLISHED", request, hash, &status);
+    cJSON_Delete(request);
+    return result;
+}
+
 /* The code is `packed`, or else the stored package with the hash `known`, or else unchanged. */
 static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *packed, const char *known)
 {
@@ -34,10 +51,14 @@ static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *p
     if (result == 0 && hash[0])
         lii_entry_set(entry, "CodeSha256", hash);
     if (!is_new && result == 0) {
+        const cJSON *before = lii_entry_input(entry, &own);
+
         changed = cJSON_Duplicate(input, 1);
-        lii_apply_add_defaults(lii_entry_input(entry, &own), changed);
-        cJSON_Delete(own);
+        lii_apply_add_defaults(before, changed);
         result = lii_apply_request_hash(a, a->op->update, changed, hash, &status);
+        if (result == 0)
+            result = publish_latest(a, before, input);
+        cJSON_Delete(own);
         cJSON_Delete(changed);
     }
     cJSON_Delete(code);

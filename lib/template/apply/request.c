@@ -103,7 +103,8 @@ void lii_apply_add_defaults(const cJSON *before, cJSON *input)
     static const char text[] = "{\"Environment\":{\"Variables\":{}},\"Layers\":[],\"Description\":\"\",\"Timeout\":3,\"MemorySize\":128,\"EphemeralStorage\":"
                                "{\"Size\":512},\"DeadLetterConfig\":{\"TargetArn\":\"\"},\"Enabled\":true,\"MaximumBatchingWindowInSeconds\":0,\"MaximumRetryAttempts\":-1,"
                                "\"MaximumRecordAgeInSeconds\":-1,\"BisectBatchOnFunctionError\":false,\"ParallelizationFactor\":1,\"TumblingWindowInSeconds\":0,"
-                               "\"FunctionResponseTypes\":[],\"FilterCriteria\":{},\"ScalingConfig\":{}}";
+                               "\"FunctionResponseTypes\":[],\"FilterCriteria\":{},\"ScalingConfig\":{},"
+                               "\"TenancyConfig\":null,\"CapacityProviderConfig\":null}";
     static const char retention[] = "RetentionPeriodInDays";
     cJSON *defaults = cJSON_Parse(text), *durable = lii_member(input, "DurableConfig");
     const cJSON *each;

@@ -333,7 +333,7 @@ END_TEST
 static const struct {
     const char *name, *value, *part;
 } promises[] = { { "X-Amz-Log-Type", "tail", "Value 'tail' at 'logType' failed to satisfy constraint: Member must satisfy enum value set" },
-                 { "X-Amz-Tenant-Id", "me", "uses tenant isolation" },
+                 { "X-Amz-Tenant-Id", "me", "is not enabled with tenancy configuration" },
                  { "X-Amz-Durable-Execution-Name", "one", "not a durable function" } };
 
 START_TEST(test_a_header_whose_promise_nobody_keeps_is_refused)

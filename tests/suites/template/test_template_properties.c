@@ -20,7 +20,7 @@ static li_status read_case(const char *properties, const char *rest)
 /* The function's properties, the rest of the template, and how its one warning begins. "": it has none. */
 static const char *const warned[][3] = {
     { "FileSystemConfigs: [{Arn: a}]", "", "6:6: F: FileSystemConfigs is not supported: no file system is mounted; create " },
-    { "", "Globals: {Function: {TenancyConfig: {a: b}}}", "7:22: F: TenancyConfig is not supported" },
+    { "", "Globals: {Function: {FileSystemConfigs: [{Arn: a}]}}", "7:22: F: FileSystemConfigs is not supported" },
     { EVENT("HttpApi", "RouteSettings: {ThrottlingRateLimit: 1}"), "", "6:63: F: event E: ThrottlingRateLimit is not supported" },
     { "", RESOURCE("AWS::Events::Rule", "Targets: [{Id: a, Arn: b, EcsParameters: {a: b}}]"), "8:31: R: EcsParameters is not supported" },
     { "", RESOURCE("AWS::SQS::Queue", "VisibiltyTimeout: 1"), "8:5: R: the unknown property \"VisibiltyTimeout\" is ignored; did you mean \"VisibilityTimeout\"?" },
