@@ -193,7 +193,7 @@ CALL(configure_events, "configureEvents")
     finish(&c, li_event_config_put(w->engine, name.ptr, name.len, NULL, 0, &config, NULL, &err), &err);
 }
 
-/* (engine, name, payload, callback) */
+/* (engine, name, payload, callback, tenant) */
 CALL(invoke, "invoke")
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
@@ -204,22 +204,26 @@ CALL(invoke, "invoke")
     li_status status;
 
     options.log_type = LI_LOG_TYPE_TAIL;
+    options.tenant = text(&c, 4);
     status = li_invoke_begin(w->engine, name.ptr, name.len, payload.ptr, payload.len, &options, done, b);
     if (status != LI_OK)
         callback_free(b);
     finish(&c, status, NULL);
 }
 
-/* (engine, name, payload): the request id */
+/* (engine, name, payload, tenant): the request id */
 CALL(send_event, "send")
 {
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     BEGIN;
     world *w = pointer(0);
     li_slice name = text(&c, 1), payload = text(&c, 2);
     char id_text[LI_ID_TEXT_SIZE] = "";
     li_id id;
-    li_status status = li_invoke_event(w->engine, name.ptr, name.len, payload.ptr, payload.len, NULL, &id, &err);
+    li_status status;
 
+    options.tenant = text(&c, 3);
+    status = li_invoke_event(w->engine, name.ptr, name.len, payload.ptr, payload.len, &options, &id, &err);
     if (status == LI_OK)
         li_id_format(&id, id_text);
     push_text(id_text);

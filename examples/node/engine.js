@@ -39,7 +39,7 @@ class Engine {
     this.#release = release
     const open = () => addon.open(realTime ? 1 : 0, start ? Number(start) : 0, SQS_HOST,
       (name, ...version) => this.#createEnvironment(name, version),
-      (id, handle, payload, requestId, arn, clientContext) => this.#environments.get(id).run(handle, payload, requestId, arn, clientContext),
+      (id, handle, payload, requestId, arn, clientContext, tenantId) => this.#environments.get(id).run(handle, payload, requestId, arn, clientContext, tenantId),
       id => this.#environments.get(id).invocation?.timeOut(),
       id => this.#environments.delete(id),
       (kind, json) => this.#hear(kind, json))

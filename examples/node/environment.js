@@ -52,7 +52,7 @@ class Environment {
   }
 
   // Returns the response, or a verdict for the engine.
-  run (handle, payload, requestId, arn, clientContext) {
+  run (handle, payload, requestId, arn, clientContext, tenantId) {
     const { fn } = this
     const driver = fn._driver
     if (this.isBroken || (this.#hasRun && !this.isLoaded)) return GONE
@@ -73,7 +73,7 @@ class Environment {
       logStreamName: this.logStream,
       clientContext: clientContext && JSON.parse(clientContext),
       identity: undefined,
-      tenantId: undefined,
+      tenantId,
       callbackWaitsForEmptyEventLoop: true,
       getRemainingTimeInMillis: () => invocation.remainingMs()
     })

@@ -13,7 +13,7 @@ static int32_t init(void *self, li_init *init, void **environment)
     if (li_init_describe(init, &function) != LI_OK)
         return LI_FAILED;
     push_text(function.name);
-    push_text(function.version);
+    push_text(function.full_version);
     push_number(function.memory_mb);
     push_number(function.timeout_ms);
     push_slice(attributes, len);
@@ -24,8 +24,8 @@ static int32_t init(void *self, li_init *init, void **environment)
     return id != 0 ? LI_DONE : LI_FAILED;
 }
 
-/* JavaScript gets (environment, invocation, payload, request ID, invoked ARN, client context). It returns the response as text, or LI_PENDING,
- * LI_FAILED or LI_GONE. */
+/* JavaScript gets (environment, invocation, payload, request ID, invoked ARN, client context, tenant). It returns the response as text, or
+ * LI_PENDING, LI_FAILED or LI_GONE. */
 static int32_t run(void *self, li_invocation *invocation, void *environment)
 {
     size_t len;
@@ -39,7 +39,8 @@ static int32_t run(void *self, li_invocation *invocation, void *environment)
     push_text(li_invocation_get_request_id(invocation));
     push_text(li_invocation_get_invoked_arn(invocation));
     push_text(li_invocation_get_client_context(invocation, NULL));
-    callback_call(((world *)self)->run, 6);
+    push_text(li_invocation_get_tenant(invocation));
+    callback_call(((world *)self)->run, 7);
     if ((response = copy_of(RETURNED, &len)) == NULL)
         return number(RETURNED) != 0 ? (int32_t)number(RETURNED) : LI_FAILED; /* 0: it has thrown an exception */
     status = li_invocation_respond(invocation, response, len);

@@ -25,6 +25,8 @@ const STREAM_MEMBERS = {
   start: 'StartingPosition'
 }
 
+// Array.prototype.map passes an index as the second argument.
+const tenantOf = options => options === undefined || typeof options === 'number' ? undefined : checked('invoke', options).tenant
 const targetOf = target => target === undefined || typeof target === 'string' ? target : target.arn
 
 class Event {
@@ -69,13 +71,13 @@ class LambdaFunction {
     return [...this._runs]
   }
 
-  async invoke (event = {}) {
-    const call = await this.call(event)
+  async invoke (event = {}, options) {
+    const call = await this.call(event, options)
     if (call.error) throw new FunctionError(call.error, call.log, this.#find(call.requestId)?.exception)
     return call.payload
   }
 
-  call (event = {}) {
+  call (event = {}, options) {
     this._engine._watch()
     return this._driver.answered((resolve, reject) => {
       const payload = write(event, 'the event')
@@ -85,13 +87,13 @@ class LambdaFunction {
         const run = isError && this.#find(requestId)
         if (run) run.error ??= document // the engine may refuse a response, such as one that is too large
         resolve({ payload: isError ? undefined : document, error: isError ? document : undefined, log, requestId, durationMs })
-      }))
+      }, tenantOf(options)))
     })
   }
 
   // Queues an event. Its attempts are made when time passes.
-  send (event = {}) {
-    const sent = new Event(this._driver, refusing(() => this._driver.addon.send(this._driver.world, this.name, write(event, 'the event'))))
+  send (event = {}, options) {
+    const sent = new Event(this._driver, refusing(() => this._driver.addon.send(this._driver.world, this.name, write(event, 'the event'), tenantOf(options))))
     this._driver.wake()
     return sent
   }

@@ -195,9 +195,9 @@ export interface LambdaFunction<E = any, R = any> extends Resource {
   readonly executions: Execution[]
   /** The function URL. */
   readonly http: Http
-  invoke(event?: E): Promise<R>
-  call(event?: E): Promise<Call<R>>
-  send(event?: E): LambdaEvent
+  invoke(event?: E, options?: { tenant?: string }): Promise<R>
+  call(event?: E, options?: { tenant?: string }): Promise<Call<R>>
+  send(event?: E, options?: { tenant?: string }): LambdaEvent
   /** Start a durable execution. */
   start(event?: unknown, options?: { name?: string }): Execution
   on(kind: string, options?: Record<string, unknown>): this

@@ -46,6 +46,7 @@ const OPTIONS = {
     durable: ['true, false or { timeout, retentionDays }', value => typeof value === 'boolean' || OBJECT[1](value)]
   },
   durable: { timeout: POSITIVE, retentionDays: POSITIVE },
+  invoke: { tenant: TEXT },
   start: { name: TEXT },
   queue: { maxReceives: WHOLE, deadLetter: QUEUE, visibility: NUMBER, delay: NUMBER, contentBasedDeduplication: BOOLEAN },
   send: { attributes: ATTRIBUTES, group: TEXT, deduplicationId: TEXT, delay: WHOLE },

@@ -209,3 +209,14 @@ test('wrong options are named as the package names them', () => {
   assert.throws(() => engine.topic('t').subscribe('q'), /a queue or a function/)
   assert.throws(() => engine.tableStream('t').insert({ id: 'a', at: new Date() }), /DynamoDB has no type/)
 })
+
+test('tenants have their own module state', async () => {
+  const code = 'const seen = []; exports.handler = async (event, context) => { seen.push(context.tenantId); return seen }'
+  const app = await engine.load(project({ 'template.json': sam({ F: inline(code, { TenancyConfig: { TenantIsolationMode: 'PER_TENANT' } }) }) }))
+  const isolated = app.functions.F
+  assert.deepEqual(await isolated.invoke({}, { tenant: 'a' }), ['a'])
+  isolated.send({}, { tenant: 'b' })
+  await app.settle()
+  assert.deepEqual(await isolated.invoke({}, { tenant: 'b' }), ['b', 'b'])
+  await assert.rejects(isolated.invoke(), /Add a valid tenant ID/)
+})

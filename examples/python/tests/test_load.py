@@ -181,3 +181,15 @@ def test_executions_wait_for_their_callbacks_and_can_be_read_after_their_retenti
     lambda_engine.advance(days=30)
     assert [(one.name, one.status, one.result) for one in f.executions] == [("good", "SUCCEEDED", "yes"), (bad.name, "FAILED", None)]
     assert "refused" in bad.error["ErrorMessage"] and "refused" in lambda_engine.report()
+
+
+def test_tenants_have_their_own_module_state(lambda_engine, tmp_path):
+    code = "seen = []\ndef handler(event, context):\n    seen.append(context.tenant_id)\n    return seen"
+    (tmp_path / "template.yaml").write_text(HEAD + function("F", InlineCode=code, TenancyConfig={"TenantIsolationMode": "PER_TENANT"}))
+    isolated = lambda_engine.load(tmp_path).functions["F"]
+    assert isolated.invoke(tenant="a") == ["a"]
+    isolated.send(tenant="b")
+    lambda_engine.advance()
+    assert isolated.invoke(tenant="b") == ["b", "b"]
+    with pytest.raises(Error, match="Add a valid tenant ID"):
+        isolated.invoke()

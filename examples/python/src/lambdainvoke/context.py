@@ -25,8 +25,6 @@ class _Client(dict[str, Any]):
 class Context:
     """The second argument of a handler, with the members that AWS gives it."""
 
-    tenant_id = None
-
     def __init__(self, invocation: Any, activity: Activity) -> None:
         variables = activity.environment.lambda_variables
         self.function_name = variables["AWS_LAMBDA_FUNCTION_NAME"]
@@ -36,6 +34,7 @@ class Context:
         self.log_stream_name = variables["AWS_LAMBDA_LOG_STREAM_NAME"]
         self.aws_request_id = activity.request_id
         self.invoked_function_arn = text_of(lib.li_invocation_get_invoked_arn(invocation))
+        self.tenant_id = text_of(lib.li_invocation_get_tenant(invocation)) or None
         self.identity = SimpleNamespace(cognito_identity_id=None, cognito_identity_pool_id=None)
         self.client_context: SimpleNamespace | None = None
         self._w3c: dict[str, str] = {}

@@ -457,10 +457,10 @@ class Engine:
             else:
                 self._step()
 
-    def _wait_for_call(self, function: Function, payload: bytes) -> Call:
+    def _wait_for_call(self, function: Function, payload: bytes, options: Any) -> Call:
         answers: list[Any] = []
         handle = self._hold(answers)
-        check(lib.li_invoke_begin(self._open(), function._name, len(function._name), payload, len(payload), self._call_options, lib.lambdainvoke_done, handle))
+        check(lib.li_invoke_begin(self._open(), function._name, len(function._name), payload, len(payload), options, lib.lambdainvoke_done, handle))
         self._raise_failure()
         self._until(lambda: bool(answers))
         self._let_go(handle)

@@ -47,7 +47,7 @@ def _describe(error: BaseException, request_id: str) -> dict[str, Any]:
 # ---- a cold start
 
 def _list_lambda_variables(init: Any, info: Any, attributes: dict[str, Any], engine: Engine) -> dict[str, str]:
-    name, version = text_of(info.name), text_of(info.version)
+    name, version = text_of(info.name), text_of(info.full_version)
     variables = {
         "AWS_LAMBDA_FUNCTION_NAME": name,
         "AWS_LAMBDA_FUNCTION_VERSION": version,

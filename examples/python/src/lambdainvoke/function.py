@@ -39,6 +39,15 @@ class Call(NamedTuple):
     duration_ms: float
 
 
+def _tenant_options(tenant: str, keep: list[Any]) -> Any:
+    if not isinstance(tenant, str):
+        raise TypeError(f"tenant must be a string, but is {tenant!r}")
+    options = new_struct("li_invoke_options")
+    options.log_type = lib.LI_LOG_TYPE_TAIL
+    set_text(options.tenant, tenant.encode(), keep)
+    return options
+
+
 class Function(Resource):
     """A handler with its settings. The methods that begin with `on` give it something that invokes it."""
 
@@ -57,9 +66,10 @@ class Function(Resource):
 
     # ---- calls
 
-    def invoke(self, event: Any = None) -> Any:
-        """The response, decoded from JSON. Raises FunctionError when the handler fails, or returns bytes that are not JSON."""
-        call = self.call(event)
+    def invoke(self, event: Any = None, *, tenant: str | None = None) -> Any:
+        """The response, decoded from JSON. Raises FunctionError when the handler fails, or returns bytes that are not JSON.
+        A function with tenant isolation needs `tenant`."""
+        call = self.call(event, tenant=tenant)
         if call.error is not None:
             run = self._find_run(call.request_id)
             raise FunctionError(call.error, call.log) from run.exception if run else None
@@ -67,14 +77,16 @@ class Function(Resource):
             raise FunctionError({"errorType": "Runtime.MarshalError", "errorMessage": _NOT_JSON}, call.log)
         return call.payload
 
-    def call(self, event: Any = None) -> Call:
+    def call(self, event: Any = None, *, tenant: str | None = None) -> Call:
         """The answer or the error, with all that is known of the call."""
         engine, payload, caller = self._engine, self._payload(event), current()
+        keep: list[Any] = []
+        options = engine._call_options if tenant is None else _tenant_options(tenant, keep)
         if (self._may_be_async or self._executions) and not engine._is_real and caller is None:
-            return engine._wait_for_call(self, payload)
+            return engine._wait_for_call(self, payload, options)
         result = engine._results.pop() if engine._results else _new_result()
         detail = engine._new_detail()
-        status = lib.li_invoke(engine._engine, self._name, len(self._name), payload, len(payload), engine._call_options, result, detail)
+        status = lib.li_invoke(engine._engine, self._name, len(self._name), payload, len(payload), options, result, detail)
         engine._raise_failure()
         check(status, detail)
         call = read_result(result)
@@ -86,12 +98,14 @@ class Function(Resource):
         self._engine._open()
         return b"{}" if event is None else need_json(event, "the event")
 
-    def send(self, event: Any = None) -> Event:
+    def send(self, event: Any = None, *, tenant: str | None = None) -> Event:
         """Queue an event. Its attempts are made when time passes: engine.advance()."""
         engine, payload = self._engine, self._payload(event)
         request_id = ffi.new("li_id *")
         detail = engine._new_detail()
-        check(lib.li_invoke_event(engine._engine, self._name, len(self._name), payload, len(payload), ffi.NULL, request_id, detail), detail)
+        keep: list[Any] = []
+        options = ffi.NULL if tenant is None else _tenant_options(tenant, keep)
+        check(lib.li_invoke_event(engine._engine, self._name, len(self._name), payload, len(payload), options, request_id, detail), detail)
         engine._note_input(f"The test sends {payload[:200].decode(errors='replace')} to {self.logical_id}")
         return Event(engine, request_id)
 
