@@ -13,7 +13,7 @@ typedef struct code_search {
 
 static void put_text(char *out, size_t size, const char *text)
 {
-    size_t len = strnlen(text, size - 1);
+    size_t len = strlen(text) < size ? strlen(text) : size - 1;
 
     memcpy(out, text, len);
     out[len] = '\0';
