@@ -116,28 +116,46 @@ def test_node_searches_the_layers_and_the_code_for_every_import(options):
 
 
 def test_code_still_finds_what_is_linked_or_installed_beside_it(options):
-    files = {"template.yaml": template({"Linked": {}, "Node": {"Runtime": "nodejs22.x", "Handler": "index.handler", "CodeUri": "js/src"}}), "src/app.py": EVAL,
-             "common/words.py": "WORD = 'beside'", "js/package.json": '{"type": "module"}', "js/node_modules/word/index.js": "module.exports = 'above'",
+    files = {"template.yaml": template({"Linked": {}, "Dot": {"CodeUri": "dot"}, "Node": {"Runtime": "nodejs22.x", "Handler": "index.handler", "CodeUri": "js/src"}}), "src/app.py": EVAL,
+             "dot/app.py": EVAL, "common/words.py": "WORD = 'beside'", "js/package.json": '{"type": "module"}', "js/node_modules/word/index.js": "module.exports = 'above'",
              "js/src/index.js": "import word from 'word'\nexport const handler = async () => word"}
     p = new_project(files, *options)
     os.symlink("../common", p.path("src/common"))
+    os.symlink("../common/words.py", p.path("dot/.env"))
     with p:
+        assert run(p, "Dot", "r = open('.env').read()") == "WORD = 'beside'"
         assert [run(p, "Linked", "from common.words import WORD as r"), run(p, "Node")] == ["beside", "above"]
         assert options or run(p, "Linked", "open('/var/task/new', 'w')")["errorMessage"].startswith("[Errno 30]")
 
 
 def test_inv_334_the_runtime_has_time_to_handle_sigterm(options):
-    with new_project({"template.yaml": template({"F": {}}), "src/app.py": EVAL}, *options) as p:
-        run(p, "F", f"import signal; signal.signal(signal.SIGTERM, lambda *_: os.mkdir({p.path('stopped')!r}))\n"
-                    "import threading; threading.Thread(target=time.sleep, args=(60,)).start()")
-        p.change("src/app.py", "scope.get", "scope .get")
-        p.wait("F: code reloaded")
-        p.until(lambda: os.path.isdir(p.path("stopped")))
+    """It has 300 ms, in which a loaded machine may not run it, so one of many environments is enough."""
+    p = new_project({"src/app.py": EVAL}, *options)
+    p.save("template.yaml", template({"F": variables(STOPPED=p.path("stopped"))}))
+    with p:
+        def has_handled_it():
+            run(p, "F", "import signal; signal.signal(signal.SIGTERM, lambda *_: os.mkdir(os.environ['STOPPED']))\n"
+                        "import threading; threading.Thread(target=time.sleep, args=(60,)).start()")
+            p.save("src/app.py", EVAL)
+            p.wait("F: code reloaded")
+            return os.path.isdir(p.path("stopped"))
+        p.until(has_handled_it)
+
+
+def test_a_function_that_clears_its_tmp_deletes_nothing_of_the_machine():
+    p = new_project({"src/app.py": EVAL, "thesis.txt": "mine"})
+    with tempfile.NamedTemporaryFile() as outside:
+        p.save("template.yaml", template({"F": variables(DATABASE=outside.name, ROOT="/tmp/")}))
+        with p:
+            assert run(p, "F", "open(os.environ['DATABASE'], 'w').write('x'); os.system('rm -rf /tmp/*'); r = os.path.exists(os.environ['DATABASE'])") is False
+        assert os.path.getsize(outside.name) == 0 and all(os.path.exists(p.path(name)) for name in ("thesis.txt", "src/app.py", "template.yaml"))
 
 
 def test_with_mounts_the_paths_are_those_of_aws():
-    functions = {"F": {"Layers": refs("layer")}, "Other": {"Timeout": 2}}
-    with new_project({"template.yaml": template(functions, ["layer"]), "src/app.py": EVAL, "layer/python/word.py": "WORD = 1"}) as p:
+    p = new_project({"src/app.py": EVAL, "layer/python/word.py": "WORD = 1"})
+    p.save("template.yaml", template({"F": {"Layers": refs("layer"), **variables(SHARED=p.path("met"))}, "Other": {}}, ["layer"]))
+    os.mkdir(p.path("met"))
+    with p:
         assert run(p, "F", "import app, word; r = [os.getcwd(), app.__file__, word.__file__, os.environ['LAMBDA_TASK_ROOT'], open('/opt/python/word.py').read()]") == \
             ["/var/task", "/var/task/app.py", "/opt/python/word.py", "/var/task", "WORD = 1"]
         for path in "cache.json", "/opt/new", "/opt/python/word.py":
@@ -149,7 +167,6 @@ def test_with_mounts_the_paths_are_those_of_aws():
         assert "segmentation fault" in run(p, "F", "sys.was_here = 1; os.kill(os.getpid(), 11)")["errorMessage"]
         assert run(p, "F", f"r = [os.path.exists({name!r}), hasattr(sys, 'was_here')]") == [True, False]
         # Two environments of one function have a /tmp each.
-        os.mkdir(p.path("met"))
         meet = f"open(f'{p.path('met')}/{{os.getpid()}}', 'w')\nwhile len(os.listdir({p.path('met')!r})) < 2: time.sleep(0.01)\nr = os.path.exists({name!r})"
         with concurrent.futures.ThreadPoolExecutor() as threads:
             assert sorted(threads.map(lambda _: run(p, "F", meet), range(2))) == [False, True]
@@ -241,6 +258,7 @@ def main():
     if not has_mounts:
         skip("the rest has passed, but bubblewrap does not work here, so /var/task, /opt and /tmp are not tested")
     test_with_mounts_the_paths_are_those_of_aws()
+    test_a_function_that_clears_its_tmp_deletes_nothing_of_the_machine()
     test_an_interpreter_below_opt_works_beside_layers_with_the_same_folder()
 
 

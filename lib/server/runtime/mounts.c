@@ -2,7 +2,8 @@
  * and a /tmp of its own. command.c calls it. This is for fidelity, and is no sandbox: the rest of the machine stays as it is.
  *
  * /var/task cannot be created in the machine's /var, so the process gets a new root, into which the machine's other folders are mounted. The
- * new /opt and /tmp hide those of the machine. Their folders that the command, its variables or the project refer to are mounted again. */
+ * new /opt and /tmp hide those of the machine. Their folders that the command, its search paths or the project refer to are mounted again.
+ * Below /tmp they are read-only, because functions clear their /tmp. */
 #include <dirent.h>
 #include <glob.h>
 #include <stdio.h>
@@ -52,6 +53,7 @@ static char **add_machine(const runtimes *all)
 typedef struct visible {
     const process_spec *of;
     char **paths;
+    int is_only_opt;             /* a path below /tmp means the function's own */
 } visible;
 
 /* Keep the first folder on a path that the layers do not have, such as /opt/conda of /opt/conda/bin/python. */
@@ -61,7 +63,7 @@ static void keep_path(visible *v, const char *text, size_t len)
     size_t end = 4, i;
     struct stat info;
 
-    if (len < 6 || (strncmp(text, "/opt/", 5) != 0 && strncmp(text, "/tmp/", 5) != 0))
+    if (len < 6 || (strncmp(text, "/opt/", 5) != 0 && (v->is_only_opt || strncmp(text, "/tmp/", 5) != 0)))
         return;
     do {
         end += 1 + strcspn(text + end + 1, "/");
@@ -132,18 +134,31 @@ static void keep_programs_in(visible *v, const char *command)
     }
 }
 
+/* Whether the function has set this NAME=VALUE as a whole. The server adds to the search paths. */
+static int is_own_variable(const process_spec *of, const char *text)
+{
+    char name[256];
+    size_t len = strcspn(text, "=");
+
+    snprintf(name, sizeof name, "%.*s", (int)len, text);
+    return strcmp(variables_given(of, name), text + len + 1) == 0;
+}
+
 static char **find_visible(const process_spec *of, const process_command *c)
 {
     const char *given = command_given(&of->context->options, of->runtime);
-    visible v = { of, list_new() };
+    visible v = { of, list_new(), 0 };
     char *const *text;
 
     for (text = c->arguments; *text; text++) {
         keep_paths_in(&v, *text);
         keep_real_path(&v, **text == '/' ? *text : NULL);
     }
-    for (text = c->variables; *text; text++)
+    for (text = c->variables; *text; text++) {
+        v.is_only_opt = is_own_variable(of, *text);
         keep_paths_in(&v, *text);
+    }
+    v.is_only_opt = 0;
     keep_programs_in(&v, "python3 node java");   /* which scripts and extensions start */
     keep_programs_in(&v, given ? given : "");
     keep_real_path(&v, ".");
@@ -194,6 +209,26 @@ static char **add_opt(const process_spec *of, char **arguments, char *const *vis
     return of->merged[0] ? add_layer_entries(of, arguments, visible_paths, "") : arguments;
 }
 
+/* A variable of the function that names a folder below the machine's /tmp, or a file in one, shares that folder. */
+static char **add_shared_folders(const process_spec *of, char **arguments)
+{
+    const cJSON *variable;
+    char folder[PATH_TEXT];
+    struct stat info;
+
+    cJSON_ArrayForEach(variable, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables"))
+    {
+        if (!cJSON_IsString(variable) || strncmp(variable->valuestring, "/tmp/", 5) != 0 || strstr(variable->valuestring, "/.."))
+            continue;
+        snprintf(folder, sizeof folder, "%s", variable->valuestring);
+        if (stat(folder, &info) != 0 || !S_ISDIR(info.st_mode))
+            *strrchr(folder, '/') = '\0';
+        if (folder[4 + strspn(folder + 4, "/.")] && stat(folder, &info) == 0 && S_ISDIR(info.st_mode))
+            arguments = add_pair(arguments, "--bind-try", folder, folder);
+    }
+    return arguments;
+}
+
 /* /opt is made read-only last, because bubblewrap has to create mount points in it. */
 static char **add_function(const process_spec *of, char **arguments, char *const *visible_paths)
 {
@@ -203,7 +238,8 @@ static char **add_function(const process_spec *of, char **arguments, char *const
     arguments = add_pair(add_pair(arguments, "--bind", of->temp, "/tmp"), "--ro-bind", of->scripts, "/var/runtime");
     arguments = add_opt(of, arguments, visible_paths);
     for (; *visible_paths; visible_paths++)
-        arguments = add_pair(arguments, "--bind-try", *visible_paths, *visible_paths);
+        arguments = add_pair(arguments, (*visible_paths)[1] == 't' ? "--ro-bind-try" : "--bind-try", *visible_paths, *visible_paths);
+    arguments = add_shared_folders(of, arguments);
     arguments = list_add(list_add(arguments, "--remount-ro"), "/opt");
     if (of->needs_surroundings)
         arguments = add_pair(add_pair(arguments, "--ro-bind", of->folder, of->folder), "--symlink", of->folder, "/var/task");
@@ -263,7 +299,7 @@ static int has_outside_link(const char *root, char path[PATH_TEXT], int depth, u
 
     while (folder && !has && *budget > 0 && (entry = readdir(folder)) != NULL) {
         --*budget;
-        if (entry->d_type == DT_REG || entry->d_name[0] == '.' || strcmp(entry->d_name, "venv") == 0 ||
+        if (entry->d_type == DT_REG || (entry->d_name[0] == '.' && entry->d_type != DT_LNK) || strcmp(entry->d_name + (entry->d_name[0] == '.'), "venv") == 0 ||
             (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", entry->d_name) >= PATH_TEXT - len)
             continue;
         if (entry->d_type != DT_DIR && readlink(path, real, 1) > 0)
