@@ -10,7 +10,7 @@ from environment import EVAL, new_project, refs, run, template, variables
 
 with open(os.path.join(os.path.dirname(__file__), "extension.py")) as source:
     EXTENSION = f"#!{sys.executable}\n{source.read()}"
-INTERNAL = """import http.client, json, os, queue, threading
+INTERNAL = """import http.client, json, os, queue, socket, threading
 events = queue.Queue()
 def ask(method, path, body, headers):
     connection = http.client.HTTPConnection(os.environ["AWS_LAMBDA_RUNTIME_API"])
@@ -21,6 +21,10 @@ def listen():
     while True:
         events.put(json.load(ask("GET", "event/next", None, {"Lambda-Extension-Identifier": identifier})))
 threading.Thread(target=listen, daemon=True).start()
+connection = http.client.HTTPConnection(os.environ["AWS_LAMBDA_RUNTIME_API"])        # the server stops while it still tries to deliver
+connection.request("PUT", "/2022-07-01/telemetry", json.dumps({"schemaVersion": "2022-12-13", "types": ["platform"], "destination": {
+    "protocol": "TCP", "port": (closed := socket.socket()).bind(("127.0.0.1", 0)) or closed.getsockname()[1]}}), {"Lambda-Extension-Identifier": identifier})
+assert connection.getresponse().status == 200
 def handler(event, context):
     return events.get()["requestId"] == context.aws_request_id
 """
@@ -40,7 +44,10 @@ def extended(do, *options, names=("observer",), executable=True, **properties):
 
 def notes(p, kind):
     with open(p.path("notes")) as file:
-        return [value for each, value in (json.loads(line) for line in file if line.endswith("\n")) if each == kind]
+        lines = [line for line in file if line.endswith("\n")]
+    if kind == "telemetry":      # a batch is sent again if a loaded machine has delayed the listener's response
+        lines = dict.fromkeys(lines)
+    return [value for each, value in map(json.loads, lines) if each == kind]
 
 
 def running(p):

@@ -52,6 +52,7 @@ PYTHON = [
     Case("return {'price': decimal.Decimal('1.10'), 'big': [decimal.Decimal('12345678901234567890.5')], 'text': b'abc', 1: (2, 3)}",
          b'{"price": 1.10, "big": [12345678901234567890.5], "text": "abc", "1": [2, 3]}'),
     Case("return [collections.namedtuple('P', 'x y')(1, 2)]", [{"x": 1, "y": 2}]),
+    Case("return [{b'k': b'v'}, type('Row', (), {'_asdict': lambda self: {'a': 1}})()]", [{"k": "v"}, {"a": 1}]),
     Case("return 'x' * 3000000", "x" * 3000000),
     fails("return {1}", "Runtime.MarshalError", "Unable to marshal response: Object of type set is not JSON serializable", **PYTHON_FAULT),
     fails("raise ValueError('no')", "ValueError", "no", r"\[ERROR\] ValueError: no\nTraceback \(most recent call last\):\n\xa0\xa0File \"\S*/cases.py\"",
@@ -103,6 +104,7 @@ NODE = [
     fails("async () => { throw new TypeError('no') }", "TypeError", "no", rf'{TIME}\t{ID}\tERROR\tInvoke Error \t{{"errorType":"TypeError","errorMessage":"no","stack":\[',
           trace=Like('^."TypeError: no", "    at ')),
     fails("() => { throw new RangeError('at once') }", "RangeError", "at once", trace=ANY),
+    Case("async () => { throw Object.assign(new Error('odd'), { stack: 1 }) }", Like('"errorType": "handled"'), is_error=True),
     fails("async () => { throw 'text' }", "string", "text", trace=[]),
     Case("async (_, c) => [c.functionName, c.functionVersion, c.memoryLimitInMB, c.invokedFunctionArn, c.awsRequestId, c.logGroupName, c.clientContext, "
          "c.getRemainingTimeInMillis() <= 60000, process.env._X_AMZN_TRACE_ID]",

@@ -239,8 +239,9 @@ static void release_body(void *user, char *data)
     lii_free(&lii_malloc_allocator, data);
 }
 
-/* What its program has printed belongs to the log of what ends here. Then it is ours to settle; NULL: somebody else did. */
-static li_invocation *take(li_runtime_request *request)
+/* What its program has printed belongs to the log of what ends here. Then it is ours to settle; NULL: somebody else did.
+ * error_type is for telemetry, and is NULL after a success. */
+static li_invocation *take(li_runtime_request *request, const char *error_type)
 {
     li_runtime *runtime = request->runtime, *host = runtime->host ? runtime->host : runtime;
     li_invocation *inv = NULL;
@@ -252,10 +253,7 @@ static li_invocation *take(li_runtime_request *request)
         runtime->state = LII_RUNTIME_SENT;
         runtime->sent_ms = li_engine_now_ms(runtime->runtimes->engine);
         inv = lii_runtime_take_locked(runtime);
-        if (request->what == LII_ASKS_ERROR)
-            lii_platform_runtime_done_locked(runtime, "error", request->texts.data, request->body.len);
-        else
-            lii_platform_runtime_done_locked(runtime, "success", NULL, request->body.len);
+        lii_platform_runtime_done_locked(runtime, error_type ? "error" : "success", error_type, request->body.len);
     }
     is_late = !inv && host->shared && lii_host_take_late_locked(host);
     pthread_mutex_unlock(&runtime->runtimes->lock);
@@ -313,11 +311,13 @@ static void succeed(li_runtime_request *request, li_invocation *inv)
 static void end_response(li_runtime_request *request, const li_api_header *trailers, size_t n, int is_whole)
 {
     int is_bad_mode = request->status == 400;
-    li_invocation *inv = take(request);
+    int has_failed = is_bad_mode || !is_whole || lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Type").len > 0;
+    li_invocation *inv;
 
+    request->is_too_large |= request->body.len > request->limit;
+    inv = take(request, request->is_too_large ? "Function.ResponseSizeTooLarge" : has_failed ? "Runtime.Unknown" : NULL);
     if (!inv)
         return;
-    request->is_too_large |= request->body.len > request->limit;
     if (is_bad_mode) {
         li_invocation_fail(inv, "Runtime.InvalidResponseModeHeader", "Invalid function response mode");
         lii_ask_refuse(request, 400, "InvalidFunctionResponseMode", "Invalid function response mode");
@@ -339,7 +339,7 @@ static void end_response(li_runtime_request *request, const li_api_header *trail
 
 static void end_error(li_runtime_request *request, int is_whole)
 {
-    li_invocation *inv = take(request);
+    li_invocation *inv = take(request, request->texts.data ? request->texts.data : "Runtime.Unknown");
 
     if (!inv)
         return;

@@ -38,6 +38,7 @@ typedef struct environment {
 
     pthread_mutex_t lock;        /* guards the following, and is held while a process is started. The library is not called under it */
     int is_ending;               /* the runtime must not be started any more */
+    int is_lingering;            /* it counts in runtimes.n_lingering */
     int is_closed;               /* the handles of the processes are freed */
     child children[];            /* the runtime, and then the extensions */
 } environment;
@@ -56,13 +57,14 @@ static void free_environment(void *user)
 static void release(environment *e)
 {
     runtimes *all = e->all;
-    int is_lingering = e->n_extensions > 0;
+    int is_lingering;
     size_t i;
 
     if (atomic_fetch_sub(&e->n_users, 1) > 1)
         return;
     pthread_mutex_lock(&e->lock);
     e->is_closed = 1;
+    is_lingering = e->is_lingering;
     pthread_mutex_unlock(&e->lock);
     for (i = 0; i <= e->n_extensions; i++)
         li_process_free(e->children[i].process);
@@ -326,7 +328,15 @@ static void start_extension(environment *e, const process_spec *of, child *c)
 
 static li_status on_subscribe(void *user, const char *name, int32_t api, const char *json, size_t len, li_error *err)
 {
-    return telemetry_subscribe(&((environment *)user)->telemetry, name, api, json, len, err);
+    environment *e = user;
+
+    pthread_mutex_lock(&e->lock);                /* the subscriber's thread may be the last user, even of an internal extension's environment */
+    if (!e->is_closed && !e->is_lingering) {
+        e->is_lingering = 1;
+        e->all->n_lingering++;
+    }
+    pthread_mutex_unlock(&e->lock);
+    return telemetry_subscribe(&e->telemetry, name, api, json, len, err);
 }
 
 static void on_platform_event(void *user, const char *type, const char *json, size_t len)
@@ -363,6 +373,7 @@ static environment *environment_new(const process_spec *of, const process_code *
     e->wants_advice = strncmp(of->runtime, "nodejs", 6) == 0 || strncmp(of->runtime, "python", 6) == 0;
     for (i = 0; i <= n; i++)
         e->children[i] = (child){ e, i > 0 ? names[i - 1] : NULL, NULL, 0 };
+    e->is_lingering = n > 0;
     e->all->n_lingering += n > 0;
     return e;
 }

@@ -90,7 +90,7 @@ static int write_hosts(const char *folder)
 /* Returns 0, or -1 with errno. The lock keeps systemd-tmpfiles from cleaning the folder of a server that runs for weeks. */
 static int fill_folder(const char *folder)
 {
-    char path[PATH_TEXT + 20];
+    char path[PATH_TEXT + 40];
     size_t i;
 
     flock(open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), LOCK_SH | LOCK_NB);

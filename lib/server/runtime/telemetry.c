@@ -196,7 +196,7 @@ static void remove_batch_locked(subscriber *s, size_t n, size_t len)
     memmove(s->pending.data, s->pending.data + len, s->pending.len - len);
     s->pending.len -= len;
     s->n_pending -= n;
-    if (s->n_dropped == 0)
+    if (s->n_dropped == 0 || s->pending.len > MAX_PENDING_BYTES)
         return;
     snprintf(record, sizeof record, "{\"reason\":\"The subscriber has fallen behind\",\"droppedRecords\":%llu,\"droppedBytes\":%llu}",
              (unsigned long long)s->n_dropped, (unsigned long long)s->dropped_bytes);

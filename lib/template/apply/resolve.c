@@ -106,6 +106,7 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
 static void choose_layers(lii_apply *a, cJSON *input)
 {
     cJSON *layers = lii_member(input, "Layers"), *layer;
+    const char *wrapper = lii_member_text(lii_member(lii_member(input, "Environment"), "Variables"), "AWS_LAMBDA_EXEC_WRAPPER");
     int i = 0;
 
     while ((layer = cJSON_GetArrayItem(layers, i)) != NULL) {
@@ -124,7 +125,8 @@ static void choose_layers(lii_apply *a, cJSON *input)
             continue;
         }
         if (!a->is_listing && a->n_errors == 0)
-            lii_apply_report(a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function runs without it; %s", arn,
+            lii_apply_report(a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function %s without it; %s", arn,
+                             strncmp(wrapper, "/opt/", 5) == 0 ? "may not find its AWS_LAMBDA_EXEC_WRAPPER" : "runs",
                              a->options->has_layer ? "give a local copy with --layer ARN=PATH"
                                                    : "install the layer's packages beside the function, or add a LayerVersion with a local copy");
         cJSON_DeleteItemFromArray(layers, i);

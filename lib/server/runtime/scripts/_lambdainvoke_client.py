@@ -67,12 +67,13 @@ class RuntimeApi:
 
 # ---- JSON
 
-def with_named_tuples_as_objects(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {key: with_named_tuples_as_objects(item) for key, item in value.items()}
+def as_plain(value: Any) -> Any:
+    """A copy in which named tuples are objects, and keys of bytes are text."""
     if isinstance(value, tuple) and hasattr(value, "_asdict"):
-        return with_named_tuples_as_objects(value._asdict())
-    return [with_named_tuples_as_objects(item) for item in value] if isinstance(value, (list, tuple)) else value
+        value = value._asdict()
+    if isinstance(value, dict):
+        return {key.decode() if isinstance(key, bytes) else key: as_plain(item) for key, item in value.items()}
+    return [as_plain(item) for item in value] if isinstance(value, (list, tuple)) else value
 
 
 def has_named_tuple(value: Any) -> bool:
@@ -92,12 +93,17 @@ class Encoder(json.JSONEncoder):
     def default(self, value: Any) -> Any:
         if "decimal" in sys.modules and isinstance(value, sys.modules["decimal"].Decimal):
             return float("nan") if value.is_nan() else f"{self.MARK}{value}{self.MARK}"
+        if callable(getattr(value, "_asdict", None)):
+            return as_plain(value._asdict())
         return value.decode() if isinstance(value, bytes) else super().default(value)
 
     def encode(self, value: Any) -> str:
-        text = super().encode(value)
+        try:
+            text = super().encode(value)
+        except TypeError:
+            text = super().encode(as_plain(value))
         if "[" in text and isinstance(value, (dict, list, tuple)) and has_named_tuple(value):
-            text = super().encode(with_named_tuples_as_objects(value))
+            text = super().encode(as_plain(value))
         return text.replace('"' + self.MARK, "").replace(self.MARK + '"', "")
 
 

@@ -34,7 +34,7 @@ function errorDocument (error) {
     }
     return { errorType: typeof error, errorMessage: error.toString(), trace: [] }
   } catch {
-    return { errorType: 'handled', errorMessage: 'The handler failed with a value that has no message', trace: [] }
+    return { errorType: 'handled', errorMessage: 'The handler failed with a value that has no message' }
   }
 }
 

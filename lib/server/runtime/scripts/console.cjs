@@ -51,12 +51,12 @@ function patchConsole () {
 
 function logError (label, thrown) {
   const error = thrown instanceof Error ? thrown : new Error(format(thrown))
-  const expand = (_, value) => (value instanceof Error ? { errorType: value.name, errorMessage: value.message, code: value.code, ...value, stack: value.stack?.split('\n') } : value)
+  const expand = (_, value) => (value instanceof Error ? { errorType: value.name, errorMessage: value.message, code: value.code, ...value, stack: value.stack?.split?.('\n') } : value)
   if (IS_JSON) return console.error(error)
   try {
     console.error(label, '\t' + JSON.stringify(error, expand))
   } catch { // its members are circular
-    console.error(label, '\t' + JSON.stringify({ errorType: error.name, errorMessage: error.message, trace: error.stack?.split('\n') }))
+    console.error(label, '\t' + JSON.stringify({ errorType: error.name, errorMessage: error.message, trace: error.stack?.split?.('\n') }))
   }
 }
 

@@ -67,7 +67,7 @@ function proxyHttp2 () {
   }
 
   http2.connect = (to, options, ...more) => {
-    if (!server || new URL(to).origin !== new URL(server).origin || typeof options === 'function') return connect(to, options, ...more)
+    if (!server || !(typeof to === 'string' || to instanceof URL) || new URL(to).origin !== new URL(server).origin || typeof options === 'function') return connect(to, options, ...more)
     if (!socket) http2.createServer(pass).listen(socket = `\0lambdainvoke-${process.pid}${Math.random()}`).unref()
     return connect(to, { ...options, createConnection: () => require('node:net').connect(socket) }, ...more)
   }

@@ -14,7 +14,9 @@ function * alternatives (name, context, error) {
       yield [name, { ...context, parentURL: pathToFileURL(path.resolve(folder, '../package.json')).href }]
     } else if (fs.existsSync(file)) {
       yield [name, { ...context, parentURL: pathToFileURL(path.join(file, 'package.json')).href }] // a package can import its own exports
-      yield [pathToFileURL(require.resolve(file)).href, context]
+      try {
+        yield [pathToFileURL(require.resolve(file)).href, context]
+      } catch {} // a folder that is no package
     }
   }
 }

@@ -35,7 +35,7 @@ class ResponseStream extends Writable {
     this.#hasBegun = true
     this.#connection.socket.write(postHead(this.#path, `Content-Type: ${this.#type}\r\nLambda-Runtime-Function-Response-Mode: streaming\r\n` +
       'Transfer-Encoding: chunked\r\nTrailer: Lambda-Runtime-Function-Error-Type, Lambda-Runtime-Function-Error-Body'))
-    if (this.prelude) this.#send(Buffer.from(this.prelude + '\0'.repeat(8)))
+    this._onBeforeFirstWrite?.(chunk => this.#send(Buffer.from(chunk))) // libraries that copy HttpResponseStream.from rely on this name
   }
 
   #send (chunk, done) {
@@ -66,7 +66,8 @@ const globals = {
   HttpResponseStream: {
     from (stream, metadata) {
       stream.setContentType('application/vnd.awslambda.http-integration-response')
-      stream.prelude = JSON.stringify(metadata)
+      const prelude = JSON.stringify(metadata) + '\0'.repeat(8)
+      stream._onBeforeFirstWrite = write => write(prelude)
       return stream
     }
   }
