@@ -512,7 +512,7 @@ START_TEST(test_inv_606_a_text_that_breaks_the_model_is_told_by_its_member)
         const char *verb, *path, *version, *says;
     } wrongs[] = {
         { "POST", F "/aliases", "live", "Value 'live' at 'functionVersion' failed to satisfy constraint: Member must satisfy regular "
-                                        "expression pattern: (\\\\$LATEST|[0-9]+)" },
+                                        "expression pattern: (\\\\$LATEST(\\\\.PUBLISHED)?|[0-9]+)" },
         { "POST", F "/aliases", "-1", "Value '-1' at 'functionVersion'" },
         { "POST", F "/aliases", "", "Value '' at 'functionVersion' failed to satisfy constraint: Member must have length greater than or "
                                     "equal to 1" },
