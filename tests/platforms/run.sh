@@ -241,7 +241,8 @@ case_arm_suites()
     sysroot=$VENV/sysroot/arm64
     need aarch64-linux-gnu-gcc qemu-aarch64 "$sysroot"
     libraries=$sysroot/usr/lib/aarch64-linux-gnu
-    without='worlds.*|process'       # qemu turns vfork into fork, so posix_spawn cannot report that a program is missing
+    # qemu turns vfork into fork, so posix_spawn cannot report a missing program; and the kernel cannot start a worker that is built for ARM.
+    without='worlds.*|process|workers'
     export PKG_CONFIG_SYSROOT_DIR="$sysroot" QEMU_LD_PREFIX=/usr/aarch64-linux-gnu QEMU_SET_ENV="LD_LIBRARY_PATH=$libraries:$sysroot/lib/aarch64-linux-gnu"
     suites arm qemu-aarch64 "$libraries/pkgconfig" CC=aarch64-linux-gnu-gcc AR=aarch64-linux-gnu-ar CPPFLAGS="-isystem $sysroot/usr/include" \
         LDFLAGS="-L$libraries -Wl,-rpath-link,$libraries:$sysroot/lib/aarch64-linux-gnu"
