@@ -40,6 +40,7 @@ typedef struct li_history_entry {
     const char *parent_trace;    /* the X-Amzn-Trace-Id that came with the event */
     const char *what;
     const char *resource;
+    const char *tenant;          /* the X-Amz-Tenant-Id of the invocation */
     int32_t kind;                /* LI_HISTORY_* */
     int32_t type;                /* LI_REQUEST_RESPONSE or LI_EVENT */
     uint32_t attempt;            /* of an asynchronous event, from 1 */

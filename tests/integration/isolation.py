@@ -232,6 +232,16 @@ def durable_executions_keep_their_tenant(client):
     refused(lambda: call(client, "durable:$LATEST", TenantId="b", DurableExecutionName="a"), "DurableExecutionAlreadyStartedException", "started")
 
 
+def an_invocation_runs_again_for_its_tenant(client, host):
+    def newest():
+        return max(each["Id"] for each in json.loads(host.call("GET", "/_lambdainvoke/invocations")[2])["Invocations"])
+
+    call(client, "tenants-pyth", TenantId="green")
+    first = newest()
+    assert host.call("POST", f"/_lambdainvoke/invocations/{first}/rerun")[0] == 200
+    assert newest() > first and b"green" in host.call("GET", f"/_lambdainvoke/invocations/{newest()}")[2]
+
+
 def the_api_checks_tenants(client):
     create(client, "isolated", "python3.13", TenancyConfig=PER_TENANT, Publish=True)
     create(client, "plain", "python3.13")
@@ -333,6 +343,7 @@ def main():
             for runtime in runtimes:
                 tenants_never_share_a_process(client, runtime, tempfile.mkdtemp(dir=folder))
                 invocations_share_a_process(pool, client, host, runtime, tempfile.mkdtemp(dir=folder))
+            an_invocation_runs_again_for_its_tenant(client, host)
             durable_executions_keep_their_tenant(client)
             the_api_checks_tenants(client)
             the_api_configures_managed_instances(client)

@@ -12,7 +12,7 @@ typedef struct history_detail {
     int is_found, is_truncated;
     lii_json_writer w;
     lii_buf text;                /* the log, or the event that is run again */
-    char function[72], qualifier[136];
+    char function[72], qualifier[136], tenant[LI_TENANT_MAX + 1];
     int32_t type;
 } history_detail;
 
@@ -104,6 +104,7 @@ static int32_t copy_event(void *user, const li_history_entry *e)
     d->type = e->type;
     snprintf(d->function, sizeof d->function, "%s", e->function);
     snprintf(d->qualifier, sizeof d->qualifier, "%s", e->qualifier);
+    snprintf(d->tenant, sizeof d->tenant, "%s", e->tenant);
     if (!(li_function_get_flags(d->request->engine, e->function, LI_Z) & LI_FUNCTION_DURABLE)) {
         lii_buf_add(&d->text, e->text.ptr, e->text.len);
         return 1;
@@ -163,6 +164,7 @@ static void rerun_invocation(lii_request *request)
     options.trace = li_z(trace);
     options.type = d.type;
     options.qualifier = lii_slice(d.qualifier[0] ? d.qualifier : NULL, LI_Z);
+    options.tenant = lii_slice(d.tenant[0] ? d.tenant : NULL, LI_Z);
     status = li_invoke_begin(request->engine, d.function, LI_Z, d.text.data, d.text.len, &options, ran_again, request);
     lii_buf_fini(&d.text);
     if (status != LI_OK)

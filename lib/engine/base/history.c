@@ -8,7 +8,7 @@
 #include "base/lock.h"
 #include "base/utf8.h"
 
-enum { HISTORY_BLOCK = 65536, HISTORY_STRINGS = 9, HISTORY_STRING_MAX = 1100,
+enum { HISTORY_BLOCK = 65536, HISTORY_STRINGS = 10, HISTORY_STRING_MAX = 1100,
        HISTORY_SHARE = 8 };      /* one block, or one entry's text, takes at most this fraction of the limit */
 
 struct lii_history_block {
@@ -32,7 +32,8 @@ typedef struct stored_entry {
 static const size_t string_offsets[HISTORY_STRINGS] = {
     offsetof(li_history_entry, function),     offsetof(li_history_entry, qualifier),  offsetof(li_history_entry, version),
     offsetof(li_history_entry, log_group),    offsetof(li_history_entry, log_stream), offsetof(li_history_entry, trace),
-    offsetof(li_history_entry, parent_trace), offsetof(li_history_entry, what),       offsetof(li_history_entry, resource)
+    offsetof(li_history_entry, parent_trace), offsetof(li_history_entry, what),       offsetof(li_history_entry, resource),
+    offsetof(li_history_entry, tenant)
 };
 
 li_status lii_history_new(li_engine *engine)

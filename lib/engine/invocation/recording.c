@@ -52,6 +52,7 @@ void lii_recording_begin(li_invocation *inv, const char *log_stream)
     entry.log_stream = log_stream;
     entry.trace = li_invocation_get_trace(inv);
     entry.parent_trace = parent;
+    entry.tenant = li_invocation_get_tenant(inv);
     inv->recording.invocation = lii_history_add(inv->engine, &entry);
     inv->recording.has_started = 0;
 }
