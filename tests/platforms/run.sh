@@ -20,7 +20,7 @@
 #   workflow    actionlint accepts .github/workflows
 #
 # Every simulation must print the hashes of the native build. Everything is compiled with PACKAGE_OPTIMIZATION (default: -O0).
-# SUITES='json fork' limits the cases posix and arm-suites to those suites.
+# ONLY='json fork' limits the cases posix and arm-suites to those suites.
 set -eu
 cd "$(dirname "$0")/../.."
 root=$PWD seeds=1..3
@@ -224,7 +224,7 @@ suites() # a name, the command that runs a program, the folders of pkg-config, a
     export PKG_CONFIG_LIBDIR="$folder/pkgconfig" CK_TIMEOUT_MULTIPLIER=30
     build BUILD="$folder" CFLAGS="$PACKAGE_OPTIMIZATION" "$@" check-program
     # shellcheck disable=SC2086  # a list
-    printf '%s\n' ${SUITES:-$(sed -n 's/^SUITE(\(.*\))/\1/p' "$folder/tests/suites.h" | grep -vxE "$without")} >"$tmp/suites"
+    printf '%s\n' ${ONLY:-$(sed -n 's/^SUITE(\(.*\))/\1/p' "$folder/tests/suites.h" | grep -vxE "$without")} >"$tmp/suites"
     # shellcheck disable=SC2086  # a command
     BUILD=$folder xargs -a "$tmp/suites" -P "$(nproc)" -I{} sh tests/run.sh "$tmp" suite/{} $run "$folder/tests/check" {}
     sh tests/run.sh "$tmp" "$(wc -l <"$tmp/suites")"
