@@ -338,7 +338,7 @@ static int go_on(li_invocation *inv, int32_t verdict)
 static void record(li_invocation *inv)
 {
     if (lii_history_is_on(inv->engine))
-        lii_recording_begin(inv, lii_env_log_stream(inv->env));
+        lii_recording_begin(inv, lii_env_log_stream(inv->env), inv->env->tenant);
 }
 
 int lii_invocation_run(li_invocation *inv)

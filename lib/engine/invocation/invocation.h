@@ -296,7 +296,7 @@ static inline int lii_recording_is_open(const li_invocation *invocation)
 
 int lii_log_group_add(const lii_code *code, const char *function, lii_buf *out);   /* returns 1 if it is a custom log group */
 void lii_recording_open(li_invocation *invocation, const char *log_stream);        /* for a log without an invocation */
-void lii_recording_begin(li_invocation *invocation, const char *log_stream);
+void lii_recording_begin(li_invocation *invocation, const char *log_stream, const char *tenant);
 void lii_recording_start(li_invocation *invocation);                               /* the init phase is over */
 void lii_recording_log(li_invocation *invocation, const char *text, size_t len);
 void lii_recording_end(li_invocation *invocation);

@@ -34,7 +34,7 @@ void lii_recording_open(li_invocation *inv, const char *log_stream)
     atomic_store_explicit(&inv->recording.is_open, names->status == LI_OK, memory_order_relaxed);
 }
 
-void lii_recording_begin(li_invocation *inv, const char *log_stream)
+void lii_recording_begin(li_invocation *inv, const char *log_stream, const char *tenant)
 {
     li_history_entry entry = { .kind = LI_HISTORY_INVOKE, .function = inv->function->name, .qualifier = inv->qualifier,
                                .version = inv->code->version, .type = inv->lane ? LI_EVENT : LI_REQUEST_RESPONSE, .attempt = inv->attempt };
@@ -52,7 +52,7 @@ void lii_recording_begin(li_invocation *inv, const char *log_stream)
     entry.log_stream = log_stream;
     entry.trace = li_invocation_get_trace(inv);
     entry.parent_trace = parent;
-    entry.tenant = li_invocation_get_tenant(inv);
+    entry.tenant = tenant;
     inv->recording.invocation = lii_history_add(inv->engine, &entry);
     inv->recording.has_started = 0;
 }
