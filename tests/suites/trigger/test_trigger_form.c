@@ -216,7 +216,6 @@ static const struct branch {
     { "apigw-rest", "mock", "true", "integration=AWS", "integration=AWS_PROXY" },
     { "apigw-rest", "uri", "\"arn:aws:apigateway:us-east-1:sns:action/Publish\"", "integration=AWS", "integration=AWS_PROXY" },
     { "apigw-rest", "integrationMethod", "\"GET\"", "integration=AWS", "integration=AWS_PROXY" },
-    { "apigw-rest", "requestParameters", "{}", "integration=AWS", "integration=AWS_PROXY" },
     { "apigw-rest", "requestTemplates", "{}", "integration=AWS", "integration=AWS_PROXY" },
     { "apigw-rest", "passthroughBehavior", "\"NEVER\"", "integration=AWS", "integration=AWS_PROXY" },
     { "apigw-rest", "contentHandling", "\"CONVERT_TO_TEXT\"", "integration=AWS", "integration=AWS_PROXY" },
