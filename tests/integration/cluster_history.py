@@ -81,14 +81,16 @@ def run_client(proxy, numbers, seed, revisions):
 
 class Function(NamedTuple):
     timeout: int
-    revision: str
+    revision: str          # after a version is published, NEW and the previous one, until a get shows the new one
     tags: frozenset        # of (key, value)
+    edit: int              # the number of the last create or update
     published: int = 0     # the last version number
-    versions: frozenset = frozenset()   # of (number, (timeout, the revision of $LATEST that it was published from))
+    versions: frozenset = frozenset()   # of (number, (timeout, the edit that it was published from))
     aliases: frozenset = frozenset()    # of (name, (version, revision))
 
 
 WRONG = "one server would not have responded so"
+NEW = "not "
 
 
 def stem(revision):
@@ -119,8 +121,9 @@ def errors_of(f, c):
 
 def publish(f, c):
     versions = dict(f.versions)
-    if not versions or versions[max(versions)][1] != f.revision:
-        f = f._replace(published=f.published + 1, versions=changed(f.versions, f.published + 1, (f.timeout, f.revision)))
+    if not versions or versions[max(versions)][1] != f.edit:
+        f = f._replace(published=f.published + 1, versions=changed(f.versions, f.published + 1, (f.timeout, f.edit)),
+                       revision=NEW + f.revision.removeprefix(NEW))
     return f if (c.body["Version"], c.body["Timeout"]) == (str(max(dict(f.versions))), f.timeout) else WRONG
 
 
@@ -138,14 +141,16 @@ def step(f, c):
     errors = errors_of(f, c)
     if errors or c.status // 100 != 2:
         return f if c.status in errors else WRONG
+    if c.kind == "get" and f.revision.startswith(NEW) and f.revision != NEW + stem(c.body["Configuration"]["RevisionId"]):
+        f = f._replace(revision=stem(c.body["Configuration"]["RevisionId"]))
     if c.kind in ("get", "versions", "get_alias"):
         return f if read(f, c) else WRONG
     if c.kind in ("create", "update") and c.body["Timeout"] != c.timeout:
         return WRONG
     return {
-        "create": lambda: Function(c.timeout, stem(c.body["RevisionId"]), frozenset({(c.key, str(c.number))})),
+        "create": lambda: Function(c.timeout, stem(c.body["RevisionId"]), frozenset({(c.key, str(c.number))}), c.number),
         "delete": lambda: None,
-        "update": lambda: f._replace(timeout=c.timeout, revision=stem(c.body["RevisionId"])),
+        "update": lambda: f._replace(timeout=c.timeout, revision=stem(c.body["RevisionId"]), edit=c.number),
         "publish": lambda: publish(f, c),
         "delete_version": lambda: f._replace(versions=changed(f.versions, c.version)),
         "create_alias": lambda: f._replace(aliases=changed(f.aliases, c.key, (c.version, c.body["RevisionId"]))),
