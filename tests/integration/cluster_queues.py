@@ -29,7 +29,7 @@ def handler(event, context):
         body = record["body"] if "body" in record else base64.b64decode(record["kinesis"]["data"]).decode()
         def note(what):
             with open(folder + "/ledger", "a") as file:
-                file.write(f"{what} {body} {os.getppid()}\\n")
+                file.write(f"{what} {body} {os.environ['AWS_ENDPOINT_URL_LAMBDA'].rpartition(':')[2]}\\n")
         note("begin")
         time.sleep(0.01)
         while "held" in body and not os.path.exists(folder + "/gate"):
@@ -79,7 +79,7 @@ def counts(host, queue):
 
 
 def noted(folder, what):
-    """The bodies with this mark in the ledger, each with the process ID of its server."""
+    """The bodies with this mark in the ledger, each with the port of its server."""
     return [(line.split()[1], int(line.split()[2])) for line in ledger(folder) if line.startswith(what)]
 
 
@@ -186,7 +186,7 @@ def messages_in_flight_outlive_their_server(db):
             one.process.kill()
             one.process.wait()
             one.process.returncode = 0
-            until("the takeover", lambda: {("held", two.process.pid), ("fifo-held", two.process.pid)} <= set(noted(folder, "begin")))
+            until("the takeover", lambda: {("held", two.port), ("fifo-held", two.port)} <= set(noted(folder, "begin")))
             assert not noted(folder, "begin fifo-next")
             release(folder)
             until("all messages to be deleted", lambda: counts(two, "jobs") == counts(two, "jobs.fifo") == [0, 0, 0])
@@ -282,7 +282,7 @@ def one_server_reads_a_stream_and_another_takes_over(db):
             a += ["a1", "a2", "a3-held", "a4"]
             b += ["b1", "b2"]
             until("the first records", lambda: noted(folder, "begin a3") and is_at(2, 2))
-            assert {pid for _, pid in noted(folder, "begin")} == {one.process.pid}
+            assert {port for _, port in noted(folder, "begin")} == {one.port}
             one.process.send_signal(signal.SIGSTOP)
             try:
                 db.ask("UPDATE stream.host SET is_gone = true, ended = now() WHERE id IN (SELECT host FROM stream.reader)")
@@ -299,7 +299,7 @@ def one_server_reads_a_stream_and_another_takes_over(db):
             a += ["a5"]
             until("the first server to read again", lambda: is_at(5, 4))
             for host, wanted in ((one, "a1 a2 a3-held a5 b1 b2"), (two, "a3-held a4 b3 b4")):
-                assert sorted(body for body, pid in noted(folder, "begin") if pid == host.process.pid) == wanted.split(), ledger(folder)
+                assert sorted(body for body, port in noted(folder, "begin") if port == host.port) == wanted.split(), ledger(folder)
 
 
 need("awslambdaric")
