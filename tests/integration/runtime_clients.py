@@ -232,10 +232,11 @@ def is_heard(host, runtime, client, wait):
 
 
 def busy_hosts():
-    """A program starts, whose package.json is a pipe here; a queue is asked whether it is there, and says nothing."""
+    """A process starts, and the package.json of its client is a pipe here; a queue is asked whether it is there, and says nothing."""
     port = free_port()
     with tempfile.TemporaryDirectory() as folder, socket.create_server(("127.0.0.1", 0)) as queue:
-        pipe = os.path.join(folder, "package.json")
+        pipe = os.path.join(folder, "node_modules", "aws-lambda-ric", "package.json")
+        os.makedirs(os.path.dirname(pipe))
         os.mkfifo(pipe)
         template = os.path.join(folder, "template.json")
         with open(template, "w", encoding="utf-8") as file:
