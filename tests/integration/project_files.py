@@ -111,6 +111,13 @@ def wait_for_result(project, wanted):
         project.wait("Show: code reloaded")
 
 
+def finish_reloads(project, name):
+    """Add a function. When the server has printed it, any pending reload has happened."""
+    project.change("template.yaml", "Resources:", f"Resources:\n  {name}: {{Type: AWS::Serverless::Function, Properties: "
+                   "{Runtime: python3.13, Handler: a.b, InlineCode: x}}")
+    project.wait(name + ": python3.13")
+
+
 def test_hot_reload(*options):
     project = Project({"template.yaml": TEMPLATE, "common/words.py": 'NAME = "world"', "mark": "."}, *options)
     build(project, "Hello")
@@ -129,14 +136,13 @@ def test_hot_reload(*options):
         project.save("other/words.py", 'NAME = "star"')
         wait_for_result(project, "Goodbye star.")
 
+        finish_reloads(project, "Before")       # a cold start may have seen the last change before the server did
         first = json.loads(project.host.invoke("Show", '{"write": true}')[2])
         if any("read-only at /var/task" in line for line in project.seen):
             assert first["errorMessage"].startswith("[Errno 30]"), first
             return
         project.wait("cache.json changed while Show was running")
-        project.change("template.yaml", "Resources:", "Resources:\n  Other: {Type: AWS::Serverless::Function, Properties: "
-                       "{Runtime: python3.13, Handler: a.b, InlineCode: x}}")
-        project.wait("Other: python3.13")       # a pending reload of Show would have happened by now
+        finish_reloads(project, "After")
         assert json.loads(project.host.invoke("Show", '{"write": true}')[2]) == first + 1
         project.save("mark", "!")
         project.wait("Show: code reloaded")

@@ -53,6 +53,7 @@ typedef struct watch {
     cJSON *changed;              /* the paths of the subjects that have changed; NULL: none */
     cJSON *written;              /* the files that functions were reported for */
     uint64_t due_ms;             /* of the monotonic clock; 0: nothing has happened */
+    int is_any_running;          /* a function was running when the current events were read */
     int is_full;                 /* the warning about too many folders was logged */
 } watch;
 
@@ -294,7 +295,7 @@ static const char *find_running(watch *w, const subject *s)
 {
     generation *g = generation_take(w->context);
     li_metrics metrics = LI_METRICS_INIT;
-    const cJSON *each = s->functions && li_engine_external(g->engine) > 0 ? s->functions->child : NULL;
+    const cJSON *each = s->functions && w->is_any_running ? s->functions->child : NULL;
 
     while (each && (li_metrics_get(g->engine, each->valuestring, LI_Z, &metrics) != LI_OK || metrics.concurrent_executions == 0))
         each = each->next;
@@ -362,6 +363,17 @@ static void note_event(watch *w, const struct inotify_event *event)
         note_path(w, path, event->name);
 }
 
+/* li_engine_external would be cheaper, but a quick function can write its file before the engine has counted it there. */
+static int is_any_running(const watch *w)
+{
+    generation *g = generation_take(w->context);
+    li_metrics metrics = LI_METRICS_INIT;
+    int is = li_metrics_get(g->engine, NULL, 0, &metrics) != LI_OK || metrics.concurrent_executions > 0;
+
+    g->n_requests--;
+    return is;
+}
+
 static void read_events(void *user)
 {
     union { struct inotify_event event; char bytes[16384]; } room;
@@ -370,9 +382,11 @@ static void read_events(void *user)
     ssize_t n, at;
 
     pthread_mutex_lock(&w->lock);
-    while ((n = read(w->fd, &room, sizeof room)) > 0)
+    while ((n = read(w->fd, &room, sizeof room)) > 0) {
+        w->is_any_running = is_any_running(w);
         for (at = 0; at < n; at += (ssize_t)(sizeof *event + event->len))
             note_event(w, event = (const void *)(room.bytes + at));
+    }
     pthread_mutex_unlock(&w->lock);
 }
 
