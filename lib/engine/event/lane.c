@@ -280,6 +280,20 @@ static LII_COLD int confirm_failure(lii_batch *batch, int what)
     return is_confirmed;
 }
 
+/* Invocations that ended between the lane's look and its throttle have found no lane to wake. If they were the last, nobody else would. */
+static LII_COLD void wake_if_free(lii_lane *lane)
+{
+    li_engine *engine = lane->engine;
+
+    pthread_mutex_lock(&engine->lock);
+    if (lane->is_blocked && lii_pool_make_room_locked(lane->function, lii_version_locked(lane->function, lane->qualifier, 0)) > 0) {
+        lii_lane_unblock_locked(lane);
+        lane->blocked_until_ns = 0;
+        lii_lane_arm_locked(lane, lii_now_ns(engine));
+    }
+    pthread_mutex_unlock(&engine->lock);
+}
+
 /* One turn of a lane. 1: another is to follow at once, since its worker holds it. */
 static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
 {
@@ -304,10 +318,12 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold)
         return 0;
     }
     if (max == 0) {
-        if (lii_credits_borrow(lane->function))
+        if (lii_credits_borrow(lane->function)) {
             lii_lane_arm_again(lane, LI_OK, now_ms);
-        else
+        } else {
             lii_lane_throttled(lane);
+            wake_if_free(lane);
+        }
         return 0;
     }
     if (is_held)
