@@ -232,7 +232,7 @@ li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_err
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Cannot reference more than 5 layers.");
     if (layers)
         lii_layers_refresh(request->api);
-    for (layer = cJSON_IsArray(layers) ? layers->child : NULL; layer && status == LI_OK; layer = layer->next)
+    for (layer = layers && cJSON_IsArray(layers) ? layers->child : NULL; layer && status == LI_OK; layer = layer->next)
         status = check_layer(request, layer, &unzipped, err);
     if (status == LI_OK && unzipped > 0 && hash)
         unzipped += lii_code_unzipped_size(request->api, hash);
