@@ -1,5 +1,6 @@
 /* mapping_check.c - the properties of an event source mapping judged without an engine: those of a template, which is only read. */
 #include "api/lambda/mapping.h"
+#include "api/members.h"
 
 /* The reader asks a request for its body alone, and answers it. */
 li_status li_api_check_mapping(const char *properties, size_t len, li_api_respond respond, void *user)
@@ -16,6 +17,8 @@ li_status li_api_check_mapping(const char *properties, size_t len, li_api_respon
             lii_request_end(request);
         lii_request_free(atomic_load(&api->spare));
     }
+    if (api)
+        lii_patterns_free(api);
     lii_free(&lii_malloc_allocator, api);
     return status;
 }
