@@ -41,7 +41,7 @@ void lii_query_all(const lii_request *request, const char *name, char out[100])
             len += (size_t)snprintf(out + len, 100 - len, "%.*s ", (int)strcspn(at + n + 1, "& "), at + n + 1);
 }
 
-/* Z, +05, +0530 or +05:30 as seconds east of UTC. 0, or -1: it is none of these. */
+/* Z, +05, +0530 or +05:30 as seconds east of UTC. Returns 0, or -1 for any other text. */
 static int read_offset(const char *text, int64_t *seconds)
 {
     char digits[5] = "0000";

@@ -33,7 +33,7 @@ typedef struct lii_open_report {
     uint64_t deadline_ms;
     const char *status;          /* NULL while the runtime works on it */
     char error_type[128];
-    char id[LI_ID_TEXT_SIZE];    /* "": there is none */
+    char id[LI_ID_TEXT_SIZE];    /* "": no report is due */
 } lii_open_report;
 
 struct lii_extensions {
@@ -78,7 +78,7 @@ void lii_extensions_flush(li_runtime *runtime);
 
 /* ---- extension_request.c */
 
-/* Returns 0 if the request is none of an extension. */
+/* Returns 0 if the path is not one that extensions use. */
 int lii_extension_read_head(li_runtime_request *request, const li_api_request *head, li_slice path);
 void lii_extension_end(li_runtime_request *request);                     /* responds now, or when there is an event */
 

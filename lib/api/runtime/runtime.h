@@ -153,7 +153,7 @@ void lii_host_ready_locked(li_runtime *host);                /* its initializati
 /* Direct a response to the guest that has this invocation. Returns 0 if it belongs to an invocation that has timed out. */
 int lii_host_route_locked(li_runtime_request *request, li_slice id);
 int lii_host_take_late_locked(li_runtime *host);             /* 1: a response for an invocation that has timed out was due */
-li_runtime *lii_host_take_founder(li_runtime *host);         /* NULL: there is none */
+li_runtime *lii_host_take_founder(li_runtime *host);         /* NULL: the initialization has ended */
 void lii_host_fail_guests(li_runtime *host, li_slice document);      /* all except the founder: the process has failed */
 void lii_host_close(li_runtime *host);
 /* The guest to whose log a line of output belongs, or NULL. */
@@ -162,7 +162,7 @@ void lii_host_set_memory_locked(const li_runtime *host, uint64_t bytes);
 
 /* ---- response.c */
 
-li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name);       /* ptr is NULL if there is none */
+li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name);       /* ptr is NULL if the header is missing */
 void lii_ask_set_header(li_runtime_request *request, const char *name, const char *value);       /* of the response to an extension */
 void lii_ask_answer(li_runtime_request *request);        /* with its status, headers and body; it is gone afterwards */
 void lii_ask_refuse(li_runtime_request *request, int32_t status, const char *type, const char *format, ...)

@@ -9,7 +9,7 @@
 
 #define NODE_CLIENT "aws-lambda-ric"
 
-/* The package.json of a folder; NULL: there is none, or it is not JSON. */
+/* The package.json of a folder; NULL if the file is missing or is not JSON. */
 static cJSON *read_package(const char *folder)
 {
     char path[PATH_TEXT], text[65536];

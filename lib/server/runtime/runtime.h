@@ -296,7 +296,7 @@ void telemetry_close(telemetry *t, void (*flushed)(void *user), void *user);    
 /* ---- telemetry_send.c */
 
 typedef struct telemetry_destination {
-    int fd;                      /* a TCP destination keeps its connection; -1: there is none */
+    int fd;                      /* a TCP destination keeps its connection; -1: not connected */
     int is_tcp;
     uint16_t port;
     char method[8], path[512];

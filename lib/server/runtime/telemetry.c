@@ -1,7 +1,7 @@
 /* telemetry.c - buffers the platform events and the output of an execution environment for the extensions that subscribe to the Telemetry API
  * or the Logs API (INV-440, INV-441). process.c feeds it. Each subscriber has a thread, which hands batches to telemetry_send.c.
  *
- * A buffer has one JSON object on each line. A subscriber that falls behind loses the newest events, and is told so by platform.logsDropped. */
+ * A buffer has one JSON object on each line. A subscriber that falls behind loses the newest events, which platform.logsDropped reports. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
