@@ -1,9 +1,12 @@
-/* bench_aws.c - messages of a queue and records of a stream into a function, beside bare loops of the same requests that do nothing with them:
- * receive and delete, as many at once as a mapping has, and GetRecords for each shard. Servers are those that SQS_ENDPOINT and
- * KINESIS_ENDPOINT name, as tests/brokers/sqs.sh and kinesis.sh start them. Of a
- * queue what is measured begins with the first message; of a stream with the first request, since one answer has thousands of records.
+/* bench_aws.c - messages of a queue and records of a stream into a function, beside bare loops of the same requests
+ * that do nothing with them: receive and delete, as many at once as a mapping has, and GetRecords for each shard.
+ * Servers are those that SQS_ENDPOINT and KINESIS_ENDPOINT name, as tests/brokers/sqs.sh and kinesis.sh start them. Of
+ * a
+ * queue what is measured begins with the first message; of a stream with the first request, since one answer has
+ * thousands of records.
  *
- * RECORDS must fit into one GetRecords response for each shard. A mapping pauses 200 ms between the polls of a shard, and the bare loop does not. */
+ * RECORDS must fit into one GetRecords response for each shard. A mapping pauses 200 ms between the polls of a shard,
+ * and the bare loop does not. */
 #include <curl/curl.h>
 #include <pthread.h>
 #include <string.h>

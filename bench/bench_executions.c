@@ -1,5 +1,5 @@
-/* bench_executions.c - what durable executions cost: a checkpoint over HTTP beside another durable write, and steps of handlers in C beside
- * events. */
+/* bench_executions.c - what durable executions cost: a checkpoint over HTTP beside another durable write, and steps of
+ * handlers in C beside events. */
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/lambdainvoke.h>
 #include <sys/stat.h>
@@ -14,8 +14,8 @@ static void check(li_status status, const char *what)
     exit(1);
 }
 
-/* ---- a checkpoint over HTTP, of a host that keeps all on disk. The function is this program again, called bootstrap: it hands its event over
- * in a file, and stays in its turn while the checkpoints are made here */
+/* ---- a checkpoint over HTTP, of a host that keeps all on disk. The function is this program again, called bootstrap:
+ * it hands its event over in a file, and stays in its turn while the checkpoints are made here */
 
 enum { CHECKPOINTS = 40 };
 

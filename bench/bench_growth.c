@@ -1,5 +1,5 @@
-/* bench_growth.c - the processor time for one item when there are 10,000, beside that when there are 1,000. Work that is quadratic in
- * something that users have many of shows here as a ratio near 10. */
+/* bench_growth.c - the processor time for one item when there are 10,000, beside that when there are 1,000. Work that
+ * is quadratic in something that users have many of shows here as a ratio near 10. */
 #include <sys/stat.h>
 
 #include <lambdainvoke/api.h>
@@ -214,7 +214,8 @@ static double update_code(int n)
     return ns;
 }
 
-/* The server, from its start until it listens. Half of the resources are queues, and half are functions with a queue and an API route. */
+/* The server, from its start until it listens. Half of the resources are queues, and half are functions with a queue
+ * and an API route. */
 static double start_template(int n)
 {
     char template[100], port_file[100];

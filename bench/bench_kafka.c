@@ -1,6 +1,6 @@
-/* bench_kafka.c - records of 1 KB out of a topic into a function, in batches of 1,000, beside librdkafka's own consumer loop that does
- * nothing with them. Both read the same topic of the broker that KAFKA_BROKERS names, each time from its beginning as a new group; what is
- * measured begins with the first record. */
+/* bench_kafka.c - records of 1 KB out of a topic into a function, in batches of 1,000, beside librdkafka's own consumer
+ * loop that does nothing with them. Both read the same topic of the broker that KAFKA_BROKERS names, each time from its
+ * beginning as a new group; what is measured begins with the first record. */
 #include <lambdainvoke/kafka.h>
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/sources.h>

@@ -1,5 +1,6 @@
-/* bench_mappings.c - event source mappings of local sources: what a record costs in large batches and in small ones, events against the
- * bytes that they are made of, and mappings that have nothing to do. CPU time of one thread, on the virtual clock. */
+/* bench_mappings.c - event source mappings of local sources: what a record costs in large batches and in small ones,
+ * events against the bytes that they are made of, and mappings that have nothing to do. CPU time of one thread, on the
+ * virtual clock. */
 #include <cjson/cJSON.h>
 #include <malloc.h>
 #include <string.h>

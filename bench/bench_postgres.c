@@ -1,12 +1,14 @@
-/* bench_postgres.c - what it costs that PostgreSQL keeps the events: the queue beside a loop that does nothing but insert into, or
- * delete from, the same table. 256 bytes an event, a server of the bench's own with one synchronous standby; the cases take turns.
+/* bench_postgres.c - what it costs that PostgreSQL keeps the events: the queue beside a loop that does nothing but
+ * insert into, or delete from, the same table. 256 bytes an event, a server of the bench's own with one synchronous
+ * standby; the cases take turns.
  *
- * Rows: PG1 put with 1, 64 and 256 in flight, beside INSERT of as many rows a commit, and puts of 100 events, beside INSERT of 1,000;
- * PG2 take and ack by 16 and by 256, beside DELETE … RETURNING of as many; PG3 the same while BENCH_WAITING events (1,000,000) wait in
- * 10,000 other lanes, beside an empty table; PG4 the same while somebody keeps an old snapshot, beside nobody; PG5 how long until what a
- * dead host had taken is offered to another; PG6, only with BENCH_THROUGH=5000000, which takes minutes: so many events go through one
- * table, and neither their last fifth is slower than the second, nor the table larger than after the first; PG7 messages through a shared
- * local queue and its mapping, beside asynchronous events through the same engine. */
+ * Rows: PG1 put with 1, 64 and 256 in flight, beside INSERT of as many rows a commit, and puts of 100 events, beside
+ * INSERT of 1,000; PG2 take and ack by 16 and by 256, beside DELETE … RETURNING of as many; PG3 the same while
+ * BENCH_WAITING events (1,000,000) wait in 10,000 other lanes, beside an empty table; PG4 the same while somebody keeps
+ * an old snapshot, beside nobody; PG5 how long until what a dead host had taken is offered to another; PG6, only with
+ * BENCH_THROUGH=5000000, which takes minutes: so many events go through one table, and neither their last fifth is
+ * slower than the second, nor the table larger than after the first; PG7 messages through a shared local queue and its
+ * mapping, beside asynchronous events through the same engine. */
 #include "bench.h"
 
 #include <stdatomic.h>
@@ -95,8 +97,8 @@ static void put_many(void *arg, size_t n)
     q.ops->flush(q.self);
 }
 
-/* A host whose last heartbeat is older than half its TTL answers LI_E_BUSY until the next one is committed, because others may have taken
- * it for dead. That can happen on a busy machine. An engine asks again, and so does this. */
+/* A host whose last heartbeat is older than half its TTL answers LI_E_BUSY until the next one is committed, because
+ * others may have taken it for dead. That can happen on a busy machine. An engine asks again, and so does this. */
 static size_t take_some(const li_queue *queue, uint32_t number, size_t max, li_lease *leases)
 {
     uint64_t deadline = bench_now_ns() + UINT64_C(60000000000);

@@ -1,7 +1,7 @@
-/* bench_relay.c - an Invoke of 1 KB that a program answers, by the Runtime API: client, host, runtime and back. lambdainvoked is beside
- * AWS's runtime interface emulator (bench.mk) and beside the least host that can do it, on libmicrohttpd, which is this program again,
- * with --least. The runtime is the same for all: this program again, called bootstrap; it echoes. With one caller all
- * of them share one core, as in bench_http.c. */
+/* bench_relay.c - an Invoke of 1 KB that a program answers, by the Runtime API: client, host, runtime and back.
+ * lambdainvoked is beside AWS's runtime interface emulator (bench.mk) and beside the least host that can do it, on
+ * libmicrohttpd, which is this program again, with --least. The runtime is the same for all: this program again, called
+ * bootstrap; it echoes. With one caller all of them share one core, as in bench_http.c. */
 #include <microhttpd.h>
 #include <sched.h>
 #include <sys/stat.h>
@@ -12,7 +12,8 @@ enum { BODY = LOADER_BODY, ROUND_MS = 200, CALLERS = 8, MAX_TIMES = 1 << 16, MAX
 
 static const char path[] = "/2015-03-31/functions/function/invocations";
 
-/* ---- the least host: an Invoke is parked, its payload goes to a parked `next`, the answer to that resumes it. One thread */
+/* ---- the least host: an Invoke is parked, its payload goes to a parked `next`, the answer to that resumes it. One
+ * thread */
 
 typedef struct ask {
     struct MHD_Connection *connection;

@@ -1,6 +1,6 @@
-/* bench_runtimes.c - runtimes of functions that wait for work, and new ones. A `next` that lambdainvoked holds is beside one that the least
- * host of bench_relay.c holds: memory, threads, time of the processor. The first answer of a function in Python or in Node is beside
- * AWS's runtime client for it, run by hand: from exec to its first `next`. */
+/* bench_runtimes.c - runtimes of functions that wait for work, and new ones. A `next` that lambdainvoked holds is
+ * beside one that the least host of bench_relay.c holds: memory, threads, time of the processor. The first answer of a
+ * function in Python or in Node is beside AWS's runtime client for it, run by hand: from exec to its first `next`. */
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -133,7 +133,8 @@ static void parked_rows(void)
     getrlimit(RLIMIT_NOFILE, &files);
     files.rlim_cur = files.rlim_max;
     setrlimit(RLIMIT_NOFILE, &files);
-    n = files.rlim_cur > 2 * PARKED + 200 ? PARKED : (int)(files.rlim_cur - 200) / 2;   /* a port and a connection for each */
+    /* a port and a connection for each */
+    n = files.rlim_cur > 2 * PARKED + 200 ? PARKED : (int)(files.rlim_cur - 200) / 2;
     n = find_ports(ports, n);
     if (n < PARKED / 10) {
         bench_absent("RT", "parked `next`", "too few files can be open at once");
@@ -182,7 +183,8 @@ static const language languages[] = {
     { "Node", "nodejs22.x", { "node", node_client, "app.handler", NULL } }
 };
 
-/* In the first folder of NODE_PATH, or where npm puts what is installed for all. Version 4 has moved its script out of bin/. */
+/* In the first folder of NODE_PATH, or where npm puts what is installed for all. Version 4 has moved its script out of
+ * bin/. */
 static void find_node_client(void)
 {
     const char *given = getenv("NODE_PATH"), *const folders[] = { given ? given : "", "/usr/local/lib/node_modules", "/usr/lib/node_modules" };

@@ -1,5 +1,6 @@
-/* bench_signature.c - what the check of a client's signature costs for a request of 1 KB (Signature Version 4), beside the hashes alone that
- * it needs, by libcrypto: the payload, the canonical request, and five HMACs. They also sign the request that is checked. */
+/* bench_signature.c - what the check of a client's signature costs for a request of 1 KB (Signature Version 4), beside
+ * the hashes alone that it needs, by libcrypto: the payload, the canonical request, and five HMACs. They also sign the
+ * request that is checked. */
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <string.h>

@@ -1,5 +1,6 @@
-/* bench_single.c - the one source file at -O2 beside the library as it is installed: a call by handle, and an event from its acceptance to
- * its end. The one is compiled into this program, the other is loaded; both are called through pointers. */
+/* bench_single.c - the one source file at -O2 beside the library as it is installed: a call by handle, and an event
+ * from its acceptance to its end. The one is compiled into this program, the other is loaded; both are called through
+ * pointers. */
 #include <dlfcn.h>
 #include <lambdainvoke/lambdainvoke.h>
 #include <string.h>

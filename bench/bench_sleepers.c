@@ -1,5 +1,5 @@
-/* bench_sleepers.c - many durable executions: a year of them, those that only sleep, those that checkpoint at once, and what all that costs a
- * function which is not durable. */
+/* bench_sleepers.c - many durable executions: a year of them, those that only sleep, those that checkpoint at once, and
+ * what all that costs a function which is not durable. */
 #include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -14,7 +14,8 @@
 #include "bench.h"
 #include "engine/extend.h"
 
-enum { MONTHS = 12, MONTH_S = 30 * 86400, EVENTS_S = 1200 };       /* an event that is older than six hours does not run: theirs are due in four */
+/* an event that is older than six hours does not run: theirs are due in four */
+enum { MONTHS = 12, MONTH_S = 30 * 86400, EVENTS_S = 1200 };
 
 static li_engine *engine;
 static li_clock *virtual_clock;
@@ -153,7 +154,8 @@ static void year_row(void)
 
 /* ---- a function that is not durable, in an engine with and without executions */
 
-/* Without and with executions, two of each, made in this order and then in the other: where an engine lies in memory is worth some percent. */
+/* Without and with executions, two of each, made in this order and then in the other: where an engine lies in memory is
+ * worth some percent. */
 static li_engine *engines[2][2];
 
 static void call(void *which, size_t n)

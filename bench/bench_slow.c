@@ -1,6 +1,7 @@
-/* bench_slow.c - what slow clients of lambdainvoked do to others. A normal one asks for an echo of 1 KB, alone and beside 1,000 connections
- * whose heads come a byte at a time; 199 take streams of 64 KB, with and without one who reads a byte a second of a stream that is long.
- * Both ways take turns. Figures are times from a request to the end of its answer, 99 of 100 of which are shorter. */
+/* bench_slow.c - what slow clients of lambdainvoked do to others. A normal one asks for an echo of 1 KB, alone and
+ * beside 1,000 connections whose heads come a byte at a time; 199 take streams of 64 KB, with and without one who reads
+ * a byte a second of a stream that is long. Both ways take turns. Figures are times from a request to the end of its
+ * answer, 99 of 100 of which are shorter. */
 #include <sys/resource.h>
 
 #include "loader.h"

@@ -1,6 +1,6 @@
-/* bench_template.c - templates: from text to the list of calls, beside libyaml's events of the same bytes, thrown away; what a dry run, a start with
- * 100 functions, a saved line and a watched project cost, beside the same without a template. It also compares a route that has a
- * cached authorizer with an open route. */
+/* bench_template.c - templates: from text to the list of calls, beside libyaml's events of the same bytes, thrown away;
+ * what a dry run, a start with 100 functions, a saved line and a watched project cost, beside the same without a
+ * template. It also compares a route that has a cached authorizer with an open route. */
 #include <dirent.h>
 #include <spawn.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
-/* durable.c - an order that takes 16 days: charged once, left alone for two weeks, signed by a person, shipped by another function.
- * It waits on a virtual clock, so the program takes milliseconds. */
+/* durable.c - an order that takes 16 days: charged once, left alone for two weeks, signed by a person, shipped by
+ * another function. It waits on a virtual clock, so the program takes milliseconds. */
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/lambdainvoke.h>
 #include <stdio.h>
@@ -25,7 +25,8 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
     by_friday.timeout_s = 5 * 24 * 3600;
     by_friday.created = ask;
     if ((r = li_durable_step(d, "charge", charge, user, &paid)) != LI_DONE)         return r;   /* its result is kept */
-    if ((r = li_durable_wait(d, "cool-off", 14 * 24 * LI_HOUR_NS)) != LI_DONE)            return r;   /* nothing runs for two weeks */
+    /* nothing runs for two weeks */
+    if ((r = li_durable_wait(d, "cool-off", 14 * 24 * LI_HOUR_NS)) != LI_DONE)            return r;
     if ((r = li_durable_callback(d, "signed", &by_friday, &signature)) != LI_DONE)        return r;
     if ((r = li_durable_invoke(d, "ship", "shipping", paid, NULL)) != LI_DONE)            return r;
     return li_invocation_respond(invocation, signature.ptr, signature.len) == LI_OK ? LI_DONE : LI_FAILED;

@@ -1,14 +1,15 @@
 /* host.c - the Lambda API behind an HTTP server of your own.
  *
- * The library opens no socket. You parse a request with any HTTP server, pass it to li_api_handle, and send the response that comes
- * back. This example uses libmicrohttpd with one thread for each connection, so a request simply waits for its response. A server with
- * an event loop would suspend the connection instead, and resume it from the respond callback.
+ * The library opens no socket. You parse a request with any HTTP server, pass it to li_api_handle, and send the
+ * response that comes back. This example uses libmicrohttpd with one thread for each connection, so a request simply
+ * waits for its response. A server with an event loop would suspend the connection instead, and resume it from the
+ * respond callback.
  *
  *     build/examples/host [PORT]        (default: 9001; 0 picks a free port)
  *     curl -d '"Ada"' http://127.0.0.1:9001/2015-03-31/functions/echo/invocations
  *
- * The server listens on loopback only, because it authenticates nobody. Before you change that, set `secret` and `allowed_hosts` in
- * li_api_options. */
+ * The server listens on loopback only, because it authenticates nobody. Before you change that, set `secret` and
+ * `allowed_hosts` in li_api_options. */
 #include <arpa/inet.h>
 #include <microhttpd.h>
 #include <pthread.h>
@@ -47,7 +48,8 @@ static int32_t echo(li_invocation *invocation, void *environment, void *user)
     return li_invocation_respond(invocation, event, len) == LI_OK ? LI_DONE : LI_FAILED;
 }
 
-/* The library calls this once for each request, on any thread. It only lends us the response, so everything is copied. */
+/* The library calls this once for each request, on any thread. It only lends us the response, so everything is
+ * copied. */
 static void respond(void *user, const li_api_response *response)
 {
     request *r = user;
@@ -114,8 +116,9 @@ static enum MHD_Result check_headers(li_api *api, request *r, struct MHD_Connect
     return status == LI_E_NOMEM ? MHD_NO : MHD_YES;      /* MHD_NO closes the connection */
 }
 
-/* Step 2: collect the body. A chunked body declares no length, so we keep one byte more than the limit, and the library responds with
- * 413. The rest is read and discarded, because a client that is still sending would miss the response if we closed the connection. */
+/* Step 2: collect the body. A chunked body declares no length, so we keep one byte more than the limit, and the library
+ * responds with 413. The rest is read and discarded, because a client that is still sending would miss the response if
+ * we closed the connection. */
 static enum MHD_Result add_to_body(request *r, const char *data, size_t *len)
 {
     size_t used = r->parsed.body.len;
@@ -135,7 +138,8 @@ static enum MHD_Result add_to_body(request *r, const char *data, size_t *len)
     return MHD_YES;
 }
 
-/* Step 3: let the library handle the request, and wait for the response. A synchronous invocation responds when its handler is done. */
+/* Step 3: let the library handle the request, and wait for the response. A synchronous invocation responds when its
+ * handler is done. */
 static enum MHD_Result finish_request(li_api *api, request *r, struct MHD_Connection *connection)
 {
     if (!r->is_refused && li_api_handle(api, &r->parsed, respond, r) != LI_OK)
@@ -210,7 +214,8 @@ int main(int argc, char **argv)
     function.handler = echo;
     require(li_engine_new(&engine, NULL, NULL), "create the engine");
     require(li_function_register(engine, &function, NULL, NULL), "register the function");
-    require(li_engine_start(engine, WORKERS, NULL), "start the worker threads");     /* they run the asynchronous invocations */
+    /* they run the asynchronous invocations */
+    require(li_engine_start(engine, WORKERS, NULL), "start the worker threads");
     require(li_api_new(engine, &options, &api), "create the API");
     server = start_server(api, (uint16_t)number);
     require(server ? LI_OK : LI_E_IO, "listen");
@@ -218,8 +223,9 @@ int main(int argc, char **argv)
 
     sigwait(&signals, &received);
 
-    /* The order matters. Requests in flight need the engine, so the HTTP server stops first: it closes the connections and waits for
-     * their handlers. Events that were accepted are in memory only, so the engine runs those that are due before it stops. */
+    /* The order matters. Requests in flight need the engine, so the HTTP server stops first: it closes the connections
+     * and waits for their handlers. Events that were accepted are in memory only, so the engine runs those that are due
+     * before it stops. */
     MHD_stop_daemon(server);
     for (int waited = 0; li_engine_drain(engine) == LI_E_BUSY && waited < STOP_MS; waited += 10)
         nanosleep(&(struct timespec){ .tv_nsec = 10000000 }, NULL);

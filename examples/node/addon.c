@@ -1,5 +1,5 @@
-/* addon.c - the library's functions for JavaScript: engines, functions, queues and the clock. executor.c calls the handlers, and requests.c
- * reaches everything else through the library's HTTP API. */
+/* addon.c - the library's functions for JavaScript: engines, functions, queues and the clock. executor.c calls the
+ * handlers, and requests.c reaches everything else through the library's HTTP API. */
 #include "addon.h"
 
 #include <lambdainvoke/durable.h>
@@ -143,7 +143,8 @@ CALL(close_engine, "close")
     finish(&c, status, &err);
 }
 
-/* (engine, name, attributes, timeout in ms, memory in MB, reserved concurrency or -1, dead-letter queue's ARN, is durable) */
+/* (engine, name, attributes, timeout in ms, memory in MB, reserved concurrency or -1, dead-letter queue's ARN, is
+ * durable) */
 CALL(add_function, "addFunction")
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
@@ -279,7 +280,8 @@ CALL(step, "step")
     finish(&c, li_engine_run_until_idle(w->engine, NULL), NULL);
 }
 
-/* The readings of the clock are frequent and change nothing, so they have plain parameters. This is the monotonic clock in ns. */
+/* The readings of the clock are frequent and change nothing, so they have plain parameters. This is the monotonic clock
+ * in ns. */
 EXPORT("now") double now(const world *w)
 {
     return (double)li_clock_now_ns(w->clock);
@@ -315,7 +317,8 @@ CALL(pending, "pending")
     li_engine_pending(w->engine, list_pending, NULL);
 }
 
-/* (engine, name, visibility timeout in ms, greatest number of receives, dead-letter queue's name, is FIFO, is content-based, delay in ms) */
+/* (engine, name, visibility timeout in ms, greatest number of receives, dead-letter queue's name, is FIFO, is
+ * content-based, delay in ms) */
 CALL(add_queue, "addQueue")
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;

@@ -1,8 +1,9 @@
-/* addon.h - what the C files of the package share: the functions that wasm.js gives to the WebAssembly module, and the state of an engine.
+/* addon.h - what the C files of the package share: the functions that wasm.js gives to the WebAssembly module, and the
+ * state of an engine.
  *
- * An exported function has no C parameters. It reads its JavaScript arguments by index, so a value of the wrong type never becomes a pointer,
- * and it pushes its result on a stack of JavaScript values. Objects of the library are numbers in JavaScript, their addresses; nothing outside
- * this package sees one. */
+ * An exported function has no C parameters. It reads its JavaScript arguments by index, so a value of the wrong type
+ * never becomes a pointer, and it pushes its result on a stack of JavaScript values. Objects of the library are numbers
+ * in JavaScript, their addresses; nothing outside this package sees one. */
 #ifndef ADDON_H
 #define ADDON_H
 
@@ -39,7 +40,8 @@ IMPORT("raise") void raise_error(void);            /* pops an Error, which is th
 
 IMPORT("keep") callback *callback_new(int i);
 IMPORT("drop") void callback_free(callback *b);
-IMPORT("call") void callback_call(const callback *b, int n); /* pops n arguments, and sets RETURNED. An exception is deferred as by raise_error */
+/* pops n arguments, and sets RETURNED. An exception is deferred as by raise_error */
+IMPORT("call") void callback_call(const callback *b, int n);
 
 /* These set RETURNED. */
 IMPORT("readZone") void read_zone(const char *name, size_t len);       /* a Buffer in TZif format, or undefined */
@@ -56,8 +58,8 @@ static inline void *pointer(int i)
     return (void *)(uintptr_t)number(i);
 }
 
-/* Copies a string or a Buffer, and adds a NUL. The caller frees the copy. Returns NULL for other values. Running out of memory is a trap, because
- * NULL would look like an argument that was left out. */
+/* Copies a string or a Buffer, and adds a NUL. The caller frees the copy. Returns NULL for other values. Running out of
+ * memory is a trap, because NULL would look like an argument that was left out. */
 static inline char *copy_of(int i, size_t *len)
 {
     int32_t size = size_of(i);

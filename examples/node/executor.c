@@ -1,8 +1,9 @@
-/* executor.c - the executor that runs handlers in JavaScript, and the calls with which invocation.js answers. An execution environment is a
- * number that JavaScript chooses. */
+/* executor.c - the executor that runs handlers in JavaScript, and the calls with which invocation.js answers. An
+ * execution environment is a number that JavaScript chooses. */
 #include "addon.h"
 
-/* JavaScript gets (name, version, memory in MB, timeout in ms, attributes, initialization type), and returns the environment. */
+/* JavaScript gets (name, version, memory in MB, timeout in ms, attributes, initialization type), and returns the
+ * environment. */
 static int32_t init(void *self, li_init *init, void **environment)
 {
     li_function_info function = { .size = sizeof function };
@@ -24,8 +25,8 @@ static int32_t init(void *self, li_init *init, void **environment)
     return id != 0 ? LI_DONE : LI_FAILED;
 }
 
-/* JavaScript gets (environment, invocation, payload, request ID, invoked ARN, client context, tenant). It returns the response as text, or
- * LI_PENDING, LI_FAILED or LI_GONE. */
+/* JavaScript gets (environment, invocation, payload, request ID, invoked ARN, client context, tenant). It returns the
+ * response as text, or LI_PENDING, LI_FAILED or LI_GONE. */
 static int32_t run(void *self, li_invocation *invocation, void *environment)
 {
     size_t len;

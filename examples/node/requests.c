@@ -5,7 +5,8 @@
 
 #include <unistd.h>
 
-enum { HEADERS_MAX = 101, PARAMETERS_MAX = 1000 }; /* one header more than the API accepts, so that it reports the error */
+/* one header more than the API accepts, so that it reports the error */
+enum { HEADERS_MAX = 101, PARAMETERS_MAX = 1000 };
 
 /* JavaScript gets (status, [name, value, name, …], Buffer). */
 static void responded(void *user, const li_api_response *response)
@@ -80,8 +81,8 @@ static li_status apply(world *w, li_project *project, li_stack **stack, li_error
     return li_project_apply(project, *stack, NULL, err);
 }
 
-/* (engine, path, NAME=VALUE with NUL after each, host name of queue URLs, is to be applied, callback for the pieces of the description,
- * current directory)
+/* (engine, path, NAME=VALUE with NUL after each, host name of queue URLs, is to be applied, callback for the pieces of
+ * the description, current directory)
  * The description is also written after LI_E_INVALID, because it has the problems. */
 CALL(load, "load")
 {

@@ -20,7 +20,8 @@ static li_status read_zone_file(void *self, const char *zone, void (*give)(void 
 
 const li_zone_source_ops javascript_zones = { sizeof(li_zone_source_ops), 1, 0, "javascript", read_zone_file, NULL };
 
-/* Replaces the C library's function, which would read the environment only once. The result is valid until the next call. */
+/* Replaces the C library's function, which would read the environment only once. The result is valid until the next
+ * call. */
 char *getenv(const char *name)
 {
     static char *value;
@@ -32,7 +33,8 @@ char *getenv(const char *name)
     return value;
 }
 
-/* Replaces the C library's function, which knows nothing of drives, junctions and network shares. The library passes no buffer. */
+/* Replaces the C library's function, which knows nothing of drives, junctions and network shares. The library passes no
+ * buffer. */
 char *realpath(const char *restrict path, char *restrict resolved)
 {
     size_t len;

@@ -1,7 +1,8 @@
-/* glue.c - the C code of the extension module beside the library. build_lambdainvoke.py passes it to cffi, which has included Python.h.
+/* glue.c - the C code of the extension module beside the library. build_lambdainvoke.py passes it to cffi, which has
+ * included Python.h.
  *
- * It redirects functions of the time module for clock.py. Assigning to time.sleep would miss `from time import sleep`, so this changes the
- * entry of the module's method table, which every reference to the function shares. */
+ * It redirects functions of the time module for clock.py. Assigning to time.sleep would miss `from time import sleep`,
+ * so this changes the entry of the module's method table, which every reference to the function shares. */
 #include "lambdainvoke.h"
 
 enum { N_REDIRECTS = 5 };
@@ -35,7 +36,8 @@ static PyMethodDef *find_method(PyObject *module, const char *name)
     return method && method->ml_name && (method->ml_flags == METH_O || method->ml_flags == METH_NOARGS) ? method : NULL;
 }
 
-/* Prepare the redirection of one function, and store a function that is never redirected in the dict `originals`. Returns 0 on failure. */
+/* Prepare the redirection of one function, and store a function that is never redirected in the dict `originals`.
+ * Returns 0 on failure. */
 static int lambdainvoke_redirect_add(int i, void *module, const char *name, void *replacement, void *originals)
 {
     PyGILState_STATE state = PyGILState_Ensure();

@@ -1,5 +1,6 @@
-/* stream.c - a stream of orders into a C handler, on the virtual clock. Up to ten batches run side by side, and the orders of a customer
- * stay in order. One that fails is reported alone: it is tried again, those behind it wait, and those of other customers go on. */
+/* stream.c - a stream of orders into a C handler, on the virtual clock. Up to ten batches run side by side, and the
+ * orders of a customer stay in order. One that fails is reported alone: it is tried again, those behind it wait, and
+ * those of other customers go on. */
 #include <cjson/cJSON.h>
 
 #include <stdio.h>

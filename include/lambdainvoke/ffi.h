@@ -1,8 +1,9 @@
 /* ffi.h - exported functions for the macros and inline functions that a binding in another language cannot use.
  *
- * bindgen and similar generators drop inline functions, and macros that contain a cast or another macro. The names here follow two rules.
- * The constant LI_X has the function li_x_value. The inline function li_x has li_x_init, which writes to its first argument.
- * The _init function of a struct, which replaces its _INIT macro, is in the header of that struct. C programs need nothing from this header. */
+ * bindgen and similar generators drop inline functions, and macros that contain a cast or another macro. The names here
+ * follow two rules. The constant LI_X has the function li_x_value. The inline function li_x has li_x_init, which writes
+ * to its first argument. The _init function of a struct, which replaces its _INIT macro, is in the header of that
+ * struct. C programs need nothing from this header. */
 #ifndef LAMBDAINVOKE_FFI_H
 #define LAMBDAINVOKE_FFI_H
 
@@ -27,13 +28,15 @@ LI_API uint64_t li_second_ns_value(void);
 LI_API uint64_t li_minute_ns_value(void);
 LI_API uint64_t li_hour_ns_value(void);
 
-/* Return LI_HISTOGRAM_EDGES_MS, as a static array of LI_HISTOGRAM_BUCKETS - 1 numbers. Threads: any; pure. Since 0.3. */
+/* Return LI_HISTOGRAM_EDGES_MS, as a static array of LI_HISTOGRAM_BUCKETS - 1 numbers. Threads: any;
+ * pure. Since 0.3. */
 LI_API const uint64_t *li_histogram_edges_ms_value(void);
 
 /* Store the result of li_z(text) in *slice. The text is not copied. Threads: any; pure. Since 0.3. */
 LI_API void li_z_init(li_slice *slice, const char *text);
 
-/* Store the result of li_member_text, or of a related function, in *member. Nothing is copied. Threads: any; pure. Since 0.3. */
+/* Store the result of li_member_text, or of a related function, in *member. Nothing is copied. Threads: any;
+ * pure. Since 0.3. */
 LI_API void li_member_text_init(li_member *member, const char *name, const char *text);
 LI_API void li_member_json_init(li_member *member, const char *name, const char *json);
 LI_API void li_member_bytes_init(li_member *member, const char *name, const void *data, size_t len);

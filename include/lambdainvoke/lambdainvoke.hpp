@@ -1,4 +1,5 @@
-/* lambdainvoke.hpp - a header-only C++17 wrapper. It has a movable engine, takes any callable as a handler, and throws exceptions.
+/* lambdainvoke.hpp - a header-only C++17 wrapper. It has a movable engine, takes any callable as a handler, and throws
+ * exceptions.
  *
  *     lambdainvoke::engine engine;
  *     engine.function("double", [](std::string_view n) { return std::to_string(2 * std::stol(std::string(n))); });
@@ -134,8 +135,8 @@ public:
     /* Creates an engine on the system clock, with this number of worker threads. */
     explicit engine(uint32_t workers) : engine(default_options(), workers) {}
 
-    /* The same two with options, such as a region, a logger or a persistent queue. Begin with LI_ENGINE_OPTIONS_INIT. If options.clock is
-     * set, the engine runs on that clock, which must outlive it. */
+    /* The same two with options, such as a region, a logger or a persistent queue. Begin with LI_ENGINE_OPTIONS_INIT.
+     * If options.clock is set, the engine runs on that clock, which must outlive it. */
     explicit engine(li_engine_options options)
     {
         li_clock *clock = nullptr;
@@ -161,8 +162,8 @@ public:
         return *this;
     }
 
-    /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an exception that it
-     * throws becomes a function error. spec has the function's other settings. */
+    /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an
+     * exception that it throws becomes a function error. spec has the function's other settings. */
     template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec = LI_FUNCTION_SPEC_INIT)
     {
         static_assert(std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
@@ -227,7 +228,8 @@ private:
         engine_.reset(made);
     }
 
-    std::unique_ptr<li_clock, internal::clock_end> clock_;     /* the virtual clock, if this object created it; destroyed after the engine */
+    /* the virtual clock, if this object created it; destroyed after the engine */
+    std::unique_ptr<li_clock, internal::clock_end> clock_;
     std::unique_ptr<li_engine, internal::engine_end> engine_;
 };
 

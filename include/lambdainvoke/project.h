@@ -1,8 +1,9 @@
 /* project.h - read a SAM, CDK or Serverless Framework project from its files, and create its resources in an engine.
  *
- * A project is one or more templates together with the files around them: included files, nested stacks, samconfig, a file of environment
- * variables, the code of the functions, and the output of `sam build`. These functions read files, but write none and print nothing. A binding
- * needs only li_project_read, li_project_apply, li_project_describe and li_project_free.
+ * A project is one or more templates together with the files around them: included files, nested stacks, samconfig, a
+ * file of environment variables, the code of the functions, and the output of `sam build`. These functions read files,
+ * but write none and print nothing. A binding needs only li_project_read, li_project_apply, li_project_describe and
+ * li_project_free.
  *
  * Only one thread at a time may use a project.
  *
@@ -18,10 +19,11 @@ extern "C" {
 
 typedef struct li_project li_project;
 
-/* A flag of li_project_options: only find the templates and read samconfig. Use it to get the region before you create an engine. */
+/* A flag of li_project_options: only find the templates and read samconfig. Use it to get the region before you create
+ * an engine. */
 enum { LI_PROJECT_CONFIG_ONLY = 1 };
-/* A flag of li_project_options, for lambdainvoked. Problems then name its command-line options, a parameter that no template declares is only a
- * warning, and LI_TEMPLATE_OTHER_SERVICES is not implied. */
+/* A flag of li_project_options, for lambdainvoked. Problems then name its command-line options, a parameter that no
+ * template declares is only a warning, and LI_TEMPLATE_OTHER_SERVICES is not implied. */
 enum { LI_PROJECT_COMMAND_LINE = 2 };
 
 typedef struct li_project_options {
@@ -40,22 +42,24 @@ typedef struct li_project_options {
 LI_API li_status li_project_options_init(li_project_options *options, size_t size);
 
 /* Read a project.
- *   path     a template; the output folder of CDK or of the Serverless Framework; or a folder that has template.yaml, template.yml,
- *            template.json, cdk.out or .serverless
+ *   path     a template; the output folder of CDK or of the Serverless Framework; or a folder that has template.yaml,
+ *            template.yml, template.json, cdk.out or .serverless
  *   options  borrowed for the call; may be NULL
  *   project  receives the result, even after LI_E_INVALID, so that you can read its problems
- * Errors: LI_E_INVALID a file is missing or has errors, or no template declares one of the parameters; all errors are listed as problems, and
- *         err has the first; LI_E_NOMEM. Since 0.3. */
+ * Errors: LI_E_INVALID a file is missing or has errors, or no template declares one of the parameters; all errors are
+ *         listed as problems, and err has the first; LI_E_NOMEM. Since 0.3. */
 LI_API li_status li_project_read(const char *path, const li_project_options *options, li_project **project, li_error *err);
 /* Free a project. The resources that it has created stay. NULL is fine. Since 0.3. */
 LI_API void li_project_free(li_project *project);
 
-/* Make a stack match the project, as li_template_apply does. Its errors and warnings become problems of the project, and replace those of the
- * previous apply.
- *   options  may be NULL. Its variables take precedence over the project's file of environment variables. Without a `code` callback, each
- *            function and layer gets its inline code or a placeholder as its package, and li_project_describe says where the code is. Missing
- *            code is then no error, because the caller may supply a handler of its own.
- * Errors: those of li_template_apply; LI_E_MISUSE the project was read with errors, or with LI_PROJECT_CONFIG_ONLY. Since 0.3. */
+/* Make a stack match the project, as li_template_apply does. Its errors and warnings become problems of the project,
+ * and replace those of the previous apply.
+ *   options  may be NULL. Its variables take precedence over the project's file of environment variables. Without a
+ *            `code` callback, each function and layer gets its inline code or a placeholder as its package, and
+ *            li_project_describe says where the code is. Missing code is then no error, because the caller may supply a
+ *            handler of its own.
+ * Errors: those of li_template_apply; LI_E_MISUSE the project was read with errors, or with LI_PROJECT_CONFIG_ONLY.
+ *         Since 0.3. */
 LI_API li_status li_project_apply(li_project *project, li_stack *stack, const li_apply_options *options, li_error *err);
 
 /* Describe a project as a JSON object with these members:
@@ -71,12 +75,14 @@ LI_API li_status li_project_apply(li_project *project, li_stack *stack, const li
  *   Arn         for a layer, the ARN of its version
  *   Input       the request that creates it
  *   IsCreated   false if it failed, or if it is a table, bucket, parameter or secret that no service has created
- *   Url         a queue's URL; for an API or a function URL, the path to put before a request's own path for li_api_handle
+ *   Url         a queue's URL; for an API or a function URL, the path to put before a request's own path for
+ *               li_api_handle
  *   Routes      the routes of an API, such as "POST /orders"
  *   StreamArn   the ARN of a table's stream
- *   Code        for a function or layer, an object with Folder, Packages, Source, Zip and Missing as in li_project_code, and with Inline,
- *               BuildMethod and EntryPoints from the template
- * The argument stack is the one that the project was applied to. If it is NULL, no resource is created, and references are not resolved.
+ *   Code        for a function or layer, an object with Folder, Packages, Source, Zip and Missing as in
+ *               li_project_code, and with Inline, BuildMethod and EntryPoints from the template
+ * The argument stack is the one that the project was applied to. If it is NULL, no resource is created, and references
+ * are not resolved.
  * Errors: those of the writer; LI_E_NOMEM. Since 0.3. */
 LI_API li_status li_project_describe(li_project *project, const li_stack *stack, const li_writer *to);
 
@@ -91,12 +97,13 @@ typedef struct li_project_problem {
     uint32_t reserved;               /* 0 */
 } li_project_problem;
 
-/* Get the problem, template or path at index i, starting at 0, or NULL after the last. The paths are those of the templates, in the same order.
- * A project that was read with errors has paths, but no templates. Since 0.3. */
+/* Get the problem, template or path at index i, starting at 0, or NULL after the last. The paths are those of the
+ * templates, in the same order. A project that was read with errors has paths, but no templates. Since 0.3. */
 LI_API const li_project_problem *li_project_get_problem(const li_project *project, size_t i);
 LI_API const li_template *li_project_get_template(const li_project *project, size_t i);
 LI_API const char *li_project_get_path(const li_project *project, size_t i);
-/* Get the real path of each file that li_project_read has read, or NULL after the last. Read the project again when one changes. Since 0.3. */
+/* Get the real path of each file that li_project_read has read, or NULL after the last. Read the project again when one
+ * changes. Since 0.3. */
 LI_API const char *li_project_get_file(const li_project *project, size_t i);
 /* Get the real path of the templates' folder, or "" if there is none. Since 0.3. */
 LI_API const char *li_project_get_folder(const li_project *project);
@@ -108,7 +115,8 @@ typedef struct li_project_code {
     size_t size;
     const char *path;                /* the folder or file that the template names, with its symbolic links unresolved */
     const char *source;              /* the real path of that folder */
-    const char *folder;              /* the folder to run it from: source for Python and Node, and the output of `sam build` for compiled code */
+    /* the folder to run it from: source for Python and Node, and the output of `sam build` for compiled code */
+    const char *folder;
     const char *packages;            /* dependencies from `sam build`, which follow folder on the module path */
     const char *zip;                 /* a zip file, instead of a folder */
     const char *missing;             /* why it cannot run, and what to do */

@@ -1,12 +1,13 @@
 /* schema.h - decode Kafka keys and values with a schema registry, before filters and functions see them.
  *
- * A mapping of a topic may have a SchemaRegistryConfig. The library does not contact a registry. It calls your decoder for each key and value
- * that SchemaValidationConfigs selects, both for real clusters and for local topics. Without a decoder, such mappings wait, and the API refuses
- * to enable them.
+ * A mapping of a topic may have a SchemaRegistryConfig. The library does not contact a registry. It calls your decoder
+ * for each key and value that SchemaValidationConfigs selects, both for real clusters and for local topics. Without a
+ * decoder, such mappings wait, and the API refuses to enable them.
  *
- * The decoder's output replaces the original bytes in the event. It is encoded in base64, and keySchemaMetadata or valueSchemaMetadata is added.
- * A record that cannot be decoded goes to the mapping's on-failure destination, with the condition SCHEMA_NOT_FOUND or DESERIALIZATION_ERROR.
- * Without a destination, it is dropped. In both cases, the following records are not delayed. */
+ * The decoder's output replaces the original bytes in the event. It is encoded in base64, and keySchemaMetadata or
+ * valueSchemaMetadata is added. A record that cannot be decoded goes to the mapping's on-failure destination, with the
+ * condition SCHEMA_NOT_FOUND or DESERIALIZATION_ERROR. Without a destination, it is dropped. In both cases, the
+ * following records are not delayed. */
 #ifndef LAMBDAINVOKE_SCHEMA_H
 #define LAMBDAINVOKE_SCHEMA_H
 
@@ -19,7 +20,8 @@ extern "C" {
 /* One key or value to decode. */
 typedef struct li_schema_data {
     size_t size;
-    li_slice registry;           /* the mapping's SchemaRegistryConfig: JSON with SchemaRegistryURI, EventRecordFormat, AccessConfigs */
+    /* the mapping's SchemaRegistryConfig: JSON with SchemaRegistryURI, EventRecordFormat, AccessConfigs */
+    li_slice registry;
     li_slice data;               /* the original bytes */
     const char *source_arn;
     int32_t is_key;              /* 1 for a key, 0 for a value */
@@ -30,9 +32,10 @@ typedef struct li_schema_data {
 
 typedef struct li_schema_decoder {
     size_t size;
-    /* Writes the decoded data: JSON, or the original bytes without the schema ID if EventRecordFormat is SOURCE. All of data is borrowed. Return
-     * LI_E_NOT_FOUND if the data has no schema, or the registry does not have it. Return LI_E_BUSY while the schema is being fetched, and the
-     * record is offered again within 8 seconds. Any other error means that the data does not match its schema.
+    /* Writes the decoded data: JSON, or the original bytes without the schema ID if EventRecordFormat is SOURCE. All of
+     * data is borrowed. Return LI_E_NOT_FOUND if the data has no schema, or the registry does not have it. Return
+     * LI_E_BUSY while the schema is being fetched, and the record is offered again within 8 seconds. Any other error
+     * means that the data does not match its schema.
      * Threads: any, many at once. It must not wait for a server. Required. */
     li_status (*decode)(void *user, li_schema_data *data, const li_writer *out);
     void *user;                  /* lives as long as the engine */

@@ -1,8 +1,10 @@
-/* consistency.c - makes the servers of a cluster respond as a single server would. api.c and aws/service.c run each operation through it.
+/* consistency.c - makes the servers of a cluster respond as a single server would. api.c and aws/service.c run each
+ * operation through it.
  *
- * An operation that changes the configuration holds the cluster's lock. So do the reads of the Lambda API, because one of its changes can be
- * several writes, such as a new function and its tags. Other reads refresh the settings first. Invocations and messages do not ask the
- * database for settings, unless their target is unknown here: another server may have just created it. */
+ * An operation that changes the configuration holds the cluster's lock. So do the reads of the Lambda API, because one
+ * of its changes can be several writes, such as a new function and its tags. Other reads refresh the settings first.
+ * Invocations and messages do not ask the database for settings, unless their target is unknown here: another server
+ * may have just created it. */
 #include "api/request.h"
 
 static int has_prefix(const char *text, const char *prefix)

@@ -1,4 +1,5 @@
-/* digest.h - finishes a hash with any version of Nettle. The digest functions of Nettle 4 no longer take the digest's length. */
+/* digest.h - finishes a hash with any version of Nettle. The digest functions of Nettle 4 no longer take the digest's
+ * length. */
 #ifndef LII_API_DIGEST_H
 #define LII_API_DIGEST_H
 

@@ -1,5 +1,5 @@
-/* head.c - the head of a request has one meaning, or the request is refused (REL-74, REL-75). A server before us may have read it
- * in another way: where one sees a body, the next must not see a request. */
+/* head.c - the head of a request has one meaning, or the request is refused (REL-74, REL-75). A server before us may
+ * have read it in another way: where one sees a body, the next must not see a request. */
 #include <strings.h>
 
 #include "api/request.h"

@@ -1,5 +1,6 @@
-/* integration.c - takes the request of a direct integration of API Gateway to the service that it is for. It goes through the same code as
- * a request of an SDK (aws/service.c), and cannot reach any other route of this API. front.c gives lii_integration_send to the gateway. */
+/* integration.c - takes the request of a direct integration of API Gateway to the service that it is for. It goes
+ * through the same code as a request of an SDK (aws/service.c), and cannot reach any other route of this API. front.c
+ * gives lii_integration_send to the gateway. */
 #include "api/integration.h"
 #include "base/os.h"
 
@@ -33,7 +34,8 @@ static void write_xml_text(lii_buf *out, const char *p, const char *end)
     lii_buf_add_byte(out, '"');
 }
 
-/* The entries of a list are elements with the same name. Returns the member that holds the list, or NULL for another element. */
+/* The entries of a list are elements with the same name. Returns the member that holds the list, or NULL for another
+ * element. */
 static const char *list_of(li_slice name)
 {
     static const char *const lists[][2] = { { "SendMessageBatchResultEntry", "Successful" }, { "BatchResultErrorEntry", "Failed" },
@@ -59,7 +61,8 @@ static int has_children(const char *p, const char *end)
     return end - p > 1 && p[1] != '/';
 }
 
-/* Writes the elements from p up to the end tag of their parent as an object, and returns the position after that tag. */
+/* Writes the elements from p up to the end tag of their parent as an object, and returns the position after that
+ * tag. */
 static const char *write_elements(lii_buf *out, const char *p, const char *end, int depth)
 {
     const char *open_list = NULL, *list, *close, *name_end;
@@ -148,7 +151,8 @@ static li_slice find_header(const li_http_occurrence *request, const char *name)
     return lii_slice(NULL, 0);
 }
 
-/* The query protocol takes parameters from the query string and from a body that is a form. SQS takes the queue from the path, too. */
+/* The query protocol takes parameters from the query string and from a body that is a form. SQS takes the queue from
+ * the path, too. */
 static void write_form(const lii_request *client, const li_http_occurrence *request, lii_buf *form)
 {
     li_slice type = find_header(request, "Content-Type"), body = request->body;

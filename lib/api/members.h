@@ -1,6 +1,8 @@
-/* members.h - what the members of a request may be, as a table; everything that is wrong comes in one answer (INV-122, INV-606).
+/* members.h - what the members of a request may be, as a table; everything that is wrong comes in one answer (INV-122,
+ * INV-606).
  *
- * A table ends with a row without a name. Members that it does not have are let through: clients may be newer than we are. */
+ * A table ends with a row without a name. Members that it does not have are let through: clients may be newer than we
+ * are. */
 #ifndef LII_API_MEMBERS_H
 #define LII_API_MEMBERS_H
 
@@ -22,7 +24,8 @@ typedef struct lii_member {
     int32_t type;        /* LII_*_MEMBER */
     int32_t is_required;
     int64_t low, high;
-    const char *of;      /* the words; of a text the regular expression that all of it fits, as the service writes it; NULL: any */
+    /* the words; of a text the regular expression that all of it fits, as the service writes it; NULL: any */
+    const char *of;
     const struct lii_member *inner;
 } lii_member;
 #define LII_MEMBERS_END { NULL, 0, 0, 0, 0, NULL, NULL }

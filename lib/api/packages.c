@@ -1,4 +1,5 @@
-/* packages.c - stores the code packages of a cluster in its database, fetches them, and removes those that nothing uses. */
+/* packages.c - stores the code packages of a cluster in its database, fetches them, and removes those that nothing
+ * uses. */
 #include "api/packages.h"
 
 #include <stdio.h>

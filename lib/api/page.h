@@ -20,7 +20,8 @@ int lii_page_begin(lii_request *request, lii_page *page, const char *name, const
 int lii_page_of(lii_request *request, lii_page *page, const char *name, const char *list, long max);
 /* Whether the next item is on the page: then it is to be written. */
 int lii_page_takes(lii_page *page, const char *key);
-/* End the document. 0; or -1, answered: what the page before ended with has gone, and nobody knows what came behind it. */
+/* End the document. 0; or -1, answered: what the page before ended with has gone, and nobody knows what came behind
+ * it. */
 int lii_page_end(lii_request *request, lii_page *page);
 
 #endif

@@ -1,5 +1,5 @@
-/* patterns.c - matches text against the regular expressions of AWS's service model, for members.c and the operations. Each pattern is
- * compiled at its first use. */
+/* patterns.c - matches text against the regular expressions of AWS's service model, for members.c and the operations.
+ * Each pattern is compiled at its first use. */
 #include "api/lambda/model.h"
 #include "base/regex.h"
 
@@ -10,7 +10,8 @@ typedef struct lii_pattern {
     uint32_t *scratch;           /* unused: several threads match at once, so each match has its own */
 } lii_pattern;
 
-/* The matcher has neither lookaround nor Unicode properties. The last equivalent accepts every character beyond ASCII. */
+/* The matcher has neither lookaround nor Unicode properties. The last equivalent accepts every character beyond
+ * ASCII. */
 static const char *const equivalents[][2] = {
     { "(?!^[0-9]+$)([a-zA-Z0-9-_]+)", "[0-9]*[a-zA-Z_-][a-zA-Z0-9_-]*" },
     { "((?!^\\d+$)^[0-9a-zA-Z-_]+$)", "[0-9]*[a-zA-Z_-][a-zA-Z0-9_-]*" },

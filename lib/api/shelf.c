@@ -45,8 +45,8 @@ static li_status add_entry(lii_shelf *shelf, const char *name, const char *data,
     return LI_OK;
 }
 
-/* Whether a name is one that this part gives: the hash of a zip, or the list of layers. What else is in the directory belongs to somebody
- * who named the wrong one, and stays. */
+/* Whether a name is one that this part gives: the hash of a zip, or the list of layers. What else is in the directory
+ * belongs to somebody who named the wrong one, and stays. */
 static int is_ours(const char *name, size_t len)
 {
     static const char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";

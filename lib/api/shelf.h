@@ -1,8 +1,8 @@
-/* shelf.h - where the API keeps files that came with requests: the code of functions and layers. In a directory, in memory, or in
- * the database of a cluster (packages.h).
+/* shelf.h - where the API keeps files that came with requests: the code of functions and layers. In a directory, in
+ * memory, or in the database of a cluster (packages.h).
  *
- * A name is written whole or not at all, and read as often as one likes; any thread may ask. What lies here is never run by this
- * part, and no path comes from a request: names are made of hashes. */
+ * A name is written whole or not at all, and read as often as one likes; any thread may ask. What lies here is never
+ * run by this part, and no path comes from a request: names are made of hashes. */
 #ifndef LII_API_SHELF_H
 #define LII_API_SHELF_H
 
@@ -36,7 +36,8 @@ li_status lii_shelf_open(lii_shelf *shelf, li_slice directory, const li_store *s
 void lii_shelf_close(lii_shelf *shelf);
 /* LI_E_FULL: no room for so much; LI_E_IO, LI_E_NOSPC, LI_E_NOMEM. A name that is there stays as it is. */
 li_status lii_shelf_put(lii_shelf *shelf, const char *name, const char *data, size_t len, li_error *err);
-li_status lii_shelf_replace(lii_shelf *shelf, const char *name, const char *data, size_t len, li_error *err); /* one that may be there */
+/* one that may be there */
+li_status lii_shelf_replace(lii_shelf *shelf, const char *name, const char *data, size_t len, li_error *err);
 li_status lii_shelf_get(lii_shelf *shelf, const char *name, lii_buf *out); /* appended. LI_E_NOT_FOUND */
 /* Whether a file is there, for a change that is about to use it. len: of its bytes; may be NULL. */
 int lii_shelf_has(lii_shelf *shelf, const char *name, size_t *len);

@@ -1,4 +1,5 @@
-/* signature.c - Signature Version 4: what a client says of its signature, and what has to be true before its sum is looked at. */
+/* signature.c - Signature Version 4: what a client says of its signature, and what has to be true before its sum is
+ * looked at. */
 #include "api/signature.h"
 
 #include "base/os.h"

@@ -18,8 +18,8 @@ typedef struct lii_signature {
 
 /* Whether a request was signed so with this secret; in constant time. */
 int lii_signature_matches(const lii_request *request, const lii_signature *s, const char *secret);
-/* Check the signature of a whole request to this service ("lambda"), where the host has given li_api_options.secret. NULL: it is right, or
- * nobody checks; else why it is refused, and by which exception. */
+/* Check the signature of a whole request to this service ("lambda"), where the host has given li_api_options.secret.
+ * NULL: it is right, or nobody checks; else why it is refused, and by which exception. */
 const char *lii_signature_refusal(lii_request *request, const char *service, const char **code);
 /* Whether this library can check any. */
 int lii_signature_is_built(void);

@@ -1,4 +1,5 @@
-/* signature_sum.c - the sum of Signature Version 4: what a client has signed is written down again, signed with its secret, and compared. */
+/* signature_sum.c - the sum of Signature Version 4: what a client has signed is written down again, signed with its
+ * secret, and compared. */
 #include "api/signature.h"
 #include "base/os.h"
 
@@ -43,8 +44,8 @@ static int by_text(const void *a, const void *b)
     return strcmp(*x, *y);
 }
 
-/* A pair decoded and escaped again, so that it does not matter how a client escapes. Between name and value is what sorts before all
- * signs of a name: of two names of which one begins with the other, the short one comes first. */
+/* A pair decoded and escaped again, so that it does not matter how a client escapes. Between name and value is what
+ * sorts before all signs of a name: of two names of which one begins with the other, the short one comes first. */
 enum { BETWEEN = 1 };
 
 static char *canonical_pair(li_slice pair)

@@ -1,4 +1,5 @@
-/* unpacked.c - packages of code as folders, one for all programs that run it: made for the first, removed when nobody needs it. */
+/* unpacked.c - packages of code as folders, one for all programs that run it: made for the first, removed when nobody
+ * needs it. */
 #include "api/unpack.h"
 
 #include <errno.h>
@@ -57,7 +58,8 @@ static void remove_if_left(void *directory, const char *name)
     }
 }
 
-/* The folder of this process. Another one that is starting may take it for left over before it is locked: then there is a next one. */
+/* The folder of this process. Another one that is starting may take it for left over before it is locked: then there is
+ * a next one. */
 static li_status make_place_locked(lii_unpacked *all, li_error *err)
 {
     char *temporary, directory[PLACE - sizeof prefix - 7];
@@ -224,7 +226,8 @@ li_status li_api_code_open(li_api *api, const char *sha256, size_t len, li_api_c
     if (status != LI_OK)
         return lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "The layer %s cannot be read: %s", arn, li_strerror(status));
     lii_code_name(text, name);
-    if (api->shelf.shared.ops ? !text[0] : !lii_shelf_has(&api->shelf, name, NULL))      /* a folder that is there needs no database */
+    /* a folder that is there needs no database */
+    if (api->shelf.shared.ops ? !text[0] : !lii_shelf_has(&api->shelf, name, NULL))
         return refuse_unknown(hash, err);
     pthread_mutex_lock(&api->unpacked->locked.lock);
     status = take_locked(api->unpacked, name, &code, err);

@@ -1,14 +1,16 @@
-/* cluster.h - what the store of a cluster offers its engine besides li_store_ops: the messages of local queues, which all servers share, and
- * the leases that give each stream mapping one reader. The PostgreSQL library implements it. backend/queue/local_shared.c and mapping/lease.c
- * call it.
+/* cluster.h - what the store of a cluster offers its engine besides li_store_ops: the messages of local queues, which
+ * all servers share, and the leases that give each stream mapping one reader. The PostgreSQL library implements it.
+ * backend/queue/local_shared.c and mapping/lease.c call it.
  *
- * All methods may be called from any thread. Except for submit and holds, they wait for the database. Times are those of the engine. */
+ * All methods may be called from any thread. Except for submit and holds, they wait for the database. Times are those
+ * of the engine. */
 #ifndef LII_BASE_CLUSTER_H
 #define LII_BASE_CLUSTER_H
 
 #include <lambdainvoke/store.h>
 
-/* For this table, li_store_ops.get returns a lii_cluster. The engine asks once, and only a store that is also its shared queue. */
+/* For this table, li_store_ops.get returns a lii_cluster. The engine asks once, and only a store that is also its
+ * shared queue. */
 #define LII_CLUSTER_TABLE "cluster-interface"
 
 /* The current settings of a queue. */
@@ -72,8 +74,8 @@ typedef struct lii_cluster_counts {
 } lii_cluster_counts;
 
 typedef struct lii_cluster_ops {
-    /* Changes are committed in the order of these calls, together with the server's other writes. After LI_OK, done is called once, possibly by
-     * another thread. Errors: LI_E_FULL; those of li_store_ops.write. */
+    /* Changes are committed in the order of these calls, together with the server's other writes. After LI_OK, done is
+     * called once, possibly by another thread. Errors: LI_E_FULL; those of li_store_ops.write. */
     li_status (*submit)(void *self, lii_cluster_change *change);
     /* Waits until all submitted changes have their result. */
     void (*flush)(void *self);
@@ -83,19 +85,22 @@ typedef struct lii_cluster_ops {
     li_status (*count)(void *self, const lii_cluster_queue *queue, lii_cluster_counts *counts);
     /* When the next hidden message can be received; UINT64_MAX: none is hidden. */
     uint64_t (*next_visible_ms)(void *self, const lii_cluster_queue *queue);
-    /* A consumer waits for messages. Either on_ready is called once when there are some, or the result is the time to try again. */
+    /* A consumer waits for messages. Either on_ready is called once when there are some, or the result is the time to
+     * try again. */
     uint64_t (*watch)(void *self, const lii_cluster_queue *queue, void (*on_ready)(void *user), void *user);
     li_status (*purge)(void *self, const lii_cluster_queue *queue, int with_deduplication_ids);
     /* Moves the visible messages whose source ARN is `source`, or all if that is empty. */
     li_status (*move)(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source, uint64_t *n_moved);
 
-    /* Takes the lease of a mapping, unless a running server has it. *lease is 0 then. No clock ends a lease: it lasts until
-     * its server gives it up or is gone. */
+    /* Takes the lease of a mapping, unless a running server has it. *lease is 0 then. No clock ends a lease: it lasts
+     * until its server gives it up or is gone. */
     li_status (*lease)(void *self, const char *uuid, uint64_t *lease);
     li_status (*give_up)(void *self, const char *uuid, uint64_t lease);
-    /* LI_OK: the lease is still ours. LI_E_BUSY: it may have ended, because heartbeats are late. LI_E_NOT_FOUND: it has ended. */
+    /* LI_OK: the lease is still ours. LI_E_BUSY: it may have ended, because heartbeats are late. LI_E_NOT_FOUND: it has
+     * ended. */
     li_status (*holds)(void *self, uint64_t lease);
-    /* Writes rows of the table "checkpoint". LI_E_NOT_FOUND: the lease has ended or the mapping was deleted, and nothing is written. */
+    /* Writes rows of the table "checkpoint". LI_E_NOT_FOUND: the lease has ended or the mapping was deleted, and
+     * nothing is written. */
     li_status (*save)(void *self, const char *uuid, uint64_t lease, const li_store_change *changes, size_t n);
 } lii_cluster_ops;
 

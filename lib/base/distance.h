@@ -4,7 +4,8 @@
 
 #include "base/slice.h"
 
-/* How many bytes must be added, removed or changed to turn a into b, ignoring ASCII case. SIZE_MAX if one has more than 64 bytes. */
+/* How many bytes must be added, removed or changed to turn a into b, ignoring ASCII case. SIZE_MAX if one has more than
+ * 64 bytes. */
 size_t lii_edit_distance(li_slice a, li_slice b);
 
 #endif

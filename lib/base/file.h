@@ -1,4 +1,5 @@
-/* file.h - read-only access to files and folders. The template library makes all of its file system calls through it. Paths are UTF-8. */
+/* file.h - read-only access to files and folders. The template library makes all of its file system calls through it.
+ * Paths are UTF-8. */
 #ifndef LII_BASE_FILE_H
 #define LII_BASE_FILE_H
 
@@ -23,7 +24,8 @@ int lii_file_exists(const char *path, lii_file_info *info);
 /* Call each() with the name of every entry of a folder that ends in suffix. */
 void lii_folder_each(const char *folder, const char *suffix, void (*each)(void *user, const char *name), void *user);
 
-/* Make a path absolute and resolve its symbolic links. The result has forward slashes on every system. Returns NULL, or why that failed. */
+/* Make a path absolute and resolve its symbolic links. The result has forward slashes on every system. Returns NULL, or
+ * why that failed. */
 const char *lii_path_resolve(const char *path, char out[LII_PATH_SIZE]);
 int lii_path_is_absolute(const char *path);
 

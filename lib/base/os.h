@@ -1,8 +1,9 @@
-/* os.h - everything that differs between operating systems. The core and the API, template and SQLite libraries ask the system for nothing
- * else than ISO C, the plain mutexes and conditions of pthreads, and this header; tests/house/platform.sh checks that.
+/* os.h - everything that differs between operating systems. The core and the API, template and SQLite libraries ask the
+ * system for nothing else than ISO C, the plain mutexes and conditions of pthreads, and this header;
+ * tests/house/platform.sh checks that.
  *
- * There are four backends: Linux, other POSIX systems, Windows (mingw-w64), and WebAssembly (WASI, without threads). -DLII_OS_POSIX selects
- * the POSIX backend on Linux too, which is how it is tested.
+ * There are four backends: Linux, other POSIX systems, Windows (mingw-w64), and WebAssembly (WASI, without threads).
+ * -DLII_OS_POSIX selects the POSIX backend on Linux too, which is how it is tested.
  *
  * A function that can fail returns a negative number of errno.h. -ENOTSUP means that the system lacks the feature. */
 #ifndef LII_BASE_OS_H
@@ -47,7 +48,8 @@
 
 /* ---- what the system has */
 
-/* The executor follows child processes through pidfd and /proc. The wheels leave it out, because it needs glibc 2.29. */
+/* The executor follows child processes through pidfd and /proc. The wheels leave it out, because it needs glibc
+ * 2.29. */
 #if defined __linux__ && !defined LII_WITHOUT_EXECUTOR
 #define LII_HAVE_EXECUTOR 1
 #endif
@@ -67,7 +69,8 @@ enum { LII_OS_HAS_THREADS = 1, LII_OS_HAS_ZONE_FILES = 1, LII_OS_CAN_UNPACK = 1 
 /* Returns LI_E_NOTSUP, with the message "FEATURE is not supported on SYSTEM; ADVICE". */
 li_status lii_os_lacks(li_error *err, const char *feature, const char *advice);
 
-/* The fastest model of thread-local storage. glibc reserves space for it, but musl refuses to dlopen a library that uses it. */
+/* The fastest model of thread-local storage. glibc reserves space for it, but musl refuses to dlopen a library that
+ * uses it. */
 #ifdef __GLIBC__
 #define LII_FAST_TLS __attribute__((tls_model("initial-exec")))
 #else
@@ -96,18 +99,20 @@ static inline uint64_t lii_os_wall_ms(void)
 /* The reading of lii_os_now_ns in so many milliseconds, but in a year at most. */
 uint64_t lii_os_after_ms(uint64_t ms);
 
-/* A condition whose waits ignore jumps of the wall clock. Returns 0, or a positive number of errno.h, as pthreads do. */
+/* A condition whose waits ignore jumps of the wall clock. Returns 0, or a positive number of errno.h, as pthreads
+ * do. */
 int lii_os_cond_init(pthread_cond_t *condition);
-/* Wait on such a condition. Returns 1 if the deadline, a reading of lii_os_now_ns, has passed. It may return 0 early. */
+/* Wait on such a condition. Returns 1 if the deadline, a reading of lii_os_now_ns, has passed. It may return 0
+ * early. */
 int lii_os_cond_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
 
-/* Start a thread that leaves every signal to the threads of the application, except for those that a crash of its own code raises:
- * it may call handlers and callbacks, and the application may have something to say when one crashes (REL-49). Its stack has at
- * least 8 MiB. Returns 0, or a positive number of errno.h. */
+/* Start a thread that leaves every signal to the threads of the application, except for those that a crash of its own
+ * code raises: it may call handlers and callbacks, and the application may have something to say when one crashes
+ * (REL-49). Its stack has at least 8 MiB. Returns 0, or a positive number of errno.h. */
 int lii_spawn(pthread_t *thread, void *(*main)(void *), void *argument);
 
-/* A counter whose next increment many threads wait for. On Linux it is a futex: with a condition, the threads that wake would queue for
- * its mutex. */
+/* A counter whose next increment many threads wait for. On Linux it is a futex: with a condition, the threads that wake
+ * would queue for its mutex. */
 typedef struct lii_os_counter {
     atomic_uint value;
     atomic_uint n_waiting;
@@ -124,7 +129,8 @@ void lii_os_counter_increment(lii_os_counter *counter);
 
 /* ---- the process (os_process.c) */
 
-/* A byte that is 1 in this process, and 0 in every child that a fork creates later (REL-48). It is never freed. NULL: out of memory. */
+/* A byte that is 1 in this process, and 0 in every child that a fork creates later (REL-48). It is never freed. NULL:
+ * out of memory. */
 const volatile unsigned char *lii_fork_mark(void);
 
 int lii_os_random(void *out, size_t len);        /* at most 256 bytes */
@@ -203,7 +209,8 @@ void lii_os_start_sync(int file);                /* a hint, which does not wait 
 int lii_os_reserve(int file, uint64_t at, uint64_t len);                /* allocates blocks, and keeps the size */
 int lii_os_disk_space(int file, uint64_t *total, uint64_t *available);
 
-/* Lock a file until this opening of it is closed, or the process ends. -EAGAIN: another opening has the lock, in any process. */
+/* Lock a file until this opening of it is closed, or the process ends. -EAGAIN: another opening has the lock, in any
+ * process. */
 int lii_os_lock(int file);
 int lii_os_is_locked(const char *path);                                 /* by lii_os_lock */
 int lii_os_is_byte_locked(const char *path, uint64_t at);               /* as SQLite locks */
@@ -215,7 +222,8 @@ void lii_os_unmap(void *at, size_t len);
 
 int lii_os_symlink(const char *target, const char *path);
 int lii_os_temporary_folder(char *pattern);      /* as mkdtemp */
-/* Returns a descriptor that holds the lock. It fails if another opening has the lock, or if the folder has been removed. */
+/* Returns a descriptor that holds the lock. It fails if another opening has the lock, or if the folder has been
+ * removed. */
 int lii_os_lock_folder(const char *path);
 void lii_os_remove_tree(const char *path);       /* symbolic links are not followed */
 

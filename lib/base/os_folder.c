@@ -1,4 +1,5 @@
-/* os_folder.c - the functions of os.h for the folders into which the API library unpacks code. Windows and WebAssembly do not have them. */
+/* os_folder.c - the functions of os.h for the folders into which the API library unpacks code. Windows and WebAssembly
+ * do not have them. */
 #ifndef _FILE_OFFSET_BITS
 #define _FILE_OFFSET_BITS 64
 #endif

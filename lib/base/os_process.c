@@ -1,5 +1,5 @@
-/* os_process.c - what os.h tells about this process and its machine: forks, random bytes, memory and the environment. The Windows versions
- * are in os_windows.c. */
+/* os_process.c - what os.h tells about this process and its machine: forks, random bytes, memory and the environment.
+ * The Windows versions are in os_windows.c. */
 #include "base/os.h"
 
 #include <stdlib.h>
@@ -38,8 +38,9 @@ int lii_os_has_arm_crc(void)
 
 #if defined LII_OS_LINUX || defined LII_OS_POSIX
 
-/* The mark has a page of its own, which Linux gives a child as zeros, even after a raw clone or _Fork. Other systems cannot do that, and
- * qemu only pretends to, so a handler of pthread_atfork clears it too. A child that needs a mark maps another page. */
+/* The mark has a page of its own, which Linux gives a child as zeros, even after a raw clone or _Fork. Other systems
+ * cannot do that, and qemu only pretends to, so a handler of pthread_atfork clears it too. A child that needs a mark
+ * maps another page. */
 static _Atomic(unsigned char *) current_mark;
 static int is_watching_forks;
 

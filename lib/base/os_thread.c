@@ -82,7 +82,8 @@ int lii_spawn(pthread_t *thread, void *(*main)(void *), void *argument)
 
 #else
 
-/* The usual default of glibc, which handlers are written for. The default of musl is 128 KiB, and that of macOS 512 KiB. */
+/* The usual default of glibc, which handlers are written for. The default of musl is 128 KiB, and that of macOS 512
+ * KiB. */
 enum { STACK_BYTES_MIN = 8 << 20 };
 
 #ifdef LII_OS_WINDOWS

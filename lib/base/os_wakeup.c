@@ -1,5 +1,6 @@
-/* os_wakeup.c - the descriptor of li_engine_fd. Linux has an epoll descriptor over an eventfd and a timerfd. Other POSIX systems have a pipe,
- * and a thread that writes to it when the time has come. Windows and WebAssembly have nothing that poll() could wait for. */
+/* os_wakeup.c - the descriptor of li_engine_fd. Linux has an epoll descriptor over an eventfd and a timerfd. Other
+ * POSIX systems have a pipe, and a thread that writes to it when the time has come. Windows and WebAssembly have
+ * nothing that poll() could wait for. */
 #include "base/os.h"
 
 #if defined LII_OS_LINUX

@@ -1,5 +1,5 @@
-/* os_windows.c - the file and process functions of os.h for Windows. Paths are converted from UTF-8 to UTF-16, and may be longer than
- * MAX_PATH. An open file can be renamed and deleted, as on POSIX systems.
+/* os_windows.c - the file and process functions of os.h for Windows. Paths are converted from UTF-8 to UTF-16, and may
+ * be longer than MAX_PATH. An open file can be renamed and deleted, as on POSIX systems.
  *
  * This file comes last in the single-file build, because windows.h defines many common words as macros. */
 #include "base/os.h"
@@ -56,7 +56,8 @@ static int outcome_of(BOOL is_done)
 
 /* ---- paths and handles */
 
-/* The absolute path in UTF-16, with the prefix \\?\ that lifts the limit of MAX_PATH. Returns FALSE with GetLastError. */
+/* The absolute path in UTF-16, with the prefix \\?\ that lifts the limit of MAX_PATH. Returns FALSE with
+ * GetLastError. */
 static BOOL widen_path(const char *path, wchar_t out[WIDE_SIZE])
 {
     wchar_t given[WIDE_SIZE], full[WIDE_SIZE - 16];
@@ -264,7 +265,8 @@ int lii_os_resolve(const char *path, char *out, size_t size)
         return last_failure();
     len = GetFinalPathNameByHandleW(handle, wide, WIDE_SIZE, 0);
     CloseHandle(handle);
-    if ((len == 0 || len >= WIDE_SIZE) && !widen_path(path, wide))       /* some RAM disks and network drives have no final path */
+    /* some RAM disks and network drives have no final path */
+    if ((len == 0 || len >= WIDE_SIZE) && !widen_path(path, wide))
         return last_failure();
     if (wcsncmp(wide, L"\\\\?\\UNC\\", 8) == 0)
         *(from += 6) = L'\\';

@@ -1,7 +1,7 @@
 /* redact.c - removes the secrets of a URI from a message, for the libraries, the server and the command-line tool.
  *
- * The URIs that end up in messages are mostly malformed, so nothing here parses one. Each rule marks a span that could be a secret, and the
- * spans may overlap. Hiding too much is better than hiding too little. */
+ * The URIs that end up in messages are mostly malformed, so nothing here parses one. Each rule marks a span that could
+ * be a secret, and the spans may overlap. Hiding too much is better than hiding too little. */
 #include "base/redact.h"
 #include "base/os.h"
 
@@ -52,7 +52,8 @@ static size_t end_of_name(li_slice s, size_t at)
 
 /* ---- replacing one secret */
 
-/* Compares without case, because host names are converted to lower case. A long word may have been truncated by a format. */
+/* Compares without case, because host names are converted to lower case. A long word may have been truncated by a
+ * format. */
 static int has_word(li_slice secret, const char *word, size_t len, int is_last)
 {
     size_t i;
@@ -64,8 +65,8 @@ static int has_word(li_slice secret, const char *word, size_t len, int is_last)
     return 0;
 }
 
-/* Returns how many bytes at text[at] show the secret. A secret without delimiters counts only where a URI or a quotation would have it:
- * otherwise the password "password" would give itself away in "*** authentication failed". */
+/* Returns how many bytes at text[at] show the secret. A secret without delimiters counts only where a URI or a
+ * quotation would have it: otherwise the password "password" would give itself away in "*** authentication failed". */
 static size_t shown_at(const char *text, size_t at, li_slice secret, int has_delimiter)
 {
     size_t n = 0;
@@ -119,7 +120,8 @@ static size_t after_scheme(li_slice uri)
     return mark && find(uri, 0, "@") > end && (at == 0 || is_one_of(uri.ptr[at - 1], "= \"'")) ? end + 3 : 0;
 }
 
-/* The password ends at the last @. Without an @, "SCHEME://USER:PASSWORD" is recognized by a port that is not a number. */
+/* The password ends at the last @. Without an @, "SCHEME://USER:PASSWORD" is recognized by a port that is not a
+ * number. */
 static void hide_password(char *text, size_t size, li_slice uri)
 {
     size_t start = after_scheme(uri), colon = find(uri, start, ":"), end = uri.len;
@@ -204,7 +206,8 @@ li_status lii_redact_error(li_error *err, li_status status, li_slice uri)
 {
     if (status == LI_OK || !err || err->size < sizeof *err || err->size > 4096)
         return status;
-    err->text[sizeof err->text - 1] = err->subject[sizeof err->subject - 1] = '\0';    /* a third-party part may not have filled them */
+    /* a third-party part may not have filled them */
+    err->text[sizeof err->text - 1] = err->subject[sizeof err->subject - 1] = '\0';
     li_uri_redact(err->text, sizeof err->text, uri.ptr, uri.len);
     li_uri_redact(err->subject, sizeof err->subject, uri.ptr, uri.len);
     return status;

@@ -111,7 +111,8 @@ int lii_regex_matches(const lii_regex *regex, li_slice text, uint32_t *scratch)
     return 0;
 }
 
-/* lii_regex_find is Pike's variant of the same method: each path carries its capture slots, and the paths are kept in order of preference. */
+/* lii_regex_find is Pike's variant of the same method: each path carries its capture slots, and the paths are kept in
+ * order of preference. */
 typedef struct finder {
     const lii_regex *regex;
     size_t at, len, n_slots;

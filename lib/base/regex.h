@@ -1,8 +1,8 @@
-/* regex.h - the matcher behind the regular expressions of CloudWatch Logs filters, API Gateway selection patterns, and the patterns in
- * Java's syntax (regex_java.c). Each of these dialects has a parser that produces the steps below.
+/* regex.h - the matcher behind the regular expressions of CloudWatch Logs filters, API Gateway selection patterns, and
+ * the patterns in Java's syntax (regex_java.c). Each of these dialects has a parser that produces the steps below.
  *
- * All paths through the steps are followed at once (Thompson's method), so the time is at most the number of steps times the length of the
- * text, whatever the expression. Matching allocates nothing. */
+ * All paths through the steps are followed at once (Thompson's method), so the time is at most the number of steps
+ * times the length of the text, whatever the expression. Matching allocates nothing. */
 #ifndef LII_BASE_REGEX_H
 #define LII_BASE_REGEX_H
 
@@ -57,16 +57,17 @@ enum { LII_REGEX_GROUPS = 10 }; /* later groups match, but are not captured */
 #define LII_REGEX_UNSET UINT32_MAX
 #define LII_REGEX_FIND_SCRATCH(regex) ((size_t)(regex)->n_steps * (7 + 4 * (regex)->n_groups) + 2)
 
-/* Finds the leftmost match that begins at or after `from`, and of these the one that a backtracking matcher would find. Group i is
- * text[slots[2 * i]] up to text[slots[2 * i + 1]], or LII_REGEX_UNSET. Each step that is visited is subtracted from *budget.
- * Returns 1 for a match, 0 for none, and -1 if the budget is used up. scratch has LII_REGEX_FIND_SCRATCH(regex) elements. */
+/* Finds the leftmost match that begins at or after `from`, and of these the one that a backtracking matcher would find.
+ * Group i is text[slots[2 * i]] up to text[slots[2 * i + 1]], or LII_REGEX_UNSET. Each step that is visited is
+ * subtracted from *budget. Returns 1 for a match, 0 for none, and -1 if the budget is used up. scratch has
+ * LII_REGEX_FIND_SCRATCH(regex) elements. */
 int lii_regex_find(const lii_regex *regex, li_slice text, size_t from, uint32_t slots[2 * LII_REGEX_GROUPS], uint32_t *scratch,
                    int64_t *budget);
 
-/* Compiles a pattern in the syntax that Java and ECMAScript share. With is_whole, the pattern must match the whole text. *scratch is large
- * enough for both matchers, and is freed with the rest. Errors: LI_E_INVALID the pattern is malformed; LI_E_NOTSUP it has a back reference,
- * lookaround, a word boundary, a Unicode property, a possessive count or a flag other than a leading (?i) or (?s), or it is too large;
- * LI_E_NOMEM. */
+/* Compiles a pattern in the syntax that Java and ECMAScript share. With is_whole, the pattern must match the whole
+ * text. *scratch is large enough for both matchers, and is freed with the rest. Errors: LI_E_INVALID the pattern is
+ * malformed; LI_E_NOTSUP it has a back reference, lookaround, a word boundary, a Unicode property, a possessive count
+ * or a flag other than a leading (?i) or (?s), or it is too large; LI_E_NOMEM. */
 li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int is_whole, lii_regex *regex, uint32_t **scratch);
 void lii_regex_free(const li_allocator *allocator, lii_regex *regex, uint32_t *scratch);
 

@@ -1,5 +1,5 @@
-/* regex_java.c - compiles regular expressions in the syntax that Java and ECMAScript share into steps for regex.h. CloudFormation's
- * AllowedPattern, the string methods of mapping templates and the patterns of JSON Schema use it. */
+/* regex_java.c - compiles regular expressions in the syntax that Java and ECMAScript share into steps for regex.h.
+ * CloudFormation's AllowedPattern, the string methods of mapping templates and the patterns of JSON Schema use it. */
 #include "base/regex.h"
 
 #include "base/buf.h"
@@ -236,7 +236,8 @@ static int read_count(reader *r, int *least, int *most)
     return accept(r, '?');
 }
 
-/* Aims forks at the next step that will be added. Until then, each has the previous one in `other`; step 0 is never among them. */
+/* Aims forks at the next step that will be added. Until then, each has the previous one in `other`; step 0 is never
+ * among them. */
 static void close_forks(reader *r, unsigned fork, int is_jump, int is_lazy)
 {
     while (fork > 0 && r->status == LI_OK) {

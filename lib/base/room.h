@@ -1,4 +1,5 @@
-/* room.h - whether a queue has room for more events; all queues that keep to limits.queued_events and limits.queued_bytes ask here. */
+/* room.h - whether a queue has room for more events; all queues that keep to limits.queued_events and
+ * limits.queued_bytes ask here. */
 #ifndef LII_BASE_ROOM_H
 #define LII_BASE_ROOM_H
 

@@ -1,4 +1,5 @@
-/* sha256.c - SHA-256 (FIPS 180-4), for the content-based deduplication of local FIFO queues. The core cannot use a crypto library. */
+/* sha256.c - SHA-256 (FIPS 180-4), for the content-based deduplication of local FIFO queues. The core cannot use a
+ * crypto library. */
 #include "base/sha256.h"
 
 #include <string.h>

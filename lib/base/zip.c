@@ -11,7 +11,8 @@ static void add_little_endian(lii_buf *to, size_t number, int n_bytes)
         lii_buf_add_byte(to, (char)(number & 255));
 }
 
-/* The fields that the local and the central header share: version, no compression, date, CRC, sizes and the length of the name. */
+/* The fields that the local and the central header share: version, no compression, date, CRC, sizes and the length of
+ * the name. */
 static void add_file_header(lii_buf *to, uint32_t crc, size_t len, size_t name_len)
 {
     add_little_endian(to, 20, 2);

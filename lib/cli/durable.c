@@ -1,5 +1,5 @@
-/* durable.c - implements `lambdainvoke durable`, which lists, shows, controls and replays the durable executions of a running server.
- * main.c calls it. */
+/* durable.c - implements `lambdainvoke durable`, which lists, shows, controls and replays the durable executions of a
+ * running server. main.c calls it. */
 #include "cli/durable.h"
 
 #include <stdlib.h>
@@ -232,7 +232,8 @@ static int replay(const request *r)
     return status;
 }
 
-/* The ARN of an execution. Without quotes a shell takes the $LATEST in it for a variable, which is empty: it is put back. */
+/* The ARN of an execution. Without quotes a shell takes the $LATEST in it for a variable, which is empty: it is put
+ * back. */
 static int read_arn(request *r)
 {
     static const char behind[] = ":/durable-execution/";

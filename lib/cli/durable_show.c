@@ -1,5 +1,5 @@
-/* durable_show.c - prints the history of a durable execution as a timeline for `lambdainvoke durable show`, with one operation on each line
- * of at most 80 columns. */
+/* durable_show.c - prints the history of a durable execution as a timeline for `lambdainvoke durable show`, with one
+ * operation on each line of at most 80 columns. */
 #include "cli/durable.h"
 
 #include <stdlib.h>
@@ -193,7 +193,8 @@ static void print_error(lii_json_value error, int most)
     cli_print_lines(message, type.len > LONG ? 0 : (int)type.len, most);
 }
 
-/* Why operations have failed, the last ones; what has failed with them, as a child with its step or all of it, has the same words. */
+/* Why operations have failed, the last ones; what has failed with them, as a child with its step or all of it, has the
+ * same words. */
 static int print_errors(const line *l)
 {
     enum { MOST = 5 };

@@ -1,5 +1,5 @@
-/* history.c - assembles the history of a durable execution for durable.c. It accepts a response of GetDurableExecutionHistory, several of
- * its pages in a row, or a plain list of events. */
+/* history.c - assembles the history of a durable execution for durable.c. It accepts a response of
+ * GetDurableExecutionHistory, several of its pages in a row, or a plain list of events. */
 #include <stdlib.h>
 #include <string.h>
 

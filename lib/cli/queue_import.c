@@ -1,6 +1,7 @@
-/* queue_import.c - implements `lambdainvoke queue import`, which loads the output of `queue export` into a SQLite file or a PostgreSQL
- * database. queue.c calls it. Events keep their IDs, times, counters and outcomes. The store remembers imported events for two weeks, so a
- * repeated import does nothing, even if they have run since. Existing settings are not overwritten. */
+/* queue_import.c - implements `lambdainvoke queue import`, which loads the output of `queue export` into a SQLite file
+ * or a PostgreSQL database. queue.c calls it. Events keep their IDs, times, counters and outcomes. The store remembers
+ * imported events for two weeks, so a repeated import does nothing, even if they have run since. Existing settings are
+ * not overwritten. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -208,7 +209,8 @@ static li_status put_events(importer *m)
 
 /* ---- lines */
 
-/* A member that is text, or base64 under its other name: appended to the bytes. Its offset, and length; -1: there is none. */
+/* A member that is text, or base64 under its other name: appended to the bytes. Its offset, and length; -1: there is
+ * none. */
 static int read_bytes(importer *m, lii_json_value object, const char *name, size_t *at, size_t *len)
 {
     lii_json_value text = lii_json_get(object, name, strlen(name)), digits;

@@ -1,5 +1,5 @@
-/* text.c - prints users' text to a terminal for `lambdainvoke durable`. It replaces control characters, and measures wide characters so
- * that columns stay aligned. */
+/* text.c - prints users' text to a terminal for `lambdainvoke durable`. It replaces control characters, and measures
+ * wide characters so that columns stay aligned. */
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -107,7 +107,8 @@ void cli_print_text(lii_json_value text, int width)
     free(out);
 }
 
-/* Where a line ends: at its newline, else before the last word that does not fit; *next: where the following one begins. */
+/* Where a line ends: at its newline, else before the last word that does not fit; *next: where the following one
+ * begins. */
 static size_t line_of(const char *text, size_t len, int room, size_t *next)
 {
     size_t end = 0, n;

@@ -1,4 +1,5 @@
-/* answer.c - completes the operations that wait for somebody else: callbacks and chained invokes. Both are found by the same kind of ID. */
+/* answer.c - completes the operations that wait for somebody else: callbacks and chained invokes. Both are found by the
+ * same kind of ID. */
 #include "base/base64.h"
 #include "durable/live.h"
 #include "json/scan.h"
@@ -63,7 +64,8 @@ li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int
         if (l->x.status != LI_DURABLE_RUNNING || !o->is_open || (o->due_ms && o->due_ms <= now_ms) || (o->heartbeat_ms && o->heartbeat_ms <= now_ms)) {
             has_news = l->x.status == LI_DURABLE_RUNNING && l->x.n_news_of_others > 0;
             pthread_mutex_unlock(&l->lock);
-            if (has_news)                /* it was written, and whoever did that may not have learned it, or have died: nobody else wakes it */
+            /* it was written, and whoever did that may not have learned it, or have died: nobody else wakes it */
+            if (has_news)
                 lii_live_wake(l);
             lii_live_release(l);
             return too_late(callback, err);

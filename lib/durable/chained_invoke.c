@@ -1,11 +1,12 @@
-/* chained_invoke.c - invokes another function on behalf of an execution, and records the result in its history (DUR-80 to 84). */
+/* chained_invoke.c - invokes another function on behalf of an execution, and records the result in its history (DUR-80
+ * to 84). */
 #include <stdio.h>
 
 #include "base/os.h"
 #include "durable/live.h"
 
-/* A chained invoke that was made, until its end is written. Its execution may leave memory meanwhile, and has other turns: registry->calls knows
- * what is out. */
+/* A chained invoke that was made, until its end is written. Its execution may leave memory meanwhile, and has other
+ * turns: registry->calls knows what is out. */
 typedef struct call {
     lii_timer timer;                     /* what could not be done now is done again */
     lii_durables *registry;
@@ -18,7 +19,8 @@ typedef struct call {
     char id[];                           /* of the operation, as of a callback */
 } call;
 
-/* Whether a name says which version or alias it means. A function may be called function, and its account can stand before it. */
+/* Whether a name says which version or alias it means. A function may be called function, and its account can stand
+ * before it. */
 static int has_qualifier(li_slice name)
 {
     const char *colon = name.len > 0 ? lii_memrchr(name.ptr, ':', name.len) : NULL;
@@ -93,8 +95,8 @@ static void put_off(call *c)
         call_free(c);                    /* the next start of the engine finds it */
 }
 
-/* Its end, for its execution. When the store fails now the answer is kept: the function does not run once more for that, unless there is no
- * memory for it. */
+/* Its end, for its execution. When the store fails now the answer is kept: the function does not run once more for
+ * that, unless there is no memory for it. */
 static void end_call(call *c, int32_t kind, li_slice payload, li_slice error)
 {
     li_status status = lii_operation_end(c->registry, lii_slice(c->id, LI_Z), LII_TYPE_CHAINED_INVOKE, kind, payload, error, NULL);
@@ -317,8 +319,8 @@ static void ignore(void *user, const char *data, size_t len)
     (void)user, (void)data, (void)len;
 }
 
-/* Whether this host may invoke the function. Of several that share the execution one writes down that it does, and the others leave it to him
- * as long as he lives. A durable function needs none of that: it begins once. */
+/* Whether this host may invoke the function. Of several that share the execution one writes down that it does, and the
+ * others leave it to him as long as he lives. A durable function needs none of that: it begins once. */
 static int may_call(lii_live *live, const lii_operation *o)
 {
     lii_durables *r = live->registry;
@@ -333,8 +335,8 @@ static int may_call(lii_live *live, const lii_operation *o)
     return lii_live_add(live, &e, NULL) == LI_OK;        /* another may have been first */
 }
 
-/* The next one that was not made in this life, copied: its texts stay where they are while the execution is in memory. It is out from now on.
- * NULL: there is none, or *is_short: no memory for it. */
+/* The next one that was not made in this life, copied: its texts stay where they are while the execution is in memory.
+ * It is out from now on. NULL: there is none, or *is_short: no memory for it. */
 static call *next_call(lii_live *live, lii_operation *out, lii_buf *trace, int *is_short)
 {
     lii_operation *found = NULL;

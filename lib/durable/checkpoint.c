@@ -21,7 +21,8 @@ static lii_json_value get(lii_json_value object, const char *name)
     return lii_json_get(object, name, strlen(name));
 }
 
-/* A member of the type that it has to be; NONE when it is absent or null. What has another is not dropped, it is refused. */
+/* A member of the type that it has to be; NONE when it is absent or null. What has another is not dropped, it is
+ * refused. */
 static lii_json_value take(reader *r, lii_json_value object, const char *name, int32_t type)
 {
     lii_json_value v = get(object, name), none = { NULL, 0, LII_JSON_NONE };

@@ -1,4 +1,5 @@
-/* clean.c - an engine that ends in order leaves a row which says so, and the next one need not look at each execution that sleeps.
+/* clean.c - an engine that ends in order leaves a row which says so, and the next one need not look at each execution
+ * that sleeps.
  *
  * The row goes with the first change of any execution, in the same write: while it stands, all is as it was left. */
 #include "durable/live.h"

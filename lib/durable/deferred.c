@@ -1,4 +1,5 @@
-/* deferred.c - work on an execution that runs later from a timer, because the caller holds a lock or because the store has just failed. */
+/* deferred.c - work on an execution that runs later from a timer, because the caller holds a lock or because the store
+ * has just failed. */
 #include <stdio.h>
 
 #include "durable/live.h"

@@ -3,8 +3,8 @@
 
 #include "durable/execution.h"
 
-/* A row has the kind, seven numbers of 7 bits a byte, and texts behind their length and one. The last number is that of the texts and one;
- * rows of older builds have 0 there, and ten of them */
+/* A row has the kind, seven numbers of 7 bits a byte, and texts behind their length and one. The last number is that of
+ * the texts and one; rows of older builds have 0 there, and ten of them */
 
 enum { NUMBERS = 7, TEXTS = 12, OLD_TEXTS = 10, NUMBER_MOST = 10 };
 _Static_assert(offsetof(li_durable_event, client_context) == offsetof(li_durable_event, id) + (TEXTS - 1) * sizeof(li_slice), "an event's texts stand together");

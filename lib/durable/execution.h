@@ -1,10 +1,12 @@
 /* execution.h - pure: what an execution has done, and what it may do next.
  *
- * An execution is its history. Events are added at the end, and operations are what they say: nothing else is remembered, so what is stored
- * is events alone. A change goes through three hands: a function of this room makes events of updates, timers or answers and a time;
- * the caller stores them; lii_execution_add takes them in. Whatever cannot be stored has not happened.
+ * An execution is its history. Events are added at the end, and operations are what they say: nothing else is
+ * remembered, so what is stored is events alone. A change goes through three hands: a function of this room makes
+ * events of updates, timers or answers and a time; the caller stores them; lii_execution_add takes them in. Whatever
+ * cannot be stored has not happened.
  *
- * Nothing here reads a clock, takes a lock or calls anybody. Texts of operations stand in the events and live as long as the execution. */
+ * Nothing here reads a clock, takes a lock or calls anybody. Texts of operations stand in the events and live as long
+ * as the execution. */
 #ifndef LII_DURABLE_EXECUTION_H
 #define LII_DURABLE_EXECUTION_H
 
@@ -19,14 +21,17 @@ enum { LII_OPERATIONS_MOST = 3000, LII_WRITTEN_MOST = 100 << 20, LII_PAYLOAD_MOS
 enum { LII_FEW = 16 };
 enum { LII_WAIT_MOST_S = 31622400 };                  /* 366 days: of waits, and of a whole execution */
 
-/* Kinds of events that no history shows. The second is never stored: time alone says it. The last one names the host that invokes a function. */
+/* Kinds of events that no history shows. The second is never stored: time alone says it. The last one names the host
+ * that invokes a function. */
 enum { LII_EVENT_HEARTBEAT = 100, LII_EVENT_STEP_READY = 101, LII_EVENT_PAUSE_ASKED = 102, LII_EVENT_PAUSE_CANCELLED = 103, LII_EVENT_INVOKED = 104 };
 
-/* Beside LI_DURABLE_TIMEOUT_RUNS in the flags of a pause: a turn has to follow it, as one was cut off or has not seen what is new. */
+/* Beside LI_DURABLE_TIMEOUT_RUNS in the flags of a pause: a turn has to follow it, as one was cut off or has not seen
+ * what is new. */
 enum { LII_PAUSE_OWES_TURN = 2 };
 enum { LII_PAUSING = 1, LII_PAUSED = 2 };
-/* In the flags of a completed invocation: the function has not heard all news; it returned PENDING with nothing pending. AWS's SDKs do the
- * latter when an operation ends after its branch has suspended, so the execution fails only with the third in a row (DUR-26). */
+/* In the flags of a completed invocation: the function has not heard all news; it returned PENDING with nothing
+ * pending. AWS's SDKs do the latter when an operation ends after its branch has suspended, so the execution fails only
+ * with the third in a row (DUR-26). */
 enum { LII_TURN_HAS_NEWS = 1, LII_TURN_STALLED = 2, LII_TURN_STALLS = 3 };
 /* In the flags of a start: no caller waits for it, and what it answers is smaller (DUR-10). */
 enum { LII_STARTED_ASYNC = 1 };
@@ -183,7 +188,8 @@ typedef struct lii_update {
 
 /* Events of a checkpoint. LI_E_INVALID with the words of the service: none of it may happen (DUR-41, 46 to 53). */
 li_status lii_updates_check(const lii_execution *x, const lii_update *updates, size_t n, uint64_t now_ms, lii_events *events, li_error *err);
-/* Events of timers that are due, the earliest first (DUR-45, 60, 73); the end of the whole execution among them (DUR-30). */
+/* Events of timers that are due, the earliest first (DUR-45, 60, 73); the end of the whole execution among them
+ * (DUR-30). */
 li_status lii_timers_run(const lii_execution *x, uint64_t now_ms, lii_events *events);
 /* The next timer. Never 0; an execution that goes on always has one. */
 uint64_t lii_timers_next(const lii_execution *x);

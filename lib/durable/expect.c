@@ -1,6 +1,8 @@
-/* expect.c - whose turn is next, as far as one can tell: whoever followed the last time will follow again, as often as not.
+/* expect.c - whose turn is next, as far as one can tell: whoever followed the last time will follow again, as often as
+ * not.
  *
- * Of many that sleep, one that wakes has left the processor's caches. What its turn needs is asked for while those before it have theirs. */
+ * Of many that sleep, one that wakes has left the processor's caches. What its turn needs is asked for while those
+ * before it have theirs. */
 #include "base/fetch.h"
 #include "durable/live.h"
 

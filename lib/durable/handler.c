@@ -3,8 +3,8 @@
 
 #include "durable/live.h"
 
-/* ---- roots. A handler that overran has its own until it returns: what it does with it is no part of the next turn. One that speaks as
- * AWS's SDKs do has what it was given in there */
+/* ---- roots. A handler that overran has its own until it returns: what it does with it is no part of the next turn.
+ * One that speaks as AWS's SDKs do has what it was given in there */
 
 enum { KNOWN_FIRST = 16 };
 
@@ -216,8 +216,8 @@ static int32_t fail_as_other(const call *c)
     return fail_with(c->d, "Durable.NotDeterministic", text);
 }
 
-/* What has succeeded does not change: a handler that comes by it again passes without a look at its execution. Those are the first calls
- * of a root; behind one that has not succeeded, and in children, each is looked up. */
+/* What has succeeded does not change: a handler that comes by it again passes without a look at its execution. Those
+ * are the first calls of a root; behind one that has not succeeded, and in children, each is looked up. */
 
 static uint64_t what_of(int8_t type, li_slice name)
 {

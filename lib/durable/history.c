@@ -1,5 +1,5 @@
-/* history.c - applies the events of an execution to its operations. The state of every step, wait, callback and chained invoke is derived
- * from the history here, and nothing else is stored. */
+/* history.c - applies the events of an execution to its operations. The state of every step, wait, callback and chained
+ * invoke is derived from the history here, and nothing else is stored. */
 #include "durable/execution.h"
 
 #define NAME(name) #name,

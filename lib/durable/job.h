@@ -1,7 +1,8 @@
 /* job.h - jobs that stop many executions of a function (DUR-97).
  *
- * A job is a row of the table durable-job, by its id. What it is to stop is looked for once, when it begins; then each of its steps stops some
- * of them and writes how far it has come, so that it can be cancelled in between. After a restart it begins anew with those that are left.
+ * A job is a row of the table durable-job, by its id. What it is to stop is looked for once, when it begins; then each
+ * of its steps stops some of them and writes how far it has come, so that it can be cancelled in between. After a
+ * restart it begins anew with those that are left.
  *
  * registry->jobs_lock is held from what is read of a row to what is written of it. */
 #ifndef LII_DURABLE_JOB_H

@@ -1,21 +1,23 @@
 /* live.h - executions of an engine: in memory while something happens to them, and in its store.
  *
- * The registry owns them. One that has a turn, somebody who waits for its end, or no store to rest in is in the table; any other is read
- * again when it is asked for. Its rows:
+ * The registry owns them. One that has a turn, somebody who waits for its end, or no store to rest in is in the table;
+ * any other is read again when it is asked for. Its rows:
  *
  *   durable          id -> what a list shows of it, and its first events if they are short
  *   durable-name     FUNCTION/NAME -> id
  *   durable-ID       number of the first -> events, in order (rows.c)
  *   durable-left     how many an engine left that ended in order (clean.c)
  *
- * An execution's event in the queue has its id. The rows are written before the event is put, and the end is written before the event
- * leaves: so after a crash a running execution without an event gets one (recover.c), and one that has ended is only delivered.
+ * An execution's event in the queue has its id. The rows are written before the event is put, and the end is written
+ * before the event leaves: so after a crash a running execution without an event gets one (recover.c), and one that has
+ * ended is only delivered.
  *
- * Hosts that share a store share the executions (base/shared.h). Each adds rows to the same history: who comes too late reads what the
- * others have added, and decides again. Here an execution in memory is as new as its last row; while it has a turn, its checkpoints find out.
+ * Hosts that share a store share the executions (base/shared.h). Each adds rows to the same history: who comes too late
+ * reads what the others have added, and decides again. Here an execution in memory is as new as its last row; while it
+ * has a turn, its checkpoints find out.
  *
- * Locks: one of a live execution, held while it changes and its rows are written; then the registry's, for table and references. The
- * engine is called with neither, except for its store. */
+ * Locks: one of a live execution, held while it changes and its rows are written; then the registry's, for table and
+ * references. The engine is called with neither, except for its store. */
 #ifndef LII_DURABLE_LIVE_H
 #define LII_DURABLE_LIVE_H
 
@@ -72,7 +74,8 @@ typedef struct lii_stale {
 /* Executions in memory, in the order in which they came or had their last turn, a ring: expect.c. registry->lock */
 typedef struct lii_turn {
     struct lii_turn *next, *before;
-    const void *waits, *memory, *root, *known;   /* what the next turn needs: the operation, where events go, the handler's view. Only to be fetched */
+    /* what the next turn needs: the operation, where events go, the handler's view. Only to be fetched */
+    const void *waits, *memory, *root, *known;
 } lii_turn;
 
 struct lii_live {
@@ -143,20 +146,24 @@ struct lii_durables {
 enum { LII_YOUNG_MS = 30000 };
 
 /* ---- registry.c */
-lii_durables *lii_durables_get(li_engine *engine);   /* NULL: durable functions are not enabled; call li_durable_add for this engine */
+/* NULL: durable functions are not enabled; call li_durable_add for this engine */
+lii_durables *lii_durables_get(li_engine *engine);
 
 /* One by its id, with a reference and locked. NULL: *status says why. */
 lii_live *lii_live_open(lii_durables *r, const li_id *id, li_status *status);
-lii_live *lii_live_new(lii_durables *r, const li_id *id, const lii_head *head);      /* the same for one that begins; if it has events it had begun */
+/* the same for one that begins; if it has events it had begun */
+lii_live *lii_live_new(lii_durables *r, const li_id *id, const lii_head *head);
 /* Each that is in memory, which are all when no store was given. each() is called with the lock of its execution. */
 li_status lii_lives_each(lii_durables *r, int32_t (*each)(void *user, const li_id *id, const lii_head *head), void *user);
 void lii_live_retain(lii_live *live);
 void lii_live_take_turn(lii_live *live);             /* the same for its turn, which begins */
-void lii_live_end_turn(lii_live *live, const lii_turn *needs, int sleeps);     /* without that reference, and without its event's if it sleeps */
+/* without that reference, and without its event's if it sleeps */
+void lii_live_end_turn(lii_live *live, const lii_turn *needs, int sleeps);
 void lii_live_close(lii_live *live);                 /* unlocked, and without its reference */
 void lii_live_release(lii_live *live);               /* that was not locked */
 li_status lii_live_read_arn(lii_durables *r, li_slice arn, li_id *id, li_error *err);
-lii_live *lii_live_open_arn(lii_durables *r, li_slice arn, li_status *status, li_error *err);   /* as lii_live_open; err has the words of the service */
+/* as lii_live_open; err has the words of the service */
+lii_live *lii_live_open_arn(lii_durables *r, li_slice arn, li_status *status, li_error *err);
 void lii_arn_write(const li_engine *engine, const lii_head *head, const li_id *id, char arn[LI_DURABLE_ARN_SIZE]);
 void lii_live_write_arn(const lii_live *live, char arn[LI_DURABLE_ARN_SIZE]);
 void lii_live_describe(const lii_live *live, char arn[LI_DURABLE_ARN_SIZE], li_durable_info *info);
@@ -165,14 +172,17 @@ void lii_live_describe(const lii_live *live, char arn[LI_DURABLE_ARN_SIZE], li_d
 void lii_turn_join_locked(lii_live *live);           /* it is new in memory */
 void lii_turn_begins_locked(lii_live *live);
 void lii_turn_leave_locked(lii_live *live);          /* it goes out of memory */
-void lii_turns_each(lii_durables *r, void (*each)(lii_live *live));      /* which may free it: neighbours in memory together */
-lii_live *lii_expected_locked(lii_durables *r, const li_id *id);     /* the one whose turn is expected, if it has this id; NULL */
+/* which may free it: neighbours in memory together */
+void lii_turns_each(lii_durables *r, void (*each)(lii_live *live));
+/* the one whose turn is expected, if it has this id; NULL */
+lii_live *lii_expected_locked(lii_durables *r, const li_id *id);
 
 /* ---- rows.c */
 enum { LII_EVENT_TABLE = 8 + LI_ID_TEXT_SIZE };
 li_slice lii_event_table(const li_id *id, char out[LII_EVENT_TABLE]);
 void lii_row_suffix(uint32_t n, char key[4]);
-/* The row that these events become; len 0: none of them is stored. may_join: the last row may be written again, with them. */
+/* The row that these events become; len 0: none of them is stored. may_join: the last row may be written again, with
+ * them. */
 lii_row lii_row_write(const lii_execution *x, const lii_events *events, int may_join, lii_buf *out);
 void lii_row_of_head(const lii_execution *x, lii_buf *out);    /* the row that the head has, once more */
 li_status lii_row_read(lii_execution *x, li_slice row);        /* its events are taken in */
@@ -183,17 +193,18 @@ size_t lii_name_key(const lii_head *head, char out[LII_NAME_KEY]);     /* its le
 li_status lii_live_load(lii_live *live);
 /* What other hosts have added. LI_E_CONFLICT: there was something, and it has been taken in. */
 li_status lii_live_catch_up(lii_live *live);
-/* Events to the store, and then into the execution. An error: nothing has happened. LI_E_CONFLICT: another host was first, and what it wrote
- * has been taken in: decide again. */
+/* Events to the store, and then into the execution. An error: nothing has happened. LI_E_CONFLICT: another host was
+ * first, and what it wrote has been taken in: decide again. */
 li_status lii_live_commit(lii_live *live, lii_events *events, li_error *err);
-/* The same for what would be said again after a crash, by time or by the handler: it is written with what comes next, the end of the turn at
- * the latest. Where hosts share the history, at once. */
+/* The same for what would be said again after a crash, by time or by the handler: it is written with what comes next,
+ * the end of the turn at the latest. Where hosts share the history, at once. */
 li_status lii_live_note(lii_live *live, lii_events *events, li_error *err);
 li_status lii_live_add(lii_live *live, const li_durable_event *event, li_error *err);         /* the same with one */
 li_status lii_name_find(lii_durables *r, const lii_head *head, li_id *id);
 int lii_head_read(li_slice row, lii_head *head);     /* -1: it is damaged */
 void lii_head_text(char *out, size_t size, li_slice text);             /* as much of it as has room, for a text of a head */
-int lii_head_runs(li_slice row, li_slice *function, int32_t *pause, int32_t *awaits_others);  /* 0: it does not, or is damaged; function lies in the row */
+/* 0: it does not, or is damaged; function lies in the row */
+int lii_head_runs(li_slice row, li_slice *function, int32_t *pause, int32_t *awaits_others);
 li_status lii_head_version(li_engine *engine, const li_id *id, char version[24]);      /* for lii_turns */
 li_status lii_heads_each(lii_durables *r, int32_t (*each)(void *user, li_slice id, li_slice row), void *user);
 
@@ -228,11 +239,14 @@ void lii_live_ended(lii_live *live);                 /* tell who waits for it; n
 void lii_live_wake(lii_live *live);                  /* its event is due when it has a reason to run; not locked */
 
 /* ---- pending.c */
-int lii_executions_pending(li_engine *engine, void (*each)(void *user, const char *function, const char *what), void *user);   /* for lii_turns */
+/* for lii_turns */
+int lii_executions_pending(li_engine *engine, void (*each)(void *user, const char *function, const char *what), void *user);
 
 /* ---- waiter.c */
-li_status lii_waiter_add(lii_live *live, const li_durable_options *options);     /* locked; nothing to do without options->ended */
-void lii_waiters_tell(lii_live *live, lii_waiter *waiters, const li_durable_info *info);    /* taken from it, unlocked. NULL: they go untold */
+/* locked; nothing to do without options->ended */
+li_status lii_waiter_add(lii_live *live, const li_durable_options *options);
+/* taken from it, unlocked. NULL: they go untold */
+void lii_waiters_tell(lii_live *live, lii_waiter *waiters, const li_durable_info *info);
 void lii_waiters_free(lii_durables *r, lii_waiter *waiters);                     /* at the engine's end */
 /* For lii_turns: a call begins an execution. */
 li_status lii_durable_call(li_engine *engine, const char *function, const char *qualifier, li_slice payload, const li_invoke_options *options,
@@ -251,18 +265,23 @@ void lii_defer(lii_durables *r, const li_id *id, uint64_t delay_ms, void (*run)(
 void lii_deferred_end(lii_deferred *deferred);
 void lii_deferred_end_all(lii_durables *r);
 void lii_calls_end(lii_durables *r);
-int lii_will_pass(li_status status);                 /* the store or memory fails now, or the engine stops: what was asked is done again later */
+/* the store or memory fails now, or the engine stops: what was asked is done again later */
+int lii_will_pass(li_status status);
 void lii_wake_later(lii_durables *r, const li_id *id, uint64_t delay_ms);
-void lii_look_later(lii_durables *r, const li_id *id, uint64_t age_ms);        /* whether it has ended at another host, for those who wait here */
-lii_operation *lii_call_next(const lii_execution *x, uint32_t from);   /* a chained invoke that waits for that; NULL: none with that number or a higher one */
+/* whether it has ended at another host, for those who wait here */
+void lii_look_later(lii_durables *r, const li_id *id, uint64_t age_ms);
+/* a chained invoke that waits for that; NULL: none with that number or a higher one */
+lii_operation *lii_call_next(const lii_execution *x, uint32_t from);
 void lii_take_back_later(lii_live *live);            /* with the caller's reference */
-void lii_recover_later(lii_durables *r, const li_id *id);      /* for one that another host has begun, which may have died at that */
+/* for one that another host has begun, which may have died at that */
+void lii_recover_later(lii_durables *r, const li_id *id);
 void lii_calls_later(lii_durables *r, const li_id *id, uint64_t delay_ms);     /* its chained invokes are made */
-void lii_end_later(lii_durables *r, const li_id *id);          /* its end could not be written where it is waited for: it is said again */
+/* its end could not be written where it is waited for: it is said again */
+void lii_end_later(lii_durables *r, const li_id *id);
 
-/* What a chained invoke is written with: the version, and of a durable function the execution that it will be. LI_E_INVALID: it is the name
- * of no function that can be invoked from here. is_foreign: the execution speaks as AWS's SDKs do, and may not leave out a durable function's
- * qualifier. */
+/* What a chained invoke is written with: the version, and of a durable function the execution that it will be.
+ * LI_E_INVALID: it is the name of no function that can be invoked from here. is_foreign: the execution speaks as AWS's
+ * SDKs do, and may not leave out a durable function's qualifier. */
 li_status lii_target_name(lii_durables *r, lii_update *update, char arn[LI_DURABLE_ARN_SIZE], char version[24], int is_foreign, li_error *err);
 
 /* ---- tenant.c */
@@ -271,7 +290,8 @@ void lii_tenant_forget(lii_durables *r, const li_id *invocation);
 void lii_tenants_end(lii_durables *r);
 
 /* ---- retention.c */
-/* One that has ended, not locked. LI_E_STATE: its event is still to go. was_refused: it was never in the queue, as far as we know. */
+/* One that has ended, not locked. LI_E_STATE: its event is still to go. was_refused: it was never in the queue, as far
+ * as we know. */
 li_status lii_live_remove(lii_live *live, int was_refused, li_error *err);
 int lii_retention_is_over(const lii_head *head, uint64_t now_ms);      /* it is as good as forgotten */
 void lii_retention_sweep(lii_durables *r);           /* forget those whose time has come, if that was not done today */
@@ -286,7 +306,8 @@ li_durable_event lii_pause_event(const lii_live *live, uint64_t now_ms);
 li_status lii_live_stop(lii_live *live, li_slice error, li_error *err);
 
 /* ---- measure.c */
-void lii_measure_all(lii_durables *r, uint64_t n_running, uint64_t n_paused, uint64_t n_awaiting);       /* so many there were at the start */
+/* so many there were at the start */
+void lii_measure_all(lii_durables *r, uint64_t n_running, uint64_t n_paused, uint64_t n_awaiting);
 /* Locked, after a commit: what it has added, and what was noted before it. before NULL: the head has not changed. */
 void lii_measure_commit(lii_live *live, const lii_head *before);
 void lii_measure_loaded(lii_live *live);             /* what it has now was measured, in another life or at another host */
@@ -298,11 +319,13 @@ void lii_jobs_end(lii_durables *r);
 /* ---- clean.c */
 void lii_left_read(lii_durables *r);                 /* at the start, before anything changes */
 int lii_left_holds(lii_durables *r);                 /* 1: there are r->left.running and paused, and each has its event */
-int lii_left_removal(lii_durables *r, li_store_change *change);        /* 1: the change has to be a part of whatever is written */
+/* 1: the change has to be a part of whatever is written */
+int lii_left_removal(lii_durables *r, li_store_change *change);
 void lii_left_write(lii_durables *r);                /* at the end */
 
 /* ---- recover.c */
-/* One that runs and has no event gets one. LI_E_BUSY: it has begun just now, perhaps at another host, which puts its event. */
+/* One that runs and has no event gets one. LI_E_BUSY: it has begun just now, perhaps at another host, which puts its
+ * event. */
 li_status lii_recover_one(lii_durables *r, const li_id *id, int may_be_there);
 void lii_recover(lii_timer *timer);                  /* at the engine's first step: running executions whose event is gone get one */
 
@@ -315,8 +338,8 @@ li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent
                             char *arn, li_error *err);   /* id NULL: a new one */
 
 li_status lii_event_again(lii_live *live);           /* not locked: another event for one that goes on */
-/* It was written, and its event was refused: it ends, and its name is free again, unless it has begun nevertheless. Not locked. An error: the
- * disk refuses that, too. */
+/* It was written, and its event was refused: it ends, and its name is free again, unless it has begun nevertheless. Not
+ * locked. An error: the disk refuses that, too. */
 li_status lii_take_back(lii_live *live);
 int lii_was_refused(const lii_execution *x);         /* and its rows are still there */
 
@@ -328,7 +351,8 @@ void lii_replay_free(lii_live *live);
 
 /* ---- record.c */
 int lii_has_branches(li_slice sub_type);             /* a map or a parallel */
-/* The result of one with the record that a large result would have; the result as it is, if it says nothing of its branches. */
+/* The result of one with the record that a large result would have; the result as it is, if it says nothing of its
+ * branches. */
 li_slice lii_record_add(li_slice result, lii_buf *text);
 
 /* ---- answer.c */
@@ -344,7 +368,8 @@ void lii_operations_write(lii_json_writer *w, const lii_live *live, size_t *at, 
 int lii_operation_is_hidden(const lii_live *live, const lii_operation *operation);
 void lii_news_write(lii_json_writer *w, const lii_live *live);
 void lii_envelope_write(lii_live *live);
-enum { LII_TOKEN_ID = 2 * sizeof(li_id) };            /* digits of the execution's id, which a token begins with: it has no sign but those of base64 */
+/* digits of the execution's id, which a token begins with: it has no sign but those of base64 */
+enum { LII_TOKEN_ID = 2 * sizeof(li_id) };
 void lii_token_write(const lii_live *live, char out[80]);
 
 #endif

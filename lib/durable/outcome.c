@@ -1,4 +1,5 @@
-/* outcome.c - interprets the response of a durable function: the execution suspends, has ended, or the invocation is retried. */
+/* outcome.c - interprets the response of a durable function: the execution suspends, has ended, or the invocation is
+ * retried. */
 #include "durable/live.h"
 #include "json/scan.h"
 

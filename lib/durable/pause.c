@@ -1,7 +1,7 @@
 /* pause.c - executions that begin no turns for a while (DUR-95).
  *
- * To the rules such an execution still runs: its timers come due, and its callbacks are answered. Its event sleeps until the next timer, and
- * turns.c holds the function back. */
+ * To the rules such an execution still runs: its timers come due, and its callbacks are answered. Its event sleeps
+ * until the next timer, and turns.c holds the function back. */
 #include "durable/live.h"
 
 enum { TOKEN_MS = 900000, REASON_MOST = 1024, TOKEN_MOST = 64 };
@@ -109,7 +109,8 @@ li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, c
         e.kind = l->has_turn ? LII_EVENT_PAUSE_ASKED : LI_DURABLE_EXECUTION_PAUSED;
         /* another host may have a turn for it, which ends at its next checkpoint */
         e.flags = flags | (!l->has_turn && (l->x.n_news_of_others > 0 || l->registry->host[0]) ? LII_PAUSE_OWES_TURN : 0);
-        /* Its event is left alone: when it is due, it finds the pause. One that has never run would grow too old if it were moved. */
+        /* Its event is left alone: when it is due, it finds the pause. One that has never run would grow too old if it
+         * were moved. */
         status = lii_live_add(l, &e, err);
     } while (status == LI_E_CONFLICT);
     return close_with(l, status);

@@ -1,5 +1,5 @@
-/* pending.c - lists the executions that will go on by themselves, for li_engine_pending. An execution that only waits for a callback, or that
- * is paused, depends on someone outside, although it has a timeout. */
+/* pending.c - lists the executions that will go on by themselves, for li_engine_pending. An execution that only waits
+ * for a callback, or that is paused, depends on someone outside, although it has a timeout. */
 #include "durable/live.h"
 
 typedef struct asking {

@@ -113,7 +113,8 @@ li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_eve
         if (status == LI_OK && (n == 1) != (e.kind == LI_DURABLE_EXECUTION_STARTED))
             status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
                               "event %u: ExecutionStarted must be the first event of a history, and must occur only once", (unsigned)n);
-        if (status == LI_OK && e.kind != 0 && e.kind != LI_DURABLE_EXECUTION_PAUSED && e.kind != LI_DURABLE_EXECUTION_RESUMED)   /* kinds of later years say nothing of operations known today */
+        /* kinds of later years say nothing of operations known today */
+        if (status == LI_OK && e.kind != 0 && e.kind != LI_DURABLE_EXECUTION_PAUSED && e.kind != LI_DURABLE_EXECUTION_RESUMED)
             status = each(user, &e, err);
     }
     lii_buf_fini(&texts);

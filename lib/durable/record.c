@@ -35,8 +35,9 @@ static size_t add_marks(lii_json_value all, int had_all, lii_buf *text)
     return n;
 }
 
-/* After a large result AWS's SDKs make the branches of a map again, and know from its record which had not ended. With a small one there is none:
- * here it gets one, made of the result. If all had ended there is room for one more, so that a branch that is new is met. */
+/* After a large result AWS's SDKs make the branches of a map again, and know from its record which had not ended. With
+ * a small one there is none: here it gets one, made of the result. If all had ended there is room for one more, so that
+ * a branch that is new is met. */
 li_slice lii_record_add(li_slice result, lii_buf *text)
 {
     lii_json_value root, all, reason, marks;

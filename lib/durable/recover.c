@@ -1,4 +1,5 @@
-/* recover.c - after a crash: an execution that goes on and has no event gets one. Its rows were written first, so none is forgotten. */
+/* recover.c - after a crash: an execution that goes on and has no event gets one. Its rows were written first, so none
+ * is forgotten. */
 #include "durable/live.h"
 
 /* How many ids, and what they add up to. */
@@ -84,8 +85,9 @@ static int32_t take_id(void *user, li_slice id, li_slice row)
     return 0;
 }
 
-/* may_be_there: workers run, and an event can have changed its page while it was looked for. That of an execution which began meanwhile
- * has come since. None leaves the queue before its execution has ended, which takes the lock. LI_E_BUSY: another host may be about to put it. */
+/* may_be_there: workers run, and an event can have changed its page while it was looked for. That of an execution which
+ * began meanwhile has come since. None leaves the queue before its execution has ended, which takes the lock.
+ * LI_E_BUSY: another host may be about to put it. */
 li_status lii_recover_one(lii_durables *r, const li_id *id, int may_be_there)
 {
     li_event_info info = LI_EVENT_INFO_INIT;

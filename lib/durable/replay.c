@@ -1,7 +1,8 @@
 /* replay.c - the history of an execution against the function of today: the same calls have to be made again.
  *
- * The function runs once, and all that its history knows is known to it. Operations are found by their place, the second call in the
- * first child: so a history is good for a function whatever made the ids in it. Nothing of this reaches the store or the queue. */
+ * The function runs once, and all that its history knows is known to it. Operations are found by their place, the
+ * second call in the first child: so a history is good for a function whatever made the ids in it. Nothing of this
+ * reaches the store or the queue. */
 #include <stdio.h>
 
 #include "durable/live.h"
@@ -119,7 +120,8 @@ static void differ(lii_live *l, uint32_t event, const char *expected, const char
     l->replay->is_different = 1;
 }
 
-/* The function makes a call in the place of o, inside parent. LI_DONE: it has ended, or is a child; LI_PENDING: it goes no further. */
+/* The function makes a call in the place of o, inside parent. LI_DONE: it has ended, or is a child; LI_PENDING: it goes
+ * no further. */
 static int32_t meet(lii_live *l, const lii_operation *o, const lii_operation *parent, const lii_update *call)
 {
     static const int32_t ends[] = { LI_DURABLE_CONTEXT_SUCCEEDED, LI_DURABLE_CONTEXT_FAILED };
@@ -276,8 +278,9 @@ typedef struct program {
     void *user;
 } program;
 
-/* Whether it can be seen what was done in it. AWS's SDKs would take the result of a child that has ended; here it runs again, as after a large
- * result. Of branches they have to know by the record which had ended: a function that writes its results in a way of its own has none. */
+/* Whether it can be seen what was done in it. AWS's SDKs would take the result of a child that has ended; here it runs
+ * again, as after a large result. Of branches they have to know by the record which had ended: a function that writes
+ * its results in a way of its own has none. */
 static int runs_again(const lii_operation *o)
 {
     if (o->type != LII_TYPE_CONTEXT || o->state != LII_IS_SUCCEEDED)

@@ -1,7 +1,8 @@
 /* retention.c - executions that have ended are forgotten: after their retention, by request, or with their function. */
 #include "durable/live.h"
 
-enum { DAY_MS = 86400000, AT_ONCE = 100, REST_MS = 10000 };   /* so many, and the next after that time: whoever starts one waits for it */
+/* so many, and the next after that time: whoever starts one waits for it */
+enum { DAY_MS = 86400000, AT_ONCE = 100, REST_MS = 10000 };
 
 /* ---- one of them */
 
@@ -75,7 +76,8 @@ static li_status forget(lii_live *l, li_error *err)
     return status;
 }
 
-/* Without its head the event would begin the execution anew, perhaps after a crash: it leaves the queue first, as both are written in order. */
+/* Without its head the event would begin the execution anew, perhaps after a crash: it leaves the queue first, as both
+ * are written in order. */
 static int has_event(const lii_live *l, int was_refused)
 {
     li_engine *engine = l->registry->engine;
@@ -86,7 +88,8 @@ static int has_event(const lii_live *l, int was_refused)
     li_outcome_fini(&event);
     if ((was_refused && !l->registry->host[0]) || (is_known && !waits))
         return waits;
-    /* It is forgotten when many have come since, and its end may be known to another host, or its event be put by one: the queue is asked. */
+    /* It is forgotten when many have come since, and its end may be known to another host, or its event be put by one:
+     * the queue is asked. */
     status = lii_event_move(engine, &l->id, li_engine_now_ms(engine));
     return status == LI_E_NOTSUP ? waits : status != LI_E_NOT_FOUND;
 }
@@ -122,7 +125,8 @@ li_status li_durable_remove(li_engine *engine, const char *arn, size_t arn_len, 
     return status;
 }
 
-/* ---- all whose time has come: looked for when another begins, once a day, as nothing grows without that. Until then nobody finds them */
+/* ---- all whose time has come: looked for when another begins, once a day, as nothing grows without that. Until then
+ * nobody finds them */
 
 int lii_retention_is_over(const lii_head *head, uint64_t now_ms)
 {
@@ -229,7 +233,8 @@ void lii_retention_sweep(lii_durables *r)
         end_all(r, &s);
 }
 
-/* A function has gone, or a version of it: its executions end with it, also when another of the name comes at once (DUR-98). */
+/* A function has gone, or a version of it: its executions end with it, also when another of the name comes at once
+ * (DUR-98). */
 void lii_retention_removed(void *registry, const char *function)
 {
     sweep s = { .function = function };

@@ -1,11 +1,13 @@
 /* rows.c - the events of an execution as rows of the store.
  *
- * What a commit brings is one row, and its key is the number of its first event. While the last row is short, what comes next joins it; but
- * where other hosts add to the same history, rows that are there stay as they are. A short first row is a part of the head, so that an execution
- * that sleeps is one row: whoever opens the file pays for each. */
+ * What a commit brings is one row, and its key is the number of its first event. While the last row is short, what
+ * comes next joins it; but where other hosts add to the same history, rows that are there stay as they are. A short
+ * first row is a part of the head, so that an execution that sleeps is one row: whoever opens the file pays for
+ * each. */
 #include "durable/live.h"
 
-/* In front of the events of a row, each behind its length. Rows of older builds are one event, and begin with its kind. */
+/* In front of the events of a row, each behind its length. Rows of older builds are one event, and begin with its
+ * kind. */
 enum { ROW_OF_EVENTS = 127, ROW_SHORT = 400 };
 
 li_slice lii_event_table(const li_id *id, char out[LII_EVENT_TABLE])

@@ -139,7 +139,8 @@ static int is_word(li_slice text, size_t most, const char *others)
     return text.len >= 1 && text.len <= most;
 }
 
-/* DUR-52: what the service's model lets texts have. Names of handlers in C may be of any language; for others checkpoint.c looks at them. */
+/* DUR-52: what the service's model lets texts have. Names of handlers in C may be of any language; for others
+ * checkpoint.c looks at them. */
 static const char *wrong_text(const lii_update *u)
 {
     return !is_word(u->id, 64, "-_")                                    ? "Id must have 1 to 64 characters of [a-zA-Z0-9-_]."

@@ -99,7 +99,8 @@ static int find_named(lii_durables *r, const lii_head *head, li_slice payload, c
     l = *status == LI_OK ? lii_live_open(r, &id, status) : NULL;
     if (!l)
         return *status != LI_E_NOT_FOUND;
-    is_refused = l->is_beginning || lii_was_refused(&l->x);      /* nobody else begins a named one now; and after a crash its rows may be there */
+    /* nobody else begins a named one now; and after a crash its rows may be there */
+    is_refused = l->is_beginning || lii_was_refused(&l->x);
     if (is_refused || lii_retention_is_over(&l->head, li_engine_now_ms(r->engine))) {
         pthread_mutex_unlock(&l->lock);
         *status = is_refused ? lii_take_back(l) : lii_live_remove(l, 0, err);
@@ -165,7 +166,8 @@ li_status lii_take_back(lii_live *l)
     was_refused = lii_was_refused(&l->x);
     /* the queue had its event after all, or another host has found it without one and put it */
     goes_on = l->x.status && l->x.n_events > 1 && !was_refused;
-    if (l->is_beginning) {               /* they are told by whoever could not begin it. Who has found it by its name since waits for its end */
+    /* they are told by whoever could not begin it. Who has found it by its name since waits for its end */
+    if (l->is_beginning) {
         waiters = l->waiters;
         l->waiters = NULL;
     }

@@ -125,7 +125,8 @@ static void ignore(void *user, const char *data, size_t len)
     (void)user, (void)data, (void)len;
 }
 
-/* Damaged rows are left out of what a store gives. One in the middle is missed by its number; for the last one this has to be asked. */
+/* Damaged rows are left out of what a store gives. One in the middle is missed by its number; for the last one this has
+ * to be asked. */
 static li_status check_last(lii_live *l)
 {
     char table[LII_EVENT_TABLE], next[4];

@@ -1,4 +1,5 @@
-/* tenant.c - whose work an invocation is: what a chained invoke says of that is kept here while its function runs (DUR-83). */
+/* tenant.c - whose work an invocation is: what a chained invoke says of that is kept here while its function runs
+ * (DUR-83). */
 #include "durable/live.h"
 
 typedef struct tenant {

@@ -1,4 +1,5 @@
-/* turns.c - the invocations of an execution, which this folder calls turns: the input of each, its outcome, and when the next is due. */
+/* turns.c - the invocations of an execution, which this folder calls turns: the input of each, its outcome, and when
+ * the next is due. */
 #include <stdio.h>
 
 #include "base/log.h"
@@ -59,8 +60,8 @@ static int32_t answer_end(lii_live *l, li_invocation *inv)
     return LI_FAILED;
 }
 
-/* A function is invoked by a host that shares the store. Should that die, somebody has to notice: the event is due from time to time, as long
- * as a plain function runs, or a durable one is not known to have begun. */
+/* A function is invoked by a host that shares the store. Should that die, somebody has to notice: the event is due from
+ * time to time, as long as a plain function runs, or a durable one is not known to have begun. */
 static int is_watched(const lii_live *l)
 {
     const lii_operation *o;
@@ -71,8 +72,8 @@ static int is_watched(const lii_live *l)
     return 0;
 }
 
-/* As on Lambda each turn of a program has one of its own; that of the first is the event's. A handler in C has the event's in all: it derives
- * from it what it writes. */
+/* As on Lambda each turn of a program has one of its own; that of the first is the event's. A handler in C has the
+ * event's in all: it derives from it what it writes. */
 static void write_request_id(const lii_live *l, char request_id[LI_ID_TEXT_SIZE])
 {
     uint32_t i, n = l->x.n_events - 1;
@@ -125,7 +126,8 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
         l->is_cut = l->is_lost = 0;
         l->invocation = inv;
         l->turn_ms = li_engine_now_ms(l->registry->engine);
-        l->token = (uint64_t)l->x.n_events << 32 | (uint32_t)l->turn_ms;    /* no turn before had it, in this life or another */
+        /* no turn before had it, in this life or another */
+        l->token = (uint64_t)l->x.n_events << 32 | (uint32_t)l->turn_ms;
         l->is_foreign = strncmp(binding, "c:", 2) != 0;
         if (lii_root_open(l) != LI_OK) {
             l->has_turn = 0;
@@ -245,7 +247,8 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     memset(&o, 0, sizeof o);
     if (has_turn) {
         lii_turn_read(l, *answer, *function_error, &o, &text);
-        if (o.status == LI_DURABLE_FAILED && *function_error == LI_FUNCTION_ERROR_NONE)  /* the engine took it for a success */
+        /* the engine took it for a success */
+        if (o.status == LI_DURABLE_FAILED && *function_error == LI_FUNCTION_ERROR_NONE)
             lii_log(lii_failure_logger(li_engine_get_logger(engine)), LI_LOG_ERROR, "%s %s: durable execution failed: %.*s",
                     li_invocation_get_function_name(inv), li_invocation_get_request_id(inv), (int)o.error.len, o.error.ptr ? o.error.ptr : "");
         do {                             /* a host that lacks the code, or has lost the turn, leaves it to others */
@@ -290,7 +293,8 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     return due_ms;
 }
 
-/* The event leaves the queue. An execution that still runs had no say in that: its function is gone, or somebody cancelled it. */
+/* The event leaves the queue. An execution that still runs had no say in that: its function is gone, or somebody
+ * cancelled it. */
 static void turn_over(li_engine *engine, const li_id *id, int32_t drop_reason)
 {
     lii_durables *r = lii_durables_get(engine);
@@ -328,7 +332,8 @@ const lii_turns lii_durable_turns = { lii_durable_call, turn_begin, turn_end, tu
 
 li_status lii_live_checkpoint(lii_live *l, lii_update *updates, size_t n, li_error *err)
 {
-    int begins_to_wait = !l->is_foreign && n == 1 && updates[0].type == LII_TYPE_WAIT;   /* a handler in C, whose turn is about to end */
+    /* a handler in C, whose turn is about to end */
+    int begins_to_wait = !l->is_foreign && n == 1 && updates[0].type == LII_TYPE_WAIT;
     lii_events events;
     li_status status = LI_E_CONFLICT;
 
@@ -356,7 +361,8 @@ void lii_live_ended(lii_live *l)
         return;
     }
     memcpy(parent, l->head.parent, sizeof parent);
-    if (lii_was_refused(&l->x))          /* whoever invokes it begins it anew. Who found it by its name, at another host, does not */
+    /* whoever invokes it begins it anew. Who found it by its name, at another host, does not */
+    if (lii_was_refused(&l->x))
         parent[0] = '\0';
     waiters = l->waiters;
     l->waiters = NULL;
@@ -401,8 +407,8 @@ void lii_live_wake(lii_live *l)
     if (sleeps)
         due_ms = next_look(l, due_ms);
     pthread_mutex_unlock(&l->lock);
-    /* A turn asks for news at its end. An event that is out without one is about to have it, or to be put back; or another host has the turn.
-     * Such hosts find each other's events after seconds. */
+    /* A turn asks for news at its end. An event that is out without one is about to have it, or to be put back; or
+     * another host has the turn. Such hosts find each other's events after seconds. */
     status = has_turn ? LI_OK : lii_event_move(engine, &l->id, due_ms);
     if (status == LI_E_STATE || (status == LI_E_NOT_FOUND && is_shared && is_there))
         lii_wake_later(l->registry, &l->id, is_shared ? 500 : 1);

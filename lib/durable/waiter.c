@@ -121,7 +121,8 @@ void lii_waiters_free(lii_durables *r, lii_waiter *waiters)
     }
 }
 
-/* ---- calls: whoever invokes a durable function waits for the end of its execution, and holds no environment (DUR-9) */
+/* ---- calls: whoever invokes a durable function waits for the end of its execution, and holds no environment
+ * (DUR-9) */
 
 typedef struct call {
     lii_durables *registry;

@@ -1,12 +1,13 @@
-/* wire.c - executions as AWS's SDKs read them: the event of a turn, and the answers that a function gets while it runs. */
+/* wire.c - executions as AWS's SDKs read them: the event of a turn, and the answers that a function gets while it
+ * runs. */
 #include <stdio.h>
 
 #include "base/os.h"
 #include "base/random.h"
 #include "durable/live.h"
 
-/* The SDKs compare times with the clock of their machine (DUR-63): what they see is moved there. A real engine's clock is the machine's.
- * A test that gives its handlers the virtual clock turns this off. */
+/* The SDKs compare times with the clock of their machine (DUR-63): what they see is moved there. A real engine's clock
+ * is the machine's. A test that gives its handlers the virtual clock turns this off. */
 static int64_t clock_difference_ms(li_engine *engine)
 {
     int64_t difference, is_shifted = 1;

@@ -1,7 +1,8 @@
 /* pending.c - li_engine_pending, with which a test finds out whether the engine will do anything more by itself.
  *
- * All future work has a timer or a running invocation. Timers that only wait for the outside, or that repeat for ever, are marked as passive.
- * The events of a durable function wait for its timeouts too, so lib/durable says which executions have work. */
+ * All future work has a timer or a running invocation. Timers that only wait for the outside, or that repeat for ever,
+ * are marked as passive. The events of a durable function wait for its timeouts too, so lib/durable says which
+ * executions have work. */
 #include <stdio.h>
 
 #include "engine/base/timers.h"

@@ -1,8 +1,8 @@
 /* stop.c - graceful shutdown: li_engine_drain and li_engine_stop.
  *
- * An engine passes through the phases LII_PHASE_* of base/state.h. Timers keep running until the last phase, because they deliver
- * the results of pending handlers, acknowledge batches and send records to destinations. Only the places that start work look at the
- * phase: event/lane.c, source/poller.c, and the entry points for calls and events. */
+ * An engine passes through the phases LII_PHASE_* of base/state.h. Timers keep running until the last phase, because
+ * they deliver the results of pending handlers, acknowledge batches and send records to destinations. Only the places
+ * that start work look at the phase: event/lane.c, source/poller.c, and the entry points for calls and events. */
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
@@ -108,7 +108,8 @@ static void tell_registries(li_engine *engine)
     }
 }
 
-/* The process will probably exit next. Finished work must not be repeated, and unfinished work must not look like a crash. */
+/* The process will probably exit next. Finished work must not be repeated, and unfinished work must not look like a
+ * crash. */
 static void prepare_for_exit(li_engine *engine)
 {
     tell_registries(engine);

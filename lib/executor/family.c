@@ -68,8 +68,8 @@ uint64_t lii_family_resident(pid_t pid)
     return sscanf(text, "%*u %llu", &pages) == 1 ? pages * (uint64_t)sysconf(_SC_PAGESIZE) : 0;
 }
 
-/* Session 0 is nobody's that we have started, though whose program does not run yet has the id 0: the kernel's threads are in it, and in a
- * container all that was started from outside. */
+/* Session 0 is nobody's that we have started, though whose program does not run yet has the id 0: the kernel's threads
+ * are in it, and in a container all that was started from outside. */
 void lii_family_measure(li_process *first)
 {
     DIR *proc = opendir("/proc");
@@ -93,8 +93,8 @@ void lii_family_measure(li_process *first)
 
 /* ---- what was left */
 
-/* The number behind our mark in the environment of a process; 0: it has none. What a mark could begin in is looked at again with the
- * next piece. */
+/* The number behind our mark in the environment of a process; 0: it has none. What a mark could begin in is looked at
+ * again with the next piece. */
 static uint64_t number_of(pid_t pid, const char *mark)
 {
     int file = open_file(pid, "environ");
@@ -125,7 +125,8 @@ static int is_running(const li_process *process, uint64_t number)
     return process && !process->is_ended;
 }
 
-/* The descriptor is of the process whose environment is read after it: another one that has got its id meanwhile is not hit. */
+/* The descriptor is of the process whose environment is read after it: another one that has got its id meanwhile is not
+ * hit. */
 static int kill_marked(pid_t pid, const char *mark, const li_process *first, uint64_t newest)
 {
     uint64_t number = number_of(pid, mark);
@@ -154,7 +155,8 @@ static int first_byte(pid_t pid, const char *name)
     return n > 0 ? byte : n == 0 ? EOF : -2;
 }
 
-/* In the middle of execve, a process has memory, but neither arguments nor an environment, so its mark cannot be read yet. */
+/* In the middle of execve, a process has memory, but neither arguments nor an environment, so its mark cannot be read
+ * yet. */
 static int is_in_exec(pid_t pid)
 {
     return getsid(pid) > 0 && first_byte(pid, "environ") == EOF && first_byte(pid, "cmdline") == EOF && first_byte(pid, "statm") > '0';

@@ -1,6 +1,7 @@
 /* guard.c - a shell at the other end of a socket. When that closes, we have gone, and it ends all that we have started.
  *
- * It is told of each group, and finds what has left its group by the mark in the environment. It has no such mark itself. */
+ * It is told of each group, and finds what has left its group by the mark in the environment. It has no such mark
+ * itself. */
 #include "base/os.h"
 
 #ifdef LII_HAVE_EXECUTOR
@@ -17,8 +18,8 @@
 #include "base/io.h"
 #include "executor/process.h"
 
-/* Its first argument is the mark, the others will be folders to remove. What was being started when we ended shows its mark a moment later:
- * it looks until it has found nothing for 0.3 s. */
+/* Its first argument is the mark, the others will be folders to remove. What was being started when we ended shows its
+ * mark a moment later: it looks until it has found nothing for 0.3 s. */
 static const char script[] = "live=' '\n"
                              "while read -r what id; do\n"
                              "    case $what in\n"
@@ -64,7 +65,8 @@ li_status lii_guard_start(lii_guard *guard, const char *mark, li_error *err)
     return LI_OK;
 }
 
-/* If somebody has ended the guard, nobody hears it: programs run on, and this process still ends them when it ends in good order. */
+/* If somebody has ended the guard, nobody hears it: programs run on, and this process still ends them when it ends in
+ * good order. */
 static void tell(const lii_guard *guard, const char *text, size_t len)
 {
     while (send(guard->fd, text, len, MSG_NOSIGNAL) < 0 && errno == EINTR)

@@ -46,7 +46,8 @@ static void hand_over(li_process *process, const char *text, size_t len)
         process->options.on_output(process->options.user, text, len);
 }
 
-/* Hand over the beginning of the line that has not ended, or all of it. Its buffer is taken out first, because the callback may read again. */
+/* Hand over the beginning of the line that has not ended, or all of it. Its buffer is taken out first, because the
+ * callback may read again. */
 static void hand_over_rest(li_process *process, size_t len)
 {
     lii_buf *rest = &process->calls.rest, line = *rest;
@@ -227,7 +228,8 @@ static li_status enlist(li_process *process, li_error *err)
                               "cannot start another process: the maximum of %d are already running", LII_PROCESSES_MAX) : LI_OK;
 }
 
-/* From here on its output, and then its end, wake the thread. Who ignores SIGCHLD has reaped a quick one already: that is an end, too. */
+/* From here on its output, and then its end, wake the thread. Who ignores SIGCHLD has reaped a quick one already: that
+ * is an end, too. */
 static li_status watch(li_process *process, li_error *err)
 {
     struct epoll_event output = { EPOLLIN, { .ptr = process } }, end = { EPOLLIN, { .u64 = (uintptr_t)process | 1 } };

@@ -1,9 +1,11 @@
 /* process.h - programs that run, and the thread that watches them.
  *
- * processes.c starts and ends both, process.c starts a program and is asked to end it, watch.c is the thread: it alone takes a process out of
- * the list, reaps it and frees it. family.c finds what a program has started, guard.c ends it when this process has gone.
+ * processes.c starts and ends both, process.c starts a program and is asked to end it, watch.c is the thread: it alone
+ * takes a process out of the list, reaps it and frees it. family.c finds what a program has started, guard.c ends it
+ * when this process has gone.
  *
- * Two locks, never both at once: that of all guards the list and what is to be done; that of a process is held while its callbacks run. */
+ * Two locks, never both at once: that of all guards the list and what is to be done; that of a process is held while
+ * its callbacks run. */
 #ifndef LII_EXECUTOR_PROCESS_H
 #define LII_EXECUTOR_PROCESS_H
 
@@ -81,7 +83,8 @@ int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)
 
 /* ---- process.c */
 void lii_process_output(li_process *process, int is_last);           /* read what is there and hand it over */
-/* Close one of its descriptors. The poll has to be told: as long as a child between fork and exec has a copy, it would go on to report it. */
+/* Close one of its descriptors. The poll has to be told: as long as a child between fork and exec has a copy, it would
+ * go on to report it. */
 void lii_process_unwatch(const li_process *process, int *fd);
 void lii_process_delete(li_process *process);
 

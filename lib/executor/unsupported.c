@@ -1,4 +1,5 @@
-/* unsupported.c - the functions of process.h where the executor is not built. li_processes_new fails, so no process ever exists. */
+/* unsupported.c - the functions of process.h where the executor is not built. li_processes_new fails, so no process
+ * ever exists. */
 #include "base/os.h"
 
 #ifndef LII_HAVE_EXECUTOR

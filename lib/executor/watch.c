@@ -1,4 +1,5 @@
-/* watch.c - the thread that reads what programs print, looks at their memory, waits for their ends and clears up behind them. */
+/* watch.c - the thread that reads what programs print, looks at their memory, waits for their ends and clears up behind
+ * them. */
 #include "base/os.h"
 
 #ifdef LII_HAVE_EXECUTOR
@@ -69,7 +70,8 @@ static int32_t status_behind_launcher(int32_t status)
     return status;
 }
 
-/* How a program has ended; 0 if the application has asked before us. Its group goes first, since the id may be another's afterwards. */
+/* How a program has ended; 0 if the application has asked before us. Its group goes first, since the id may be
+ * another's afterwards. */
 static int32_t reap(li_process *process)
 {
     siginfo_t info;

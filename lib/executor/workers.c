@@ -141,8 +141,8 @@ static void retire_worker(void *self, void *environment, int32_t reason)
 
 /* ---- a call */
 
-/* Start another process if the last one has ended since its last response, or was killed for its memory. LI_GONE cannot do this, because
- * C handlers call this executor too. */
+/* Start another process if the last one has ended since its last response, or was killed for its memory. LI_GONE cannot
+ * do this, because C handlers call this executor too. */
 static li_status revive(const workers *all, worker *w, li_error *err)
 {
     struct pollfd fd = { w->fd, 0, 0 };  /* its socket closes before its end is reported */

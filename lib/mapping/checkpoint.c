@@ -1,8 +1,8 @@
-/* checkpoint.c - stores how far each partition of a mapping has been processed (ESM-104, 364). The poller saves and reads checkpoints,
- * and a source without traits does so itself through position_put and position_get.
+/* checkpoint.c - stores how far each partition of a mapping has been processed (ESM-104, 364). The poller saves and
+ * reads checkpoints, and a source without traits does so itself through position_put and position_get.
  *
- * A checkpoint is a row of the table "checkpoint" with the key UUID/PARTITION. The row UUID/ says that the mapping has begun, so that
- * partitions which appear later are read from their first record. */
+ * A checkpoint is a row of the table "checkpoint" with the key UUID/PARTITION. The row UUID/ says that the mapping has
+ * begun, so that partitions which appear later are read from their first record. */
 #include "mapping/poller.h"
 
 #include "base/base64.h"
@@ -23,7 +23,8 @@ static li_slice key_of(const li_mapping *m, li_slice id, char key[KEY_SIZE])
     return lii_piece(key, n + id.len);
 }
 
-/* ---- the index of keys. A store cannot list the rows of one mapping, so the first removal of a mapping reads all keys once. */
+/* ---- the index of keys. A store cannot list the rows of one mapping, so the first removal of a mapping reads all keys
+ * once. */
 
 typedef struct keys {
     lii_intern set;
@@ -234,7 +235,8 @@ typedef struct row {
     char key[KEY_SIZE];
 } row;
 
-/* Writes the checkpoints of all partitions together. A mapping that was replaced still saves them, for its successor. */
+/* Writes the checkpoints of all partitions together. A mapping that was replaced still saves them, for its
+ * successor. */
 static li_status write_rows(lii_poller *p, row *rows, li_store_change *changes, size_t n)
 {
     size_t i, at = 0;
@@ -299,7 +301,8 @@ static li_status commit(const li_mapping *m, const lii_partition *partition, li_
     return m->ops.change ? m->ops.change(m->source.self, &change) : m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
 }
 
-/* A source with LI_SOURCE_OWN_POSITION keeps the checkpoints itself. An ordered queue has none, because its messages have been settled. */
+/* A source with LI_SOURCE_OWN_POSITION keeps the checkpoints itself. An ordered queue has none, because its messages
+ * have been settled. */
 li_status lii_checkpoints_save(lii_poller *p)
 {
     li_status first = LI_OK;

@@ -1,6 +1,7 @@
-/* done.c - remembers the finished records that lie after the checkpoint of a stopped shard. With a parallelization factor above 1, records can
- * finish while an earlier one has not. A mapping that is updated, or disabled and enabled, does not deliver them again (GS-31); a restart
- * does. partition.c calls it when a shard is removed, and fetch.c for each record. */
+/* done.c - remembers the finished records that lie after the checkpoint of a stopped shard. With a parallelization
+ * factor above 1, records can finish while an earlier one has not. A mapping that is updated, or disabled and enabled,
+ * does not deliver them again (GS-31); a restart does. partition.c calls it when a shard is removed, and fetch.c for
+ * each record. */
 #include "mapping/poller.h"
 
 enum { DONE_MOST = 1048576 };          /* bytes for each shard; further records are delivered again */

@@ -1,6 +1,6 @@
-/* failure_delivery.c - sends the failure records of a discarded batch to its on-failure destination, and posts the batch when all have a
- * result. invoke.c calls it. A destination may report its result while the engine is being freed, so the state of a delivery can outlive
- * its batch. */
+/* failure_delivery.c - sends the failure records of a discarded batch to its on-failure destination, and posts the
+ * batch when all have a result. invoke.c calls it. A destination may report its result while the engine is being freed,
+ * so the state of a delivery can outlive its batch. */
 #include "mapping/poller.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* failure_record.c - writes the JSON that an on-failure destination gets about a discarded batch (ESM-200..208). A Kafka topic gets a
- * failure record for each record, and other destinations get one for the batch. invoke.c calls it, and failure_delivery.c sends the result. */
+/* failure_record.c - writes the JSON that an on-failure destination gets about a discarded batch (ESM-200..208). A
+ * Kafka topic gets a failure record for each record, and other destinations get one for the batch. invoke.c calls it,
+ * and failure_delivery.c sends the result. */
 #include "mapping/poller.h"
 
 #include <stdio.h>

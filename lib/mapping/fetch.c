@@ -1,5 +1,6 @@
-/* fetch.c - fetches records from a partition, filters them and hands them to the plan. The turn in poller.c calls it for each FETCH action.
- * The records of a fetch share one block of memory, which is released to the source when the last of them is finished. */
+/* fetch.c - fetches records from a partition, filters them and hands them to the plan. The turn in poller.c calls it
+ * for each FETCH action. The records of a fetch share one block of memory, which is released to the source when the
+ * last of them is finished. */
 #include "mapping/poller.h"
 
 #include "base/crc.h"
@@ -49,7 +50,8 @@ void lii_records_release(lii_poller *p, lii_plan_record *records)
     }
 }
 
-/* Records may be held for long, so a few of them move out of a large block. A source without traits may rely on their addresses. */
+/* Records may be held for long, so a few of them move out of a large block. A source without traits may rely on their
+ * addresses. */
 static lii_fetched *shrink(lii_poller *p, lii_fetched *f)
 {
     size_t n = f->fetch.n;
@@ -141,8 +143,9 @@ static void count(const lii_poller *p, size_t n, size_t n_filtered)
     lii_poller_count(p, "FilteredOutEventCount", n_filtered);
 }
 
-/* Makes a list of f->refs records. After an error it has those before the record that could not be read, and a queue gets the others back.
- * A last record without an item marks the end of the partition, or a position that no item tells. */
+/* Makes a list of f->refs records. After an error it has those before the record that could not be read, and a queue
+ * gets the others back. A last record without an item marks the end of the partition, or a position that no item
+ * tells. */
 static li_status read_records(const lii_partition *partition, lii_fetched *f)
 {
     const lii_poller *p = partition->poller;

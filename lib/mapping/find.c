@@ -1,5 +1,6 @@
-/* find.c - finds the source of a mapping by its ARN. It asks the finders of li_source_finder_add first, and then looks for a local queue,
- * stream or Kafka topic. With the setting local_queues.auto it creates a missing one (ESM-10). create.c calls it. */
+/* find.c - finds the source of a mapping by its ARN. It asks the finders of li_source_finder_add first, and then looks
+ * for a local queue, stream or Kafka topic. With the setting local_queues.auto it creates a missing one (ESM-10).
+ * create.c calls it. */
 #include <stdio.h>
 
 #include <lambdainvoke/local_queue.h>
@@ -11,7 +12,8 @@
 
 enum { VISIBLE_LEAST_MS = 30000, VISIBLE_MOST_MS = 43200000, VISIBILITY_BY_TIMEOUT = 6 };
 
-/* Returns the rest of the source's ARN if it begins with this engine's "arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE", or else NULL. */
+/* Returns the rest of the source's ARN if it begins with this engine's "arn:PARTITION:SERVICE:REGION:ACCOUNT:RESOURCE",
+ * or else NULL. */
 static const char *own(const li_mapping *m, const char *service, const char *resource)
 {
     char start[300];

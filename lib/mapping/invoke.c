@@ -1,6 +1,6 @@
-/* invoke.c - the life of a batch. For an INVOKE action it encodes the event and invokes the function on a timer of its own, so that batches
- * run concurrently on the workers. For a DISCARD action it sends failure records instead. The result is posted to the mapping, and its
- * next turn reports it to the plan. The turn in poller.c calls it. */
+/* invoke.c - the life of a batch. For an INVOKE action it encodes the event and invokes the function on a timer of its
+ * own, so that batches run concurrently on the workers. For a DISCARD action it sends failure records instead. The
+ * result is posted to the mapping, and its next turn reports it to the plan. The turn in poller.c calls it. */
 #include "mapping/poller.h"
 
 #include <stdio.h>
@@ -69,8 +69,8 @@ static void record_causes(const lii_polled_batch *b)
         li_history_add(m->engine, &cause);
 }
 
-/* The invocation continues the trace of the first record that has one (INV-261). A batch may have waited for a worker for so long that its
- * receipt handles have expired (ESM-79). */
+/* The invocation continues the trace of the first record that has one (INV-261). A batch may have waited for a worker
+ * for so long that its receipt handles have expired (ESM-79). */
 static void invoke(lii_polled_batch *b)
 {
     const li_mapping *m = b->poller->mapping;
@@ -224,7 +224,8 @@ static void set_in_flight(lii_polled_batch *b, int is_in_flight)
     pthread_mutex_unlock(&m->registry->lock);
 }
 
-/* Reports the result to the plan, for each slot of the batch. Any of these slots may begin the retry, so all get the details. */
+/* Reports the result to the plan, for each slot of the batch. Any of these slots may begin the retry, so all get the
+ * details. */
 static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
 {
     lii_plan *plan = &b->poller->plan;
@@ -249,8 +250,8 @@ static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
     }
 }
 
-/* Discarded records leave their partition only when the destination has taken their failure record, or has refused it for good (ESM-205).
- * Without a destination they leave at once (ESM-206). */
+/* Discarded records leave their partition only when the destination has taken their failure record, or has refused it
+ * for good (ESM-205). Without a destination they leave at once (ESM-206). */
 static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms)
 {
     const lii_poller *p = b->poller;

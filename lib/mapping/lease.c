@@ -1,9 +1,10 @@
-/* lease.c - in a cluster, every server has every mapping, but only the server that holds its lease reads a stream. The others ask for the lease
- * once a second, and get it when the holder is gone or has given it up. They continue at the stored checkpoints, which only
- * the holder can write.
+/* lease.c - in a cluster, every server has every mapping, but only the server that holds its lease reads a stream. The
+ * others ask for the lease once a second, and get it when the holder is gone or has given it up. They continue at the
+ * stored checkpoints, which only the holder can write.
  *
- * One lease covers all shards of a mapping, so the order between parent and child shards holds as on a single server. Queues need no lease,
- * because they hand each message to one consumer. Nor does Kafka, whose consumer group assigns the partitions. The turn in poller.c calls this. */
+ * One lease covers all shards of a mapping, so the order between parent and child shards holds as on a single server.
+ * Queues need no lease, because they hand each message to one consumer. Nor does Kafka, whose consumer group assigns
+ * the partitions. The turn in poller.c calls this. */
 #include "mapping/poller.h"
 
 #include "base/cluster.h"
@@ -27,7 +28,8 @@ static void lose_lease(lii_poller *p, const char *why)
         lii_plan_revoked(&p->plan, each, 0);
 }
 
-/* A new lease is taken only when the partitions of the last one have been removed, so that all start again at their checkpoints. */
+/* A new lease is taken only when the partitions of the last one have been removed, so that all start again at their
+ * checkpoints. */
 int lii_lease_update(lii_poller *p, int may_take)
 {
     const lii_cluster *cluster = lii_engine_cluster(p->engine);
@@ -47,7 +49,8 @@ int lii_lease_update(lii_poller *p, int may_take)
     return LII_LEASE_ELSEWHERE;
 }
 
-/* A server that is shutting down, or cannot run the function, leaves the stream to the others. If this fails, the next turn tries again. */
+/* A server that is shutting down, or cannot run the function, leaves the stream to the others. If this fails, the next
+ * turn tries again. */
 void lii_lease_give_up(lii_poller *p)
 {
     const lii_cluster *cluster = lii_engine_cluster(p->engine);

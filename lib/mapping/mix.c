@@ -1,7 +1,9 @@
-/* mix.c - the part of the plan that puts records of several Kafka partitions into one batch (ESM-142). plan.c calls it for every batch.
+/* mix.c - the part of the plan that puts records of several Kafka partitions into one batch (ESM-142). plan.c calls it
+ * for every batch.
  *
- * The partition whose batch is due takes along the waiting records of others, as far as they fit. Each partition keeps its own checkpoint
- * and its own count of attempts. Records that failed together become due together, and so make the same batch again. */
+ * The partition whose batch is due takes along the waiting records of others, as far as they fit. Each partition keeps
+ * its own checkpoint and its own count of attempts. Records that failed together become due together, and so make the
+ * same batch again. */
 #include "mapping/slot.h"
 
 static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
@@ -28,7 +30,8 @@ int lii_mix_is_full(lii_plan *p)
     return p->is_full;
 }
 
-/* How many records of the slot fit into a batch that has n. A batch that failed before fits as a whole or not at all. */
+/* How many records of the slot fit into a batch that has n. A batch that failed before fits as a whole or not at
+ * all. */
 static size_t count_fitting(const lii_plan *p, const lii_plan_slot *slot, size_t n, size_t *bytes, uint64_t now_ms)
 {
     const lii_plan_record *r = slot->first;

@@ -1,5 +1,5 @@
-/* open.c - creates the poller of a mapping and opens its source, and closes both. The options of the plan are derived here from the
- * mapping's settings and the source's traits. create.c opens a poller, and mapping.c closes it. */
+/* open.c - creates the poller of a mapping and opens its source, and closes both. The options of the plan are derived
+ * here from the mapping's settings and the source's traits. create.c opens a poller, and mapping.c closes it. */
 #include "mapping/poller.h"
 
 enum { BATCHES_AHEAD = 10, BYTES_AHEAD = 67108864, STATE_MOST = 1048576, KAFKA_ATTEMPTS = 11, LOCAL_FETCH_MAX = 64 };
@@ -80,7 +80,8 @@ static void read_options(lii_poller *p)
     if (o->max_attempts == 0 && t->report == LI_REPORT_OFFSET && m->options.on_failure)
         o->max_attempts = KAFKA_ATTEMPTS;  /* otherwise the destination would never get anything (ESM-145) */
     o->is_bisecting = m->options.is_bisecting;
-    o->is_mixing = t->report == LI_REPORT_OFFSET && o->n_slots == 1 && !o->is_scaled;      /* only such a response names partitions */
+    /* only such a response names partitions */
+    o->is_mixing = t->report == LI_REPORT_OFFSET && o->n_slots == 1 && !o->is_scaled;
     o->needs_positions = p->from.kind != LI_POSITION_TRIM_HORIZON && !(m->ops.caps & LI_SOURCE_OWN_POSITION);
     read_concurrency(m, o);
     read_metrics(p);
@@ -128,7 +129,8 @@ static void poller_free(lii_poller *p)
     lii_free(p->allocator, p);
 }
 
-/* Lists the partitions, starts them and asks for their positions, without waiting for the first turn. Returns the last error. */
+/* Lists the partitions, starts them and asks for their positions, without waiting for the first turn. Returns the last
+ * error. */
 static li_status start_now(lii_poller *p)
 {
     uint64_t now_ms = li_engine_now_ms(p->engine);
@@ -145,8 +147,9 @@ static li_status start_now(lii_poller *p)
     return last;
 }
 
-/* LATEST means the moment of li_mapping_create; if the source cannot tell its position now, the first turn asks again. A mapping that has
- * checkpoints, or replaces another, continues from there instead. A source without traits must start here, or its mapping is refused. */
+/* LATEST means the moment of li_mapping_create; if the source cannot tell its position now, the first turn asks again.
+ * A mapping that has checkpoints, or replaces another, continues from there instead. A source without traits must start
+ * here, or its mapping is refused. */
 static li_status begin(lii_poller *p, li_error *err)
 {
     const li_mapping *m = p->mapping;
@@ -195,8 +198,9 @@ li_status lii_poller_open(li_mapping *m, li_error *err)
     return status;
 }
 
-/* Batches that ended since the last turn are settled and checkpointed, so that they are not replayed (GS-27). Nothing is saved while a
- * position is unknown: the next run would take that partition for a new one, and read it from its first record (ESM-105). */
+/* Batches that ended since the last turn are settled and checkpointed, so that they are not replayed (GS-27). Nothing
+ * is saved while a position is unknown: the next run would take that partition for a new one, and read it from its
+ * first record (ESM-105). */
 void lii_poller_close(li_mapping *m)
 {
     lii_poller *p = m->poller;

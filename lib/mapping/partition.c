@@ -1,5 +1,5 @@
-/* partition.c - keeps the poller's partitions in step with the list of its source, and starts each of them at the right position.
- * The turn in poller.c calls it. */
+/* partition.c - keeps the poller's partitions in step with the list of its source, and starts each of them at the right
+ * position. The turn in poller.c calls it. */
 #include "mapping/poller.h"
 
 static lii_partition *find(const lii_poller *p, li_slice id)
@@ -38,8 +38,8 @@ void lii_partitions_remove(lii_poller *p, int is_all)
     }
 }
 
-/* A shard that ended in a previous run is read once more from its last record, because another stream may have its name now. If its last
- * record is unknown, it is only kept for its children. */
+/* A shard that ended in a previous run is read once more from its last record, because another stream may have its name
+ * now. If its last record is unknown, it is only kept for its children. */
 static li_status add(lii_poller *p, const li_source_lane *lane)
 {
     lii_checkpoint checkpoint;
@@ -68,8 +68,8 @@ static li_status add(lii_poller *p, const li_source_lane *lane)
     return status;
 }
 
-/* A partition that was revoked and reassigned while a batch still runs begins anew when that batch has ended. Parents that are not listed
- * are finished or trimmed. */
+/* A partition that was revoked and reassigned while a batch still runs begins anew when that batch has ended. Parents
+ * that are not listed are finished or trimmed. */
 static void mark_listed(lii_partition *partition, const li_source_lane *lane)
 {
     lii_plan_partition *own = &partition->plan;
@@ -158,8 +158,8 @@ li_status lii_partitions_list(lii_poller *p)
     return status;
 }
 
-/* A partition starts after the last record that it holds, or at its checkpoint, or where the mapping begins. One that appeared later
- * starts at its first record (ESM-106, 274). */
+/* A partition starts after the last record that it holds, or at its checkpoint, or where the mapping begins. One that
+ * appeared later starts at its first record (ESM-106, 274). */
 li_status lii_partition_start(lii_partition *partition)
 {
     const li_mapping *m = partition->poller->mapping;

@@ -1,5 +1,6 @@
-/* plan.c - the partitions of a plan, and the choice of the next action. New partitions are started first, then checkpoints are saved, and
- * then the partitions take turns to invoke and to fetch. The poller calls it; plan.h describes the rules. */
+/* plan.c - the partitions of a plan, and the choice of the next action. New partitions are started first, then
+ * checkpoints are saved, and then the partitions take turns to invoke and to fetch. The poller calls it; plan.h
+ * describes the rules. */
 #include <string.h>
 
 #include "base/backoff.h"
@@ -176,8 +177,8 @@ void lii_plan_unsaved(lii_plan *p, uint64_t now_ms)
 
 /* ---- actions */
 
-/* A partition is started and asked for its position as soon as it appears, even if it has to wait for its parents: LATEST means the
- * latest record now (ESM-105, 352). A scaled queue has no position, and is never asked for one. */
+/* A partition is started and asked for its position as soon as it appears, even if it has to wait for its parents:
+ * LATEST means the latest record now (ESM-105, 352). A scaled queue has no position, and is never asked for one. */
 static int start(lii_plan *p, uint64_t now_ms, lii_action *a)
 {
     size_t i;
@@ -205,7 +206,8 @@ static int may_save(const lii_plan *p)
     return !p->options.needs_positions || p->n_starting == 0;
 }
 
-/* A partition that is finished, revoked or unwanted is stopped when its batches have ended and its checkpoint is saved, or at its deadline. */
+/* A partition that is finished, revoked or unwanted is stopped when its batches have ended and its checkpoint is saved,
+ * or at its deadline. */
 static int stop(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     int is_open = partition->state == LII_PARTITION_OPEN;

@@ -1,17 +1,21 @@
 /* plan.h - the state machine that decides what the poller of a mapping does next (ESM-363).
  *
- * The poller reports facts (partitions, records, results, revocations and the time) and asks for one action at a time. An action counts
- * as done once it has been returned, and its failure is reported as another fact. The plan is pure: it reads no clock, takes no lock,
- * allocates nothing and calls nobody. The caller owns the partitions, slots and records, and gets records back when they are finished.
+ * The poller reports facts (partitions, records, results, revocations and the time) and asks for one action at a time.
+ * An action counts as done once it has been returned, and its failure is reported as another fact. The plan is pure: it
+ * reads no clock, takes no lock, allocates nothing and calls nobody. The caller owns the partitions, slots and records,
+ * and gets records back when they are finished.
  *
- * A partition is a shard, a Kafka partition or a queue. A slot holds records in order and runs one batch of them at a time.
+ * A partition is a shard, a Kafka partition or a queue. A slot holds records in order and runs one batch of them at a
+ * time.
  *
- * A stream deals the records of a partition out by their key, to as many slots as its parallelization factor says. So order holds within
- * a slot, and a failing batch blocks only its own slot. A partition has passed a record when that record and all earlier ones are
- * finished. The checkpoint is saved before the partition starts its next batch (ESM-104, 364). An ordered queue (RabbitMQ, ActiveMQ) is
- * like a stream with one slot, except that failed messages go back to the broker.
+ * A stream deals the records of a partition out by their key, to as many slots as its parallelization factor says. So
+ * order holds within a slot, and a failing batch blocks only its own slot. A partition has passed a record when that
+ * record and all earlier ones are finished. The checkpoint is saved before the partition starts its next batch
+ * (ESM-104, 364). An ordered queue (RabbitMQ, ActiveMQ) is like a stream with one slot, except that failed messages go
+ * back to the broker.
  *
- * Any other queue is "scaled": it gathers messages in its first slot, and moves each batch to a slot of its own (plan_queue.c). */
+ * Any other queue is "scaled": it gathers messages in its first slot, and moves each batch to a slot of its own
+ * (plan_queue.c). */
 #ifndef LII_MAPPING_PLAN_H
 #define LII_MAPPING_PLAN_H
 
@@ -25,7 +29,8 @@ typedef struct lii_plan_record {
     struct lii_plan_record *next;    /* in its partition, or in a list that is handed over */
     struct lii_plan_record *behind;  /* the next one in its slot */
     uint64_t tumbling_ms;            /* the start of its tumbling window */
-    uint64_t until_ms;               /* when it expires; UINT64_MAX: never (ESM-79, 172); 0: it is undeliverable, and is discarded alone */
+    /* when it expires; UINT64_MAX: never (ESM-79, 172); 0: it is undeliverable, and is discarded alone */
+    uint64_t until_ms;
     size_t size;                     /* in an event */
     uint32_t key;                    /* a hash of its partition key */
     int16_t is_finished;             /* is 1 from the start if it was filtered out, or only marks a position */
@@ -38,9 +43,11 @@ typedef struct lii_plan_part {
     uint32_t attempts;               /* throttles do not count (ESM-171) */
 } lii_plan_part;
 
-enum { LII_LAST_NONE = 0, LII_LAST_DUE = 1, LII_LAST_EARLY = 2 };  /* EARLY: the window's state is too large, and is reset (ESM-194) */
+/* EARLY: the window's state is too large, and is reset (ESM-194) */
+enum { LII_LAST_NONE = 0, LII_LAST_DUE = 1, LII_LAST_EARLY = 2 };
 
-enum { LII_BATCH_IDLE = 0, LII_BATCH_RUNS = 1, LII_BATCH_DISCARDS = 2, LII_BATCH_JOINS = 3 };  /* JOINS: the batch of another partition */
+/* JOINS: the batch of another partition */
+enum { LII_BATCH_IDLE = 0, LII_BATCH_RUNS = 1, LII_BATCH_DISCARDS = 2, LII_BATCH_JOINS = 3 };
 
 /* Must be zeroed before it is given to the plan. */
 typedef struct lii_plan_slot {
@@ -107,7 +114,8 @@ typedef struct lii_plan_options {
     int32_t is_queue;                /* failed records go back to the source, and are not retried here */
     int32_t is_scaled;               /* a queue whose batches run concurrently */
     int32_t is_fifo;                 /* a scaled queue with message groups: what was fetched together stays in one slot (ESM-91) */
-    int32_t is_window_of_record;     /* the batching window starts with its first record, not with the last result (ESM-53) */
+    /* the batching window starts with its first record, not with the last result (ESM-53) */
+    int32_t is_window_of_record;
     int32_t is_mixing;               /* a batch may have records of several partitions (ESM-142); n_slots is 1 then */
     int32_t needs_positions;         /* the first checkpoint waits until all partitions have a position (ESM-105) */
 } lii_plan_options;
@@ -122,7 +130,8 @@ typedef struct lii_plan {
     size_t n_starting;               /* partitions without a position */
     size_t n_passing;
     uint64_t save_ms;                /* no checkpoint before this time, because the store has failed */
-    uint64_t busy_since_ms;          /* scale.c: the limit has been reached since then, less the time that growing has used up; 0: it is not */
+    /* scale.c: the limit has been reached since then, less the time that growing has used up; 0: it is not */
+    uint64_t busy_since_ms;
     uint64_t full_ms;                /* scale.c: when it was last reached */
     uint32_t limit;                  /* how many batches may run at present */
     uint32_t n_running;
@@ -130,7 +139,8 @@ typedef struct lii_plan {
     uint32_t n_before;               /* set by the caller: running batches of the mapping that this one replaced (ESM-76) */
     uint32_t n_unsaved;              /* consecutive errors of the store */
     int32_t is_wanted;               /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
-    int32_t is_held;                 /* set by the caller: nothing is fetched or invoked, and a scaled queue gets its messages back (ESM-211) */
+    /* set by the caller: nothing is fetched or invoked, and a scaled queue gets its messages back (ESM-211) */
+    int32_t is_held;
     int32_t is_full;                 /* the records of all partitions together fill a batch; -1: not computed yet */
 } lii_plan;
 
@@ -173,19 +183,22 @@ void lii_plan_add_slot(lii_plan_partition *partition, lii_plan_slot *slot);
 /* records is a list by next, or NULL. is_all: the partition has no more until lii_plan_ready. */
 void lii_plan_fetched(lii_plan *plan, lii_plan_partition *partition, lii_plan_record *records, int is_all, uint64_t now_ms);
 void lii_plan_ready(lii_plan *plan);                                                 /* the source has more records */
-void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t now_ms);  /* START failed, or with is_started a later action */
-/* The partition is revoked. Its checkpoint may be saved until deadline_ms; 0 means that it is lost already (ESM-358). */
+/* START failed, or with is_started a later action */
+void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t now_ms);
+/* The partition is revoked. Its checkpoint may be saved until deadline_ms; 0 means that it is lost already
+ * (ESM-358). */
 void lii_plan_revoked(lii_plan *plan, lii_plan_partition *partition, uint64_t deadline_ms);
 int lii_plan_is_over(const lii_plan_partition *partition);                           /* it is stopped, and all its slots are idle */
-/* Takes out all partitions that have is_removed, and returns them as a list by next. Their records are the caller's again.
- * An unfinished parent must be removed together with its children, because they would no longer wait for it. */
+/* Takes out all partitions that have is_removed, and returns them as a list by next. Their records are the caller's
+ * again. An unfinished parent must be removed together with its children, because they would no longer wait for it. */
 lii_plan_partition *lii_plan_remove(lii_plan *plan);
 
 /* ---- facts about a slot */
-/* The first n_done records of the batch succeeded. is_error: the function itself failed. For a queue, the whole batch is finished in any
- * case, and after a failure so are the other records of the slot. */
+/* The first n_done records of the batch succeeded. is_error: the function itself failed. For a queue, the whole batch
+ * is finished in any case, and after a failure so are the other records of the slot. */
 void lii_plan_answered(lii_plan *plan, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms);
-void lii_plan_refused(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);   /* the function was not invoked, or no failure record written */
+/* the function was not invoked, or no failure record written */
+void lii_plan_refused(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);
 void lii_plan_discarded(lii_plan *plan, lii_plan_slot *slot);
 void lii_plan_early(lii_plan_slot *slot);                                      /* the state of its tumbling window is too large */
 
@@ -194,8 +207,10 @@ void lii_scale_succeeded(lii_plan *plan, int is_late, uint64_t now_ms);
 void lii_scale_failed(lii_plan *plan);
 
 /* ---- facts about the store */
-lii_plan_record *lii_plan_passed(const lii_plan_partition *partition);         /* the last record that an is_passing partition has passed */
-/* The checkpoint after passed was saved. Returns the records up to it as a list by next; they are the caller's again. */
+/* the last record that an is_passing partition has passed */
+lii_plan_record *lii_plan_passed(const lii_plan_partition *partition);
+/* The checkpoint after passed was saved. Returns the records up to it as a list by next; they are the caller's
+ * again. */
 lii_plan_record *lii_plan_saved(lii_plan *plan, lii_plan_partition *partition, lii_plan_record *passed);
 void lii_plan_unsaved(lii_plan *plan, uint64_t now_ms);
 

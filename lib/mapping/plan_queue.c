@@ -1,11 +1,13 @@
-/* plan_queue.c - the part of the plan for queues whose batches run concurrently, such as SQS standard and FIFO queues. plan.c calls it.
+/* plan_queue.c - the part of the plan for queues whose batches run concurrently, such as SQS standard and FIFO queues.
+ * plan.c calls it.
  *
- * Messages are gathered in the first slot of the queue, and only while scale.c has room for another batch (ESM-76). A batch that is due
- * moves to a spare slot, and the poller is asked for a new slot when there is none. A running slot is in no list, so the cost of an
- * action does not depend on how many batches run. */
+ * Messages are gathered in the first slot of the queue, and only while scale.c has room for another batch (ESM-76). A
+ * batch that is due moves to a spare slot, and the poller is asked for a new slot when there is none. A running slot is
+ * in no list, so the cost of an action does not depend on how many batches run. */
 #include "mapping/slot.h"
 
-enum { FETCHES_MOST = 1000 };        /* a batch that is due waits for at most so many fetches whose messages are all filtered out */
+/* a batch that is due waits for at most so many fetches whose messages are all filtered out */
+enum { FETCHES_MOST = 1000 };
 
 void lii_plan_add_slot(lii_plan_partition *queue, lii_plan_slot *slot)
 {
@@ -47,8 +49,8 @@ int lii_plan_queue_give_back(lii_plan_partition *queue, lii_action *a)
     return lii_slot_discard(slot, slot->n, LII_DISCARD_UNWANTED, a);
 }
 
-/* Messages that do not fit into the event open the next batch (ESM-51). Those of a FIFO queue move along and run after the batch, because
- * they may belong to its groups. */
+/* Messages that do not fit into the event open the next batch (ESM-51). Those of a FIFO queue move along and run after
+ * the batch, because they may belong to its groups. */
 static int start_batch(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, lii_action *a)
 {
     lii_plan_slot *from = queue->slots[0], *slot = queue->spare;
@@ -73,8 +75,9 @@ static int start_batch(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, 
     return lii_slot_invoke(p, slot, a);
 }
 
-/* wanted tells a remote source how many messages to request ahead. Without a window, a batch that has begun does not wait for them.
- * A FIFO queue that is gathering requests only what its batch lacks, because messages that are received together must not be split. */
+/* wanted tells a remote source how many messages to request ahead. Without a window, a batch that has begun does not
+ * wait for them. A FIFO queue that is gathering requests only what its batch lacks, because messages that are received
+ * together must not be split. */
 static int fetch(const lii_plan *p, lii_plan_partition *queue, uint32_t room, lii_action *a)
 {
     size_t n = queue->slots[0]->n, lack = p->options.batch_size - n;

@@ -1,5 +1,6 @@
-/* poller.c - the turn of a mapping. The mapping's timer runs it whenever the mapping is woken. A turn tells the plan what has been posted
- * since the last one, carries out the plan's actions, and sets the timer for the next. It also ends a removed mapping. */
+/* poller.c - the turn of a mapping. The mapping's timer runs it whenever the mapping is woken. A turn tells the plan
+ * what has been posted since the last one, carries out the plan's actions, and sets the timer for the next. It also
+ * ends a removed mapping. */
 #include "mapping/poller.h"
 
 #include "backend/queue/local_queue.h"
@@ -196,10 +197,10 @@ typedef struct turn {
 
 /* Returns when the next turn is due, or UINT64_MAX if it is not due before something happens.
  *
- * A stream or an ordered queue waits for the mapping that it replaced, and goes on where that one stops (ESM-26). A scaled queue blocks
- * busy message groups by itself, so the older batches only count towards its limit (ESM-76, 91). Nothing is fetched while the function
- * does not exist, because each receive brings a message closer to the dead-letter queue (ESM-211). A source without traits is started only
- * once, so disabling its mapping only holds it. */
+ * A stream or an ordered queue waits for the mapping that it replaced, and goes on where that one stops (ESM-26). A
+ * scaled queue blocks busy message groups by itself, so the older batches only count towards its limit (ESM-76, 91).
+ * Nothing is fetched while the function does not exist, because each receive brings a message closer to the dead-letter
+ * queue (ESM-211). A source without traits is started only once, so disabling its mapping only holds it. */
 static uint64_t take_turn(lii_poller *p, const turn *t)
 {
     li_mapping *m = p->mapping;
@@ -224,7 +225,8 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         again_ms = now_ms + AGAIN_MS;
     } else if (p->has_partitions && !p->plan.is_wanted && p->plan.first) {
         p->has_partitions = 0;
-        m->ops.lanes(m->source.self, NULL, 0, &n);     /* a Kafka consumer needs this call to commit the batches that still run */
+        /* a Kafka consumer needs this call to commit the batches that still run */
+        m->ops.lanes(m->source.self, NULL, 0, &n);
     }
     due_ms = carry_out(p, now_ms);
     sweep(p);

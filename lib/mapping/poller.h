@@ -1,7 +1,9 @@
-/* poller.h - the poller of a mapping, which carries out the actions of its plan (plan.h) against the source and the function.
+/* poller.h - the poller of a mapping, which carries out the actions of its plan (plan.h) against the source and the
+ * function.
  *
- * It owns the partitions, their batches and the fetched records. Each of these embeds its counterpart of the plan as its first member.
- * All functions here are called in the mapping's turn (mapping.h), unless their comment says otherwise. */
+ * It owns the partitions, their batches and the fetched records. Each of these embeds its counterpart of the plan as
+ * its first member. All functions here are called in the mapping's turn (mapping.h), unless their comment says
+ * otherwise. */
 #ifndef LII_MAPPING_POLLER_H
 #define LII_MAPPING_POLLER_H
 
@@ -133,10 +135,12 @@ static inline const lii_polled_record *lii_record_of(const lii_plan_record *reco
 /* ---- host.c */
 li_status lii_write_to_buf(void *buf, const char *data, size_t len);            /* a li_writer.write */
 void lii_mapping_measure(const li_mapping *mapping, const char *metric, uint64_t value);
-void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);    /* a metric of the group EventCount (ESM-243) */
+/* a metric of the group EventCount (ESM-243) */
+void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);
 
 /* ---- poller.c */
-li_status lii_poller_act(lii_poller *poller, const lii_action *action, uint64_t now_ms);   /* an error has been reported to the plan */
+/* an error has been reported to the plan */
+li_status lii_poller_act(lii_poller *poller, const lii_action *action, uint64_t now_ms);
 void lii_poller_take_posted(lii_poller *poller, uint64_t now_ms);
 
 /* ---- partition.c */
@@ -152,7 +156,8 @@ void lii_records_release(lii_poller *poller, lii_plan_record *records);         
 /* ---- invoke.c */
 lii_plan_slot *lii_batch_new(lii_partition *partition);         /* NULL: out of memory */
 void lii_batch_free(lii_polled_batch *batch);
-li_status lii_batch_encode(const lii_polled_batch *batch, size_t at, size_t n, lii_buf *event);   /* the event of n items, from index at */
+/* the event of n items, from index at */
+li_status lii_batch_encode(const lii_polled_batch *batch, size_t at, size_t n, lii_buf *event);
 void lii_batch_begin(const lii_action *action, uint64_t now_ms);                /* INVOKE or DISCARD */
 void lii_batch_post(lii_polled_batch *batch);                          /* hands its result to the next turn; any thread */
 void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);          /* takes that result */
@@ -161,7 +166,8 @@ void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);          /* takes 
 /* Sets n_done and the other results of the batch. The thread that ran the function calls it. */
 void lii_response_read(lii_polled_batch *batch, li_status status, const li_invoke_result *result);
 int lii_batch_is_refused(const lii_polled_batch *batch);               /* the function was not invoked, and a retry may succeed */
-int lii_batch_is_undeliverable(const lii_polled_batch *batch);         /* its only record is too large for an event, and is not retried */
+/* its only record is too large for an event, and is not retried */
+int lii_batch_is_undeliverable(const lii_polled_batch *batch);
 void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms);               /* updates counters and metrics */
 
 /* ---- settle.c: only for queues */
@@ -178,7 +184,8 @@ typedef struct lii_checkpoint {
     size_t len;
     char position[LII_POSITION_MOST / 3 * 4 + 4];      /* with room to decode its base64 */
 } lii_checkpoint;
-/* The empty ID has a checkpoint once the mapping has begun. restore is the partition that gets the stored tumbling window, or NULL. */
+/* The empty ID has a checkpoint once the mapping has begun. restore is the partition that gets the stored tumbling
+ * window, or NULL. */
 li_status lii_checkpoint_read(const li_mapping *mapping, li_slice id, lii_checkpoint *checkpoint, lii_partition *restore);
 li_slice lii_checkpoint_of(const lii_plan_record *record);      /* the position after it */
 li_status lii_checkpoints_save(lii_poller *poller);
@@ -188,7 +195,8 @@ li_status lii_position_put(void *host, const char *lane, size_t lane_len, const 
 /* ---- lease.c */
 enum { LII_LEASE_HELD = 0, LII_LEASE_DOUBTED = 1, LII_LEASE_ELSEWHERE = 2 };
 int lii_lease_is_needed(const lii_poller *poller);
-/* Checks the lease, takes it if may_take and it is free, and returns LII_LEASE_*. A mapping that needs none always holds it. */
+/* Checks the lease, takes it if may_take and it is free, and returns LII_LEASE_*. A mapping that needs none always
+ * holds it. */
 int lii_lease_update(lii_poller *poller, int may_take);
 void lii_lease_give_up(lii_poller *poller);                     /* all partitions have been removed */
 li_status lii_lease_save(lii_poller *poller, const li_store_change *changes, size_t n);         /* writes checkpoints */
@@ -200,13 +208,16 @@ void lii_done_free(lii_poller *poller);
 
 /* ---- failure_record.c, failure_delivery.c */
 li_status lii_failure_records_write(lii_polled_batch *batch);
-void lii_failure_records_send(lii_polled_batch *batch);                /* those that are unsent; the batch is posted when all have a result */
+/* those that are unsent; the batch is posted when all have a result */
+void lii_failure_records_send(lii_polled_batch *batch);
 void lii_failure_records_detach(lii_polled_batch *batch);              /* results that are still due no longer reach the batch */
 
 /* ---- window.c */
 li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event);             /* adds the members of the tumbling window */
-void lii_window_describe(const lii_polled_batch *batch, lii_json_writer *w);           /* adds timeWindowInfo to a failure record */
-int lii_window_take(lii_polled_batch *batch, const li_invoke_result *result);          /* 0: the response has no state, so the batch has failed */
+/* adds timeWindowInfo to a failure record */
+void lii_window_describe(const lii_polled_batch *batch, lii_json_writer *w);
+/* 0: the response has no state, so the batch has failed */
+int lii_window_take(lii_polled_batch *batch, const li_invoke_result *result);
 void lii_window_answered(lii_polled_batch *batch);                                     /* the batch has succeeded */
 void lii_window_save(const lii_partition *partition, lii_buf *row);             /* adds members to its checkpoint */
 void lii_window_restore(lii_partition *partition, lii_json_value row);
@@ -214,9 +225,11 @@ void lii_window_restore(lii_partition *partition, lii_json_value row);
 /* ---- schema.c */
 void lii_schema_options(lii_poller *poller);
 int lii_schema_lacks(lii_poller *poller);                       /* the mapping has a schema registry, but the engine has no decoder */
-li_status lii_schema_read(lii_poller *poller, lii_polled_record *record, int32_t *is_wanted);      /* LI_E_BUSY: try again later */
+/* LI_E_BUSY: try again later */
+li_status lii_schema_read(lii_poller *poller, lii_polled_record *record, int32_t *is_wanted);
 void lii_schema_end(const lii_poller *poller, lii_polled_record *record);
-const char *lii_schema_why(const lii_decoded *decoded);         /* the condition in the failure record of an undecodable record */
+/* the condition in the failure record of an undecodable record */
+const char *lii_schema_why(const lii_decoded *decoded);
 /* Replaces the keys and values in an event of n records with the decoded ones. */
 li_status lii_schema_write(const lii_poller *poller, const lii_decoded *const *decoded, size_t n, lii_buf *event);
 

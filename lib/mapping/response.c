@@ -1,5 +1,6 @@
-/* response.c - interprets the result of a batch's invocation: which records succeeded (ESM-180..186), and what the log, the journal, the
- * counters and the metrics say about it. invoke.c calls it. batch_response.c parses the partial batch response itself. */
+/* response.c - interprets the result of a batch's invocation: which records succeeded (ESM-180..186), and what the log,
+ * the journal, the counters and the metrics say about it. invoke.c calls it. batch_response.c parses the partial batch
+ * response itself. */
 #include "mapping/poller.h"
 
 #include "base/log.h"
@@ -28,8 +29,8 @@ static int is_of_batch(const lii_polled_batch *b, lii_json_value name)
     return slot != NULL;
 }
 
-/* Rewrites a Kafka response, which names partitions and offsets, into one that names the offsets of one slot. Failures in other partitions
- * of the batch are left out. A partition that is not in the batch fails all records (ESM-185). */
+/* Rewrites a Kafka response, which names partitions and offsets, into one that names the offsets of one slot. Failures
+ * in other partitions of the batch are left out. A partition that is not in the batch fails all records (ESM-185). */
 static void write_offsets(const lii_polled_batch *b, const lii_plan_slot *slot, lii_json_value list, lii_buf *out)
 {
     lii_json_value entry, offset, partition;
@@ -54,8 +55,8 @@ static void write_offsets(const lii_polled_batch *b, const lii_plan_slot *slot, 
     lii_buf_add_z(out, "]}");
 }
 
-/* Returns how many records of the slot succeeded; at is the index of its first one. In a stream, the records after a failed one are
- * retried too (ESM-180). */
+/* Returns how many records of the slot succeeded; at is the index of its first one. In a stream, the records after a
+ * failed one are retried too (ESM-180). */
 static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, li_slice response, size_t at)
 {
     const li_source_traits *traits = b->poller->mapping->ops.traits;

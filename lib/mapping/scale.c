@@ -1,5 +1,6 @@
-/* scale.c - how many batches of a standard or FIFO queue run at once (ESM-75, 76, 80, 210, 241). The limit starts low, grows by 300 a minute
- * while messages wait, and shrinks after errors and throttles. The functions are pure; the plan and the poller call them. */
+/* scale.c - how many batches of a standard or FIFO queue run at once (ESM-75, 76, 80, 210, 241). The limit starts low,
+ * grows by 300 a minute while messages wait, and shrinks after errors and throttles. The functions are pure; the plan
+ * and the poller call them. */
 #include "mapping/slot.h"
 
 enum { ONE_MORE_MS = 200, QUIET_MS = 10000 };
@@ -28,8 +29,9 @@ uint32_t lii_scale_room(lii_plan *p, uint64_t now_ms)
     return p->limit - n;
 }
 
-/* Each success restores one batch of what errors and throttles took, unless a batch waits for a retry. The limit does not grow beyond its
- * initial value while batches wait for threads, because they would only hold their messages for longer. */
+/* Each success restores one batch of what errors and throttles took, unless a batch waits for a retry. The limit does
+ * not grow beyond its initial value while batches wait for threads, because they would only hold their messages for
+ * longer. */
 void lii_scale_succeeded(lii_plan *p, int is_late, uint64_t now_ms)
 {
     if (p->n_batches >= p->limit)

@@ -1,5 +1,6 @@
-/* schema.c - decodes the keys and values of Kafka records with the engine's schema decoder, and puts the results into events (ESM-246).
- * It is used only by mappings that have a SchemaRegistryConfig. fetch.c calls it for each record, and invoke.c for each event. */
+/* schema.c - decodes the keys and values of Kafka records with the engine's schema decoder, and puts the results into
+ * events (ESM-246). It is used only by mappings that have a SchemaRegistryConfig. fetch.c calls it for each record, and
+ * invoke.c for each event. */
 #include <lambdainvoke/schema.h>
 
 #include "base/base64.h"

@@ -1,5 +1,5 @@
-/* settle.c - tells a queue what became of its messages: it deletes them, gives them back, or extends their visibility timeout
- * (ESM-52, 77, 78, 82, 92). invoke.c and fetch.c call it. Streams have checkpoints instead. */
+/* settle.c - tells a queue what became of its messages: it deletes them, gives them back, or extends their visibility
+ * timeout (ESM-52, 77, 78, 82, 92). invoke.c and fetch.c call it. Streams have checkpoints instead. */
 #include "mapping/poller.h"
 
 #include "mapping/local/local_queue.h"
@@ -24,8 +24,8 @@ static void ignore(void *user, li_status status, size_t n_done)
     (void)user, (void)status, (void)n_done;
 }
 
-/* A message that could not be deleted comes again as a duplicate, which is not an error (ESM-77). A source without traits gets at most
- * ten deletions or one retry in a call, as in release 0.1. */
+/* A message that could not be deleted comes again as a duplicate, which is not an error (ESM-77). A source without
+ * traits gets at most ten deletions or one retry in a call, as in release 0.1. */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
 {
     li_mapping *m = queue->poller->mapping;
@@ -64,7 +64,8 @@ void lii_settle_extend(const lii_partition *queue, lii_plan_record *r, uint64_t 
     r->until_ms = now_ms + hold_ms + EXTENDED_MS;
 }
 
-/* If the function may run beyond the visibility timeout, that becomes the function's timeout and half a minute (ESM-82). */
+/* If the function may run beyond the visibility timeout, that becomes the function's timeout and half a minute
+ * (ESM-82). */
 void lii_settle_extend_batch(lii_polled_batch *b, uint64_t now_ms)
 {
     uint64_t timeout_ms = b->poller->timeout_ms;
@@ -87,8 +88,8 @@ static void give_back(const lii_partition *queue, const lii_plan_record *r)
         lii_settle(queue, &lii_record_of(r)->item, 1, LI_SETTLE_RETRY, 0);
 }
 
-/* Returns how message i of the batch is settled, or 0 if it comes back when its visibility timeout ends (ESM-78). A broker's message that
- * is too large for any event is dropped (ESM-52). */
+/* Returns how message i of the batch is settled, or 0 if it comes back when its visibility timeout ends (ESM-78). A
+ * broker's message that is too large for any event is dropped (ESM-52). */
 static int32_t fate(const lii_polled_batch *b, size_t i)
 {
     const li_source_ops *ops = &b->poller->mapping->ops;
@@ -101,7 +102,8 @@ static int32_t fate(const lii_polled_batch *b, size_t i)
     return is_leased ? 0 : LI_SETTLE_RETRY;
 }
 
-/* After a failure, the messages that wait behind the batch are given back at once, so that they do not overtake it (ESM-92, 93). */
+/* After a failure, the messages that wait behind the batch are given back at once, so that they do not overtake it
+ * (ESM-92, 93). */
 void lii_settle_batch(const lii_polled_batch *b)
 {
     lii_partition *queue = lii_partition_of(b->slot.partition);
@@ -124,8 +126,8 @@ void lii_settle_batch(const lii_polled_batch *b)
     give_back(queue, r);
 }
 
-/* ---- shutdown. Clean restarts must not move a healthy message of a local queue to its dead-letter queue, so the receives of messages
- * that are unfinished at a shutdown are not counted. */
+/* ---- shutdown. Clean restarts must not move a healthy message of a local queue to its dead-letter queue, so the
+ * receives of messages that are unfinished at a shutdown are not counted. */
 
 static void list_slot(const lii_polled_batch *b, lii_buf *list)
 {

@@ -1,5 +1,6 @@
-/* slot.c - the part of the plan that decides about the batches of one slot: when a batch is cut and invoked, and whether it is retried,
- * bisected or discarded after a failure (ESM-50..55, 170..178). plan.c and plan_queue.c ask for actions, and the poller reports results. */
+/* slot.c - the part of the plan that decides about the batches of one slot: when a batch is cut and invoked, and
+ * whether it is retried, bisected or discarded after a failure (ESM-50..55, 170..178). plan.c and plan_queue.c ask for
+ * actions, and the poller reports results. */
 #include "mapping/slot.h"
 
 /* An undeliverable record closes the batch, and so does a record of another tumbling window. */
@@ -45,7 +46,8 @@ static lii_plan_part *part_of(lii_plan_slot *slot)
 
 /* ---- results */
 
-/* Finishes the first n records, which belong to one part or to none. The rest of the part is a batch with attempts of its own (ESM-175). */
+/* Finishes the first n records, which belong to one part or to none. The rest of the part is a batch with attempts of
+ * its own (ESM-175). */
 static void finish(lii_plan *p, lii_plan_slot *slot, size_t n)
 {
     lii_plan_part *part = part_of(slot);

@@ -1,7 +1,8 @@
-/* slot.h - the functions that the files of the plan share with each other. All of them are pure, and the poller calls none of them.
+/* slot.h - the functions that the files of the plan share with each other. All of them are pure, and the poller calls
+ * none of them.
  *
- * A function that takes an action returns 1 if it has filled it in. Otherwise it may lower action->at_ms to the time at which its result
- * would change. */
+ * A function that takes an action returns 1 if it has filled it in. Otherwise it may lower action->at_ms to the time at
+ * which its result would change. */
 #ifndef LII_MAPPING_SLOT_H
 #define LII_MAPPING_SLOT_H
 
@@ -27,7 +28,8 @@ static inline int lii_is_due(uint64_t at_ms, uint64_t now_ms, lii_action *action
 void lii_plan_update_passing(lii_plan *plan, lii_plan_partition *partition);
 
 /* ---- slot.c */
-void lii_slot_cut(const lii_plan *plan, lii_plan_slot *slot);           /* finds out anew which of its records make the next batch */
+/* finds out anew which of its records make the next batch */
+void lii_slot_cut(const lii_plan *plan, lii_plan_slot *slot);
 void lii_slot_add(const lii_plan *plan, lii_plan_slot *slot, lii_plan_record *record, uint64_t now_ms);
 int lii_slot_next(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms, lii_action *action);    /* INVOKE or DISCARD */
 int lii_slot_expire(lii_plan_slot *slot, uint64_t now_ms, lii_action *action);
@@ -48,10 +50,12 @@ void lii_tumble_open(const lii_plan *plan, lii_plan_slot *slot);        /* opens
 /* Returns 1 if the window is over, so that the next batch is its final invocation. */
 int lii_tumble_ends(const lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms, lii_action *action);
 void lii_tumble_ended(lii_plan_slot *slot);
-int lii_tumble_holds_end(const lii_plan_partition *partition, const lii_plan_record *record);  /* a shard does not end before its window */
+/* a shard does not end before its window */
+int lii_tumble_holds_end(const lii_plan_partition *partition, const lii_plan_record *record);
 
 /* ---- mix.c */
 int lii_mix_is_full(lii_plan *plan);
-void lii_mix(lii_plan *plan, lii_action *action, uint64_t now_ms);      /* lets other partitions join an INVOKE or a DISCARD */
+/* lets other partitions join an INVOKE or a DISCARD */
+void lii_mix(lii_plan *plan, lii_action *action, uint64_t now_ms);
 
 #endif

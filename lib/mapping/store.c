@@ -1,8 +1,9 @@
-/* store.c - writes each mapping as a row of the table "mapping", before a change takes effect, and loads these rows. create.c and mapping.c
- * call it, and so does the engine's follower for rows that another engine has changed. li_mapping_settings shows the same JSON.
+/* store.c - writes each mapping as a row of the table "mapping", before a change takes effect, and loads these rows.
+ * create.c and mapping.c call it, and so does the engine's follower for rows that another engine has changed.
+ * li_mapping_settings shows the same JSON.
  *
- * The options of a source with traits are in the member "more", including its properties. Other mappings have only "properties". A local
- * standard queue has no "kind". */
+ * The options of a source with traits are in the member "more", including its properties. Other mappings have only
+ * "properties". A local standard queue has no "kind". */
 #include "base/utf8.h"
 #include "json/write.h"
 #include "mapping/mapping.h"
@@ -266,7 +267,8 @@ static int has_same_settings(const li_mapping *a, const li_mapping *b)
     return is_same;
 }
 
-/* m is NULL for a removal. As after a local update, the old mapping finishes its batches, and the new one continues after it. */
+/* m is NULL for a removal. As after a local update, the old mapping finishes its batches, and the new one continues
+ * after it. */
 static li_status put_changed(lii_mappings *r, li_mapping *old, li_mapping *m, int *is_linked)
 {
     int is_same = old && m && has_same_settings(old, m);

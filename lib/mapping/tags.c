@@ -1,5 +1,5 @@
-/* tags.c - li_mapping_annotate and li_mapping_get_annotations, in which the Lambda API keeps the tags of a mapping. The annotations are
- * stored among the mapping's checkpoints, so that they are removed with it. */
+/* tags.c - li_mapping_annotate and li_mapping_get_annotations, in which the Lambda API keeps the tags of a mapping. The
+ * annotations are stored among the mapping's checkpoints, so that they are removed with it. */
 #include "mapping/mapping.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* tumble.c - the part of the plan that decides when a tumbling window opens and ends (ESM-190..196, 362). Each batch belongs to one
- * window, and after its last batch the function is invoked once more without records. slot.c calls it; window.c writes the events. */
+/* tumble.c - the part of the plan that decides when a tumbling window opens and ends (ESM-190..196, 362). Each batch
+ * belongs to one window, and after its last batch the function is invoked once more without records. slot.c calls it;
+ * window.c writes the events. */
 #include "mapping/slot.h"
 
 enum { LOOK_MS = 1000, UNKNOWN_MS = 120000 };

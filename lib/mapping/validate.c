@@ -1,5 +1,5 @@
-/* validate.c - checks the settings of a new mapping, first by themselves and then against its source (ESM-1..11, 30, 33, 170, 200).
- * create.c calls it. Messages that copy AWS keep AWS's wording. */
+/* validate.c - checks the settings of a new mapping, first by themselves and then against its source (ESM-1..11, 30,
+ * 33, 170, 200). create.c calls it. Messages that copy AWS keep AWS's wording. */
 #include "base/options.h"
 #include "mapping/mapping.h"
 #include "mapping/plan.h"

@@ -1,5 +1,6 @@
-/* window.c - adds the members of a tumbling window to events and failure records, and carries the window's state from one response to the
- * next event and into the checkpoint (ESM-190..194). invoke.c, response.c and checkpoint.c call it. tumble.c decides when a window ends. */
+/* window.c - adds the members of a tumbling window to events and failure records, and carries the window's state from
+ * one response to the next event and into the checkpoint (ESM-190..194). invoke.c, response.c and checkpoint.c call it.
+ * tumble.c decides when a window ends. */
 #include "base/time.h"
 #include "json/write.h"
 #include "mapping/poller.h"

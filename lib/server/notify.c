@@ -1,5 +1,5 @@
-/* notify.c - tells systemd when a service of Type=notify is ready and when it is stopping, with one datagram to NOTIFY_SOCKET. main.c and
- * stop.c call it. */
+/* notify.c - tells systemd when a service of Type=notify is ready and when it is stopping, with one datagram to
+ * NOTIFY_SOCKET. main.c and stop.c call it. */
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>

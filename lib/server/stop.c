@@ -1,7 +1,7 @@
 /* stop.c - the graceful shutdown of the server, from the signal to the last log line. The main loop (loop.c) calls it.
  *
- * The listener stays open while work is running, because handlers call the server: they invoke functions, send messages and write
- * durable checkpoints. All other requests get 503 meanwhile. */
+ * The listener stays open while work is running, because handlers call the server: they invoke functions, send messages
+ * and write durable checkpoints. All other requests get 503 meanwhile. */
 #include <signal.h>
 #include <string.h>
 

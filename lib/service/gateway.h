@@ -46,10 +46,12 @@ static inline li_slice lii_buf_slice(const lii_buf *buf)
 
 /* ---- gateway_request.c */
 
-/* The admit hook of the routes. It ends by delivering the request to the integration, or by calling lii_gateway_finish. */
+/* The admit hook of the routes. It ends by delivering the request to the integration, or by calling
+ * lii_gateway_finish. */
 void lii_gateway_admit(li_trigger *t, lii_occasion *occasion);
 void lii_gateway_authorized(li_trigger *t, lii_occasion *occasion);      /* continues after the authorizer */
-void lii_gateway_finish(li_trigger *t, lii_occasion *occasion);          /* sends the occasion's response without an integration */
+/* sends the occasion's response without an integration */
+void lii_gateway_finish(li_trigger *t, lii_occasion *occasion);
 
 /* ---- gateway_authorizer.c, gateway_jwt.c */
 
@@ -91,7 +93,8 @@ void lii_gateway_substitute(const lii_gateway_scope *scope, li_slice text, lii_b
 int lii_gateway_text(lii_json_value value, lii_buf *out);
 /* The entry of a map of media types for this type, or else for $default. */
 lii_json_value lii_gateway_by_media_type(lii_json_value map, li_slice type);
-/* Chooses among response templates by the request's Accept header, then application/json, then the first. *type is its key. */
+/* Chooses among response templates by the request's Accept header, then application/json, then the first. *type is its
+ * key. */
 lii_json_value lii_gateway_response_template(lii_json_value templates, const lii_http *h, lii_json_value *type);
 /* Sets the headers that the parameters of an integration response or a gateway response map. */
 void lii_gateway_map_headers(const lii_gateway_scope *scope, lii_json_value parameters, lii_reaction *a);
@@ -108,8 +111,9 @@ typedef enum lii_gateway_error {
     LII_GATEWAY_FUNCTION_ERROR, LII_GATEWAY_MALFORMED, LII_GATEWAY_UNDECODABLE
 } lii_gateway_error;
 
-/* Replaces the response with one of API Gateway's errors, as the route's gateway responses customize it. t is NULL if the API has no
- * route. detail may be NULL; it is the list of missing parameters, or $context.error.validationErrorString. */
+/* Replaces the response with one of API Gateway's errors, as the route's gateway responses customize it. t is NULL if
+ * the API has no route. detail may be NULL; it is the list of missing parameters, or
+ * $context.error.validationErrorString. */
 void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_gateway_error error, const char *detail);
 /* Logs why a request failed, where API Gateway tells only its execution log. */
 void lii_gateway_log(const li_trigger *t, const lii_occurrence *o, const char *what, const char *why);
@@ -117,10 +121,11 @@ void lii_gateway_log(const li_trigger *t, const lii_occurrence *o, const char *w
 /* ---- gateway_custom.c */
 
 li_status lii_custom_prepare(const li_trigger *t, li_error *err);
-/* Applies the request parameters and the request template, and stores the result in the request's state. Returns 0 if that failed, and
- * the response is then in a. */
+/* Applies the request parameters and the request template, and stores the result in the request's state. Returns 0 if
+ * that failed, and the response is then in a. */
 int lii_custom_map_request(const li_trigger *t, const lii_occurrence *o, lii_reaction *a);
-/* Appends the mapped value of a "header", "querystring" or "path" parameter of the integration request. Returns 0 if it has none. */
+/* Appends the mapped value of a "header", "querystring" or "path" parameter of the integration request. Returns 0 if it
+ * has none. */
 int lii_custom_parameter(const lii_http *h, const char *location, li_slice name, lii_buf *out);
 /* Selects the integration response, and maps the backend's response with it. */
 void lii_custom_respond(const li_trigger *t, const lii_occurrence *o, const li_trigger_answer *backend, lii_reaction *a);
@@ -130,9 +135,11 @@ void lii_custom_answer(const li_trigger *t, const lii_occurrence *o, li_status s
 /* ---- gateway_parameters.c */
 
 li_status lii_gateway_parameters_prepare(const li_trigger *t, li_error *err);
-/* Appends a value that is one expression, or static text that may contain ${expression}. Returns 0 if the one expression has no value. */
+/* Appends a value that is one expression, or static text that may contain ${expression}. Returns 0 if the one
+ * expression has no value. */
 int lii_gateway_parameter_value(const lii_gateway_scope *scope, lii_json_value expression, lii_buf *out);
-/* Makes a copy of the request with its parameters mapped. The caller ends it with lii_http_forget, even after an error. */
+/* Makes a copy of the request with its parameters mapped. The caller ends it with lii_http_forget, even after an
+ * error. */
 li_status lii_gateway_parameters_event(const li_trigger *t, const lii_occurrence *o, lii_occurrence *mapped);
 void lii_gateway_parameters_response(const li_trigger *t, const lii_occurrence *o, lii_reaction *a);
 

@@ -1,5 +1,6 @@
-/* gateway_authorizer.c - protects a route with a Lambda authorizer (TRG-106). It reads the identity sources from the request, builds the
- * authorizer's event unless a result is cached, and passes the result's context on to the integration. authorizer.c has the cache. */
+/* gateway_authorizer.c - protects a route with a Lambda authorizer (TRG-106). It reads the identity sources from the
+ * request, builds the authorizer's event unless a result is cached, and passes the result's context on to the
+ * integration. authorizer.c has the cache. */
 #include "service/authorizer.h"
 #include "service/gateway.h"
 #include "service/http_write.h"
@@ -61,7 +62,8 @@ static void read_result(li_slice text, result *r)
             r->usage_key = value;
 }
 
-/* Writes requestContext.authorizer. Outside HTTP APIs every value becomes a string, and the result is 0 if one is an object or an array. */
+/* Writes requestContext.authorizer. Outside HTTP APIs every value becomes a string, and the result is 0 if one is an
+ * object or an array. */
 static int write_context(const li_trigger *t, const result *r, uint64_t latency_ms, lii_buf *out)
 {
     lii_json_value key, value;
@@ -114,7 +116,8 @@ static void apply(li_trigger *t, lii_occasion *occasion, li_slice text, uint64_t
     lii_gateway_text(r.usage_key, &h->api_key);
     h->authorizer_type = "lambda";
     if (arn.status == LI_OK && decision != LII_IAM_ALLOWED) {
-        if (!write_context(t, &r, latency_ms, &h->authorizer) || h->authorizer.status != LI_OK)      /* a gateway response can use it */
+        /* a gateway response can use it */
+        if (!write_context(t, &r, latency_ms, &h->authorizer) || h->authorizer.status != LI_OK)
             lii_buf_clear(&h->authorizer);
         refuse(t, occasion, decision == LII_IAM_DENIED ? LII_GATEWAY_DENIED : LII_GATEWAY_NOT_ALLOWED);
     } else if (!write_context(t, &r, latency_ms, &h->authorizer)) {
@@ -238,8 +241,8 @@ static li_status invoke(li_trigger *authorizer, const li_trigger *t, lii_occasio
 
 /* ---- the identity */
 
-/* Returns 0 if a source is missing, or the token does not match the validation expression. A REQUEST authorizer of a REST API needs its
- * sources only as a cache key. */
+/* Returns 0 if a source is missing, or the token does not match the validation expression. A REQUEST authorizer of a
+ * REST API needs its sources only as a cache key. */
 static int read_identity(const li_trigger *authorizer, const li_trigger *t, const lii_occurrence *o, lii_buf *identity)
 {
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };

@@ -1,5 +1,5 @@
-/* gateway_cors.c - pages of other origins: preflights that a gateway answers without a function, and what an HTTP API says of itself beside the
- * function's answer. A REST API says nothing there: that is left to the function. */
+/* gateway_cors.c - pages of other origins: preflights that a gateway answers without a function, and what an HTTP API
+ * says of itself beside the function's answer. A REST API says nothing there: that is left to the function. */
 #include "base/format/cors.h"
 #include "service/gateway.h"
 

@@ -1,4 +1,5 @@
-/* gateway_error.c - the error responses that API Gateway generates itself. A REST API can customize them with gateway responses. */
+/* gateway_error.c - the error responses that API Gateway generates itself. A REST API can customize them with gateway
+ * responses. */
 #include <stdio.h>
 
 #include "base/log.h"

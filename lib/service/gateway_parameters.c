@@ -1,5 +1,5 @@
-/* gateway_parameters.c - parameter mapping of HTTP APIs. Keys such as append:header.NAME, overwrite:querystring.NAME and remove:header.NAME
- * change the request before the function gets it, and the response before the client gets it. */
+/* gateway_parameters.c - parameter mapping of HTTP APIs. Keys such as append:header.NAME, overwrite:querystring.NAME
+ * and remove:header.NAME change the request before the function gets it, and the response before the client gets it. */
 #include <stdio.h>
 
 #include "base/percent.h"

@@ -1,5 +1,6 @@
-/* gateway_request.c - leads a request from its route to the integration. The steps are in API Gateway's order: the authorizer, the API key,
- * the request validator, and the mapping of a non-proxy integration. Each of them may end the request with an error response. */
+/* gateway_request.c - leads a request from its route to the integration. The steps are in API Gateway's order: the
+ * authorizer, the API key, the request validator, and the mapping of a non-proxy integration. Each of them may end the
+ * request with an error response. */
 #include "service/gateway.h"
 #include "service/http_write.h"
 #include "service/json_schema.h"

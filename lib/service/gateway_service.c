@@ -1,5 +1,6 @@
-/* gateway_service.c - direct integrations, which send a request to an AWS service without a function. This file builds the HTTP request
- * that API Gateway would send. The caller's send callback (li_http_occurrence) takes it to the service. */
+/* gateway_service.c - direct integrations, which send a request to an AWS service without a function. This file builds
+ * the HTTP request that API Gateway would send. The caller's send callback (li_http_occurrence) takes it to the
+ * service. */
 #include <stdio.h>
 
 #include "base/base64.h"
@@ -93,7 +94,8 @@ li_status lii_gateway_service_prepare(const li_trigger *t, li_error *err)
     return lii_option_wrong("uri", err, "it must be arn:aws:apigateway:REGION:SERVICE:action/NAME or arn:aws:apigateway:REGION:SERVICE:path/PATH");
 }
 
-/* Replaces each {name} with the integration's path parameter. Dot segments are escaped, so that a value cannot leave its place. */
+/* Replaces each {name} with the integration's path parameter. Dot segments are escaped, so that a value cannot leave
+ * its place. */
 static void add_path(const lii_http *h, li_slice path, lii_buf *target, lii_buf *value)
 {
     const char *p = path.ptr, *end = p + path.len, *open, *close;
@@ -167,7 +169,8 @@ static int is_json_parameter(li_slice name)
     return lii_word_place("Resources MessageAttributes MessageSystemAttributes AttributeNames MessageAttributeNames", ' ', name) >= 0;
 }
 
-/* The query protocol numbers the entries of lists and maps: MessageAttribute.1.Name, MessageAttribute.1.Value.DataType. */
+/* The query protocol numbers the entries of lists and maps: MessageAttribute.1.Name,
+ * MessageAttribute.1.Value.DataType. */
 static void add_form_entries(lii_buf *form, li_slice plural, lii_json_value entries, lii_buf *text)
 {
     lii_json_value key, entry, member, value;

@@ -1,6 +1,6 @@
-/* gateway_value.c - evaluates the expressions that name a part of a request: identity sources, parameter mappings, and the variables of
- * gateway responses. REST APIs write method.request.header.NAME, HTTP APIs $request.header.NAME, and WebSocket APIs
- * route.request.header.NAME. All three are accepted everywhere. */
+/* gateway_value.c - evaluates the expressions that name a part of a request: identity sources, parameter mappings, and
+ * the variables of gateway responses. REST APIs write method.request.header.NAME, HTTP APIs $request.header.NAME, and
+ * WebSocket APIs route.request.header.NAME. All three are accepted everywhere. */
 #include <ctype.h>
 
 #include "base/regex.h"

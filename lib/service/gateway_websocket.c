@@ -1,7 +1,9 @@
-/* gateway_websocket.c - the authorizer and API keys of a WebSocket API's $connect route, and its non-proxy and mock integrations.
+/* gateway_websocket.c - the authorizer and API keys of a WebSocket API's $connect route, and its non-proxy and mock
+ * integrations.
  *
- * The handshake is turned into an HTTP request, so that it passes the same checks as other routes. The engine does not keep connections.
- * The response to $connect therefore has the authorizer's context in a header, and the server passes it back with each later event. */
+ * The handshake is turned into an HTTP request, so that it passes the same checks as other routes. The engine does not
+ * keep connections. The response to $connect therefore has the authorizer's context in a header, and the server passes
+ * it back with each later event. */
 #include "base/log.h"
 #include "base/percent.h"
 #include "service/answers.h"
@@ -99,7 +101,8 @@ static void write_map(lii_json_writer *w, const char *name, lii_json_value map)
     lii_json_raw(w, map.type == LII_JSON_OBJECT ? map.ptr : "{}", map.type == LII_JSON_OBJECT ? map.len : 2);
 }
 
-/* Appends the body, or what the template in this option makes of it. $context is the requestContext of the proxy event. */
+/* Appends the body, or what the template in this option makes of it. $context is the requestContext of the proxy
+ * event. */
 static li_status add_mapped(const li_trigger *t, const lii_occurrence *o, const char *option, li_slice body, lii_buf *out)
 {
     lii_json_value variables = lii_option_json(t, "stageVariables"), context;

@@ -1,7 +1,8 @@
 /* json_schema.c - JSON Schema draft 4 for API Gateway's request validators; see json_schema.h.
  *
- * The schema and the body are scanned in place. One table lists the keywords, with the form that each must have in a schema and the function
- * that applies it. Validation stops at the first violation, and words it as the validator that API Gateway uses (json-schema-validator). */
+ * The schema and the body are scanned in place. One table lists the keywords, with the form that each must have in a
+ * schema and the function that applies it. Validation stops at the first violation, and words it as the validator that
+ * API Gateway uses (json-schema-validator). */
 #include "service/json_schema.h"
 
 #include <stdarg.h>

@@ -1,5 +1,5 @@
-/* quotas.h - numbers that the services raise now and then, as their documents had them in December 2026. Checks, forms and texts
- * read them here. Lambda's own are settings of the engine: engine/base/limits.h. */
+/* quotas.h - numbers that the services raise now and then, as their documents had them in December 2026. Checks, forms
+ * and texts read them here. Lambda's own are settings of the engine: engine/base/limits.h. */
 #ifndef LII_SERVICE_QUOTAS_H
 #define LII_SERVICE_QUOTAS_H
 

@@ -22,7 +22,8 @@ typedef struct lii_fifo_message {
     uint64_t sequence;
     int is_duplicate;
 } lii_fifo_message;
-/* Give a message its deduplication ID and its sequence number. Errors: LI_E_INVALID it needs a deduplication ID; LI_E_NOMEM. */
+/* Give a message its deduplication ID and its sequence number. Errors: LI_E_INVALID it needs a deduplication ID;
+ * LI_E_NOMEM. */
 li_status lii_topic_number(li_engine *engine, lii_fifo_message *message);
 /* The subscriptions have stored the message, so its duplicates can be dropped from now on. */
 void lii_topic_remember(li_engine *engine, const lii_fifo_message *message);

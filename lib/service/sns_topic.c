@@ -1,8 +1,10 @@
-/* sns_topic.c - the SNS topics of an engine: those that were created, which are in the store, and those that only exist because a trigger
- * subscribes to them. Programs, templates and the SNS API call the li_local_topic functions, and sns.c the others.
+/* sns_topic.c - the SNS topics of an engine: those that were created, which are in the store, and those that only exist
+ * because a trigger subscribes to them. Programs, templates and the SNS API call the li_local_topic functions, and
+ * sns.c the others.
  *
  * A FIFO topic keeps its deduplication IDs in memory. It passes them on to FIFO queues, which also store them.
- * The lock `changing` is held during writes to the store, and is taken before `lock`. Nothing else is locked under `lock`. */
+ * The lock `changing` is held during writes to the store, and is taken before `lock`. Nothing else is locked under
+ * `lock`. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -74,7 +76,8 @@ static li_slice name_of(li_slice arn)
     return lii_arn_parse(arn.ptr, arn.len, &parts) == 0 ? parts.resource : arn;
 }
 
-/* ---- the registry. A row of the table "topic" is the name, and a digit for each of the two flags followed by the annotations. */
+/* ---- the registry. A row of the table "topic" is the name, and a digit for each of the two flags followed by the
+ * annotations. */
 
 static int32_t read_row(void *user, li_slice key, li_slice value)
 {

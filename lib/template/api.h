@@ -1,10 +1,12 @@
 /* api.h - the routes of API Gateway in a template.
  *
- * A template can declare a route in three forms, and each has a reader that fills in a lii_api_route: SAM's events and properties
- * (api_sam.c), OpenAPI bodies (api_openapi.c) and CloudFormation resources (api_resources.c). api_route.c and api_integration.c turn that
- * description into a trigger. gateway.c collects the settings that all routes of an API share.
+ * A template can declare a route in three forms, and each has a reader that fills in a lii_api_route: SAM's events and
+ * properties (api_sam.c), OpenAPI bodies (api_openapi.c) and CloudFormation resources (api_resources.c). api_route.c
+ * and api_integration.c turn that description into a trigger. gateway.c collects the settings that all routes of an API
+ * share.
  *
- * The rule is to fail closed: a route whose protection or integration is not understood responds with 501 and the reason. */
+ * The rule is to fail closed: a route whose protection or integration is not understood responds with 501 and the
+ * reason. */
 #ifndef LII_TEMPLATE_API_H
 #define LII_TEMPLATE_API_H
 
@@ -15,14 +17,16 @@
 typedef struct lii_api_route {
     lii_resource *owner;         /* the resource that declares it */
     const lii_node *at;
-    const lii_node *file;        /* where its body is included from another file, whose lines mean nothing in the template; or NULL */
+    /* where its body is included from another file, whose lines mean nothing in the template; or NULL */
+    const lii_node *file;
     const char *kind, *api;      /* the kind of trigger, and the API's ID */
     const char *method, *path;   /* method is NULL if path is a whole route key */
     lii_node *settings;          /* of lii_api_settings */
     const lii_node *integration; /* as CloudFormation or OpenAPI spells it; see lii_api_get */
     lii_target target;           /* the function of a SAM event; otherwise the integration names it */
     int has_route_response;      /* WebSocket APIs */
-    const lii_node *responses;   /* WebSocket APIs: the properties of the integration's AWS::ApiGatewayV2::IntegrationResponse resources */
+    /* WebSocket APIs: the properties of the integration's AWS::ApiGatewayV2::IntegrationResponse resources */
+    const lii_node *responses;
 
     const lii_node *authorizer;  /* as CloudFormation or OpenAPI spells it; NULL: none */
     const char *authorizer_name;
@@ -97,7 +101,8 @@ lii_node *lii_api_settings(li_template *t, const char *api);
 const char *lii_api_stage(li_template *t, const char *kind, const char *api);      /* NULL: $default */
 /* "METHOD path" or "$default", in one spelling for all that mean the same route. method and path may be NULL. */
 const char *lii_api_event_key(li_template *t, const char *method, const char *path);
-/* A member by CloudFormation's name. OpenAPI's extensions have the same names with a small first letter. NULL for null and "". */
+/* A member by CloudFormation's name. OpenAPI's extensions have the same names with a small first letter. NULL for null
+ * and "". */
 const lii_node *lii_api_get(const lii_node *map, const char *name);
 const char *lii_api_text(const lii_node *map, const char *name);
 lii_node *lii_api_child(li_template *t, lii_node *map, const char *key, lii_kind kind);      /* created if it is not there */
@@ -118,7 +123,8 @@ void lii_api_require(li_template *t, lii_api_route *route, const char *name);
 void lii_api_use_model(li_template *t, lii_api_route *route, const char *content_type, const lii_node *name);
 void lii_api_use_schema(li_template *t, lii_api_route *route, const char *content_type, const lii_node *schema);
 int lii_api_is_protected(const li_template *t, const lii_api_route *route);
-void lii_api_warn(li_template *t, const lii_api_route *route, const lii_node *at, const char *text);     /* route may be NULL */
+/* route may be NULL */
+void lii_api_warn(li_template *t, const lii_api_route *route, const lii_node *at, const char *text);
 /* Adds the route's trigger, and that of its authorizer. */
 void lii_api_route_add(li_template *t, lii_api_route *route);
 

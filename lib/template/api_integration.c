@@ -1,5 +1,6 @@
-/* api_integration.c - writes the options of a route's trigger that describe its integration: a Lambda proxy, a non-proxy function, a mock,
- * or an AWS service. Any other integration is a problem of the route, which then responds with 501. */
+/* api_integration.c - writes the options of a route's trigger that describe its integration: a Lambda proxy, a
+ * non-proxy function, a mock, or an AWS service. Any other integration is a problem of the route, which then responds
+ * with 501. */
 #include <lambdainvoke/services.h>
 #include <stdlib.h>
 
@@ -9,7 +10,8 @@
 
 enum { PATTERN_MAX = 512 };      /* as in lib/service/gateway_custom.c */
 
-/* CloudFormation has a prefix in some names: "IntegrationType", "IntegrationUri", "IntegrationHttpMethod" and "IntegrationResponses". */
+/* CloudFormation has a prefix in some names: "IntegrationType", "IntegrationUri", "IntegrationHttpMethod" and
+ * "IntegrationResponses". */
 static const lii_node *get(li_template *t, const lii_api_route *route, const char *name)
 {
     const lii_node *node = lii_api_get(route->integration, name);
@@ -87,7 +89,8 @@ static void put_upper(li_template *t, lii_node *to, const char *key, const lii_n
         lii_tree_put_text(&t->tree, to, key, lii_upper(t, value->text));
 }
 
-/* CloudFormation has a list of responses. OpenAPI has a map whose keys are the patterns. As on AWS, a status code has one response. */
+/* CloudFormation has a list of responses. OpenAPI has a map whose keys are the patterns. As on AWS, a status code has
+ * one response. */
 static void put_responses(li_template *t, lii_api_route *route, lii_node *options)
 {
     const lii_node *all = get(t, route, "Responses"), *each;
@@ -144,7 +147,8 @@ static void put_non_proxy(li_template *t, lii_api_route *route, lii_node *option
 
 /* ---- non-proxy integrations of WebSocket APIs */
 
-/* Chooses the template that a constant selection expression names. Without an expression, a message counts as application/json. */
+/* Chooses the template that a constant selection expression names. Without an expression, a message counts as
+ * application/json. */
 static void put_selected_template(li_template *t, lii_api_route *route, lii_node *options, const char *option, const lii_node *owner, const char *key)
 {
     const lii_node *expression = lii_api_get(owner, "TemplateSelectionExpression"), *templates = lii_api_get(owner, key), *template;

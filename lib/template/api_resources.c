@@ -1,5 +1,5 @@
-/* api_resources.c - reads routes from CloudFormation's resources, as CDK and the Serverless Framework write them: the methods of
- * AWS::ApiGateway, and the routes of AWS::ApiGatewayV2. */
+/* api_resources.c - reads routes from CloudFormation's resources, as CDK and the Serverless Framework write them: the
+ * methods of AWS::ApiGateway, and the routes of AWS::ApiGatewayV2. */
 #include "template/api.h"
 
 enum { PATH_DEPTH_MAX = 50 };
@@ -19,7 +19,8 @@ static const lii_node *referred_properties(li_template *t, const char *id, const
     return r ? lii_value(t, r->properties) : NULL;
 }
 
-/* What another stack has exported together with this ID (see lii_gateway_export), or NULL. No export can have a slash in its name. */
+/* What another stack has exported together with this ID (see lii_gateway_export), or NULL. No export can have a slash
+ * in its name. */
 static const lii_node *imported(li_template *t, const char *id)
 {
     const char *json = id ? lii_tree_text(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:ApiGateway/%s", id)) : NULL;
@@ -153,7 +154,8 @@ static void add_route(li_template *t, lii_resource *r, const lii_node *p)
     if (target && !route.integration)
         lii_api_problem(&route, lii_api_get(p, "Target"), "the route's integration is not in this template");
     route.has_route_response = lii_api_is_websocket(&route) && lii_api_get(p, "RouteResponseSelectionExpression");
-    if (!lii_api_is_websocket(&route) || strcmp(key, "$connect") == 0)       /* messages are as protected as their connection */
+    /* messages are as protected as their connection */
+    if (!lii_api_is_websocket(&route) || strcmp(key, "$connect") == 0)
         read_protection(t, &route, p);
     lii_api_route_add(t, &route);
 }

@@ -1,5 +1,6 @@
-/* api_route.c - turns the description of a route (api.h) into the call that adds its trigger. It writes the options for the API's settings,
- * the route's protection and its request validator. api_integration.c writes those of the integration. */
+/* api_route.c - turns the description of a route (api.h) into the call that adds its trigger. It writes the options for
+ * the API's settings, the route's protection and its request validator. api_integration.c writes those of the
+ * integration. */
 #include <lambdainvoke/services.h>
 
 #include "template/api.h"
@@ -184,7 +185,8 @@ static void put_lambda_authorizer(li_template *t, lii_api_route *route, int is_t
         lii_tree_put_text(&t->tree, options, "authorizer", add_authorizer(t, route, &target, given));
 }
 
-/* AWS generates the value of a key that has none in the template. Here, such an API gets a fixed key, which the server prints. */
+/* AWS generates the value of a key that has none in the template. Here, such an API gets a fixed key, which the server
+ * prints. */
 static void put_keys(li_template *t, const lii_api_route *route, lii_node *options)
 {
     const lii_node *source = lii_api_get(lii_tree_get(route->settings, "properties"), "ApiKeySourceType");

@@ -1,5 +1,5 @@
-/* api_sam.c - reads routes from SAM's forms: the Api and HttpApi events of functions, the Auth of an API, and the Routes of a WebSocket
- * API. It follows AWS's translator (samtranslator/model/apigateway.py and apigatewayv2.py). */
+/* api_sam.c - reads routes from SAM's forms: the Api and HttpApi events of functions, the Auth of an API, and the
+ * Routes of a WebSocket API. It follows AWS's translator (samtranslator/model/apigateway.py and apigatewayv2.py). */
 #include "template/api.h"
 
 static void copy(li_template *t, lii_node *to, const char *as, const lii_node *from, const char *key)
@@ -165,7 +165,8 @@ static void add_websocket_routes(li_template *t, lii_resource *api)
 
     for (each = lii_api_members(lii_api_get(p, "Routes")); each; each = each->next)
         add_websocket_route(t, api, auth, each->key, each);
-    if (auth && !lii_tree_get(lii_api_get(p, "Routes"), "$connect"))     /* AWS refuses this; without a route, everybody could connect */
+    /* AWS refuses this; without a route, everybody could connect */
+    if (auth && !lii_tree_get(lii_api_get(p, "Routes"), "$connect"))
         add_websocket_route(t, api, auth, "$connect", auth);
 }
 

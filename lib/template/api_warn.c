@@ -1,6 +1,6 @@
-/* api_warn.c - features in front of a function that are not supported, and that do not belong to one route of an API: the limits of usage
- * plans, API events of state machines, web ACLs, and a load balancer's authentication. template.c calls lii_apis_warn after all resources
- * are read. api_route.c warns about the routes themselves. */
+/* api_warn.c - features in front of a function that are not supported, and that do not belong to one route of an API:
+ * the limits of usage plans, API events of state machines, web ACLs, and a load balancer's authentication. template.c
+ * calls lii_apis_warn after all resources are read. api_route.c warns about the routes themselves. */
 #include "template/api.h"
 
 /* Without warnings about values that only AWS knows: they take no part in invoking. */

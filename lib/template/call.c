@@ -29,7 +29,8 @@ lii_node *lii_call_last(li_template *t)
     return last_call(t)->input;
 }
 
-/* A path in Code or Content means the same as one in CodeUri. Without any, a function's code is in the folder of its template. */
+/* A path in Code or Content means the same as one in CodeUri. Without any, a function's code is in the folder of its
+ * template. */
 void lii_call_set_code(li_template *t, const lii_node *code)
 {
     const lii_nested *file = lii_nested_find(t, code->line);
@@ -209,8 +210,8 @@ static void put_setting(li_template *t, lii_resource *r, const lii_node *propert
     lii_copy(t, input, NULL, properties, key);
 }
 
-/* SAM has the members of LambdaManagedInstancesCapacityProviderConfig one level higher. CloudFormation publishes a function on Managed
- * Instances to $LATEST.PUBLISHED unless the template turns that off. */
+/* SAM has the members of LambdaManagedInstancesCapacityProviderConfig one level higher. CloudFormation publishes a
+ * function on Managed Instances to $LATEST.PUBLISHED unless the template turns that off. */
 static void put_capacity(li_template *t, lii_node *input, const lii_node *properties)
 {
     static const char inner[] = "LambdaManagedInstancesCapacityProviderConfig";
@@ -236,7 +237,8 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
                                         "EphemeralStorage", "DurableConfig", "DeadLetterConfig", "LoggingConfig", "TenancyConfig" };
     lii_node *input = lii_call_add(t, r, r->at, "CreateFunction"), *code;
     const char *const keys[] = { "CodeUri", "InlineCode", "ImageUri", "Code" };
-    const char *dead = lii_tree_text(lii_value_get(t, properties, "DeadLetterQueue"), "TargetArn");      /* as SAM calls it */
+    /* as SAM calls it */
+    const char *dead = lii_tree_text(lii_value_get(t, properties, "DeadLetterQueue"), "TargetArn");
     size_t i;
 
     lii_tree_put_text(&t->tree, input, "FunctionName", lii_resource_name(t, r));
@@ -324,7 +326,8 @@ static void put_tags(li_template *t, lii_node *input, const lii_node *list)
             lii_tree_put_text(&t->tree, tags, lii_tree_text(each, "Key"), lii_tree_text(each, "Value") ? lii_tree_text(each, "Value") : "");
 }
 
-/* AWS has one mapping of a source for a function: of a cluster or broker, of each of its topics, queues and collections. */
+/* AWS has one mapping of a source for a function: of a cluster or broker, of each of its topics, queues and
+ * collections. */
 static void check_first(li_template *t, const lii_node *at, const lii_node *input)
 {
     static const char *const inside[] = { "Topics", "Queues", "DocumentDBEventSourceConfig" };

@@ -95,7 +95,8 @@ int lii_condition_named(li_template *t, const char *name, const lii_node *at)
         lii_wrong_at(t, condition, "the condition depends on itself");
         return 0;
     }
-    if (condition->state == 0 || (condition->is_unknown && t->need == LII_REQUIRED)) { /* now the missing value is an error */
+    /* now the missing value is an error */
+    if (condition->state == 0 || (condition->is_unknown && t->need == LII_REQUIRED)) {
         unsigned n_missing = t->n_missing;
 
         condition->state = -1;

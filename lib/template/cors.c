@@ -1,5 +1,6 @@
-/* cors.c - pages of other origins: what an API says of them, each of its routes has. An HTTP API has a configuration (option cors). A REST API
- * has methods OPTIONS with a mock integration, that of SAM's Cors too, whose headers the functions at the same path are given (option preflight). */
+/* cors.c - pages of other origins: what an API says of them, each of its routes has. An HTTP API has a configuration
+ * (option cors). A REST API has methods OPTIONS with a mock integration, that of SAM's Cors too, whose headers the
+ * functions at the same path are given (option preflight). */
 #include "template/api.h"
 #include "template/properties.h"
 
@@ -186,7 +187,8 @@ static const char *list_methods(li_template *t, const char *has)
     return list;
 }
 
-/* SAM protects the preflight of its Cors like any other method, unless Auth says otherwise. Returns 1 if it has added such a route. */
+/* SAM protects the preflight of its Cors like any other method, unless Auth says otherwise. Returns 1 if it has added
+ * such a route. */
 static int add_protected_preflight(li_template *t, const lii_call *sibling, const lii_node *options, const lii_node *headers)
 {
     lii_api_route route = lii_api_route_new(t, lii_resource_find(t, sibling->out.logical_id), sibling->input, "apigw-rest",

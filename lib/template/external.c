@@ -1,5 +1,6 @@
-/* external.c - the calls for resources that live in other services: buckets, SSM parameters and secrets. Their inputs have the members of
- * those services' APIs. template.c calls this first, because other resources may hold dynamic references to them. */
+/* external.c - the calls for resources that live in other services: buckets, SSM parameters and secrets. Their inputs
+ * have the members of those services' APIs. template.c calls this first, because other resources may hold dynamic
+ * references to them. */
 #include "template/external.h"
 
 static void make_bucket(li_template *t, lii_resource *r, const char *name)

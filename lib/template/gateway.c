@@ -1,5 +1,5 @@
-/* gateway.c - finds the APIs of a template, and collects the settings that all routes of an API share. These are spread over the API's own
- * resource, its OpenAPI body, and resources that refer to it. api.h gives an overview. */
+/* gateway.c - finds the APIs of a template, and collects the settings that all routes of an API share. These are spread
+ * over the API's own resource, its OpenAPI body, and resources that refer to it. api.h gives an overview. */
 #include "base/os.h"
 #include "template/api.h"
 
@@ -360,7 +360,8 @@ static void read_part(li_template *t, const lii_resource *r, const lii_node *dom
     if (!strstr(" Stage Deployment GatewayResponse IntegrationResponse Model UsagePlanKey BasePathMapping ApiMapping ApiGatewayManagedOverrides ",
                 lii_tree_format(&t->tree, " %s ", kind)))
         return;
-    lii_value_get(t, r->properties, "Variables");    /* warns about values that only AWS knows, which elsewhere do not matter */
+    /* warns about values that only AWS knows, which elsewhere do not matter */
+    lii_value_get(t, r->properties, "Variables");
     lii_value_get(t, r->properties, "StageVariables");
     t->is_quiet = 1;
     p = lii_value(t, r->properties);
@@ -467,7 +468,8 @@ const char *lii_api_stage(li_template *t, const char *kind, const char *api)
 {
     const char *name = lii_tree_text(lii_api_settings(t, api), "stage");
 
-    return name ? name : strcmp(kind, "apigw-rest") == 0 ? "Prod" : strcmp(kind, "apigw-ws") == 0 ? "default" : NULL;       /* as SAM calls it */
+    /* as SAM calls it */
+    return name ? name : strcmp(kind, "apigw-rest") == 0 ? "Prod" : strcmp(kind, "apigw-ws") == 0 ? "default" : NULL;
 }
 
 /* A server gives an address to each API that has routes. The others are skipped. */

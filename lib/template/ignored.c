@@ -1,5 +1,5 @@
-/* ignored.c - warns about what a template asks for and does not get: unknown and unsupported properties, and skipped resources that would
- * invoke a function on AWS. template.c calls it after all calls are made. */
+/* ignored.c - warns about what a template asks for and does not get: unknown and unsupported properties, and skipped
+ * resources that would invoke a function on AWS. template.c calls it after all calls are made. */
 #include "template/properties.h"
 
 #define INVOKE "invoke the function directly"
@@ -37,7 +37,8 @@ static const struct skipped {
     { "", 0, "resources of this type are not created, so it will not invoke the function; " INVOKE },
 };
 
-/* The name of a function of the template that a value has as an ARN, or as the name in a property such as FunctionName. */
+/* The name of a function of the template that a value has as an ARN, or as the name in a property such as
+ * FunctionName. */
 static const char *find_function(li_template *t, const lii_node *value)
 {
     const char *name = NULL, *c;

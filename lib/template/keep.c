@@ -1,4 +1,5 @@
-/* keep.c - what stays of a template that is read: its calls and problems, in one piece. The tree, which is many times as big, goes. */
+/* keep.c - what stays of a template that is read: its calls and problems, in one piece. The tree, which is many times
+ * as big, goes. */
 #include "template/sheet.h"
 
 #include "base/alloc.h"

@@ -1,4 +1,5 @@
-/* loop.c - Fn::ForEach: a part of the template that stands for several. All are written out before anything else looks at them. */
+/* loop.c - Fn::ForEach: a part of the template that stands for several. All are written out before anything else looks
+ * at them. */
 #include "template/sheet.h"
 
 #include <ctype.h>

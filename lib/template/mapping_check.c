@@ -1,5 +1,6 @@
-/* mapping_check.c - the properties of an event source mapping are read as CreateEventSourceMapping reads them, by the same reader; what that
- * would answer is an error of the template, at the property that it names. A value that comes of a parameter is none: another can be given. */
+/* mapping_check.c - the properties of an event source mapping are read as CreateEventSourceMapping reads them, by the
+ * same reader; what that would answer is an error of the template, at the property that it names. A value that comes of
+ * a parameter is none: another can be given. */
 #include "base/format/names.h"
 #include "base/os.h"
 #include "template/sheet.h"
@@ -89,8 +90,8 @@ static void look_at_members(li_template *t, const lii_node *pattern, const char 
     cJSON_Delete(json);
 }
 
-/* AWS's tools take a template with such a pattern, so that it is no error of it; the mapping will be refused. One that is written as YAML is
- * refused by them, too. */
+/* AWS's tools take a template with such a pattern, so that it is no error of it; the mapping will be refused. One that
+ * is written as YAML is refused by them, too. */
 static int look_at_patterns(li_template *t, const lii_node *input)
 {
     static const li_source_data any = { sizeof any, { NULL, NULL }, LI_FILTER_STRICT, 0u };

@@ -1,5 +1,5 @@
-/* messaging.c - the calls for queues, topics, event buses and streams, and for the rules, schedules, subscriptions and bucket notifications
- * that deliver to them. template.c, resource.c and sam_event.c call it. */
+/* messaging.c - the calls for queues, topics, event buses and streams, and for the rules, schedules, subscriptions and
+ * bucket notifications that deliver to them. template.c, resource.c and sam_event.c call it. */
 #include "template/messaging.h"
 
 #include "base/format/names.h"
@@ -111,7 +111,8 @@ static void put_option(li_template *t, const char *as, const lii_node *target, c
     lii_tree_put_text(&t->tree, last_options(t), as, lii_tree_text(lii_value_get(t, target, parameters), key));
 }
 
-/* Beyond functions, queues and topics, a rule or a schedule can send to an event bus or a stream. Returns 0 for any other target. */
+/* Beyond functions, queues and topics, a rule or a schedule can send to an event bus or a stream. Returns 0 for any
+ * other target. */
 static int read_target(li_template *t, const lii_node *given, lii_target *target)
 {
     const lii_node *arn = lii_value_get(t, given, "Arn");

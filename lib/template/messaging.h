@@ -4,7 +4,8 @@
 
 #include "template/types.h"
 
-/* Create all queues, topics and event buses. Functions and triggers come later, because these can be their destinations. */
+/* Create all queues, topics and event buses. Functions and triggers come later, because these can be their
+ * destinations. */
 void lii_messaging_calls(li_template *t);
 /* Create a topic that SAM generates for a resource, and return its ARN. */
 const char *lii_generated_topic(li_template *t, lii_resource *r, const lii_node *at, const char *name);

@@ -140,8 +140,8 @@ static int has_member(const lii_node *map, const char *text)
     return 0;
 }
 
-/* What SAM makes beside a resource has an id that begins with that resource's: HelloRole, HelloUrl, HelloAliaslive, ShopProdStage; and
- * OrdersToTopic, of a queue Orders that has a connector ToTopic. */
+/* What SAM makes beside a resource has an id that begins with that resource's: HelloRole, HelloUrl, HelloAliaslive,
+ * ShopProdStage; and OrdersToTopic, of a queue Orders that has a connector ToTopic. */
 static lii_resource *find_maker(li_template *t, const char *id, const char **rest)
 {
     size_t len = strlen(id);
@@ -201,7 +201,8 @@ static void set_type(lii_resource *made, const char *type)
     made->of = lii_type_find(type);
 }
 
-/* The implicit APIs with their stages and deployments, the shared usage plan, and the resources of DeploymentPreference. */
+/* The implicit APIs with their stages and deployments, the shared usage plan, and the resources of
+ * DeploymentPreference. */
 static int made_for_template(li_template *t, const char *id, lii_resource *made)
 {
     int is_rest = strncmp(id, "ServerlessRestApi", 17) == 0;

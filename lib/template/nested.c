@@ -1,10 +1,12 @@
-/* nested.c - reads the templates of nested stacks through the include callback, and merges them into the root template; see nested.h. */
+/* nested.c - reads the templates of nested stacks through the include callback, and merges them into the root template;
+ * see nested.h. */
 #include "template/nested.h"
 
 #include "base/slice.h"
 #include "template/sam.h"
 
-enum { DEPTH_MAX = 10, STACKS_MAX = 500, FIRST_LINE = 1 << 25, LINES_MAX = 1 << 27 }; /* the root template has fewer than 2^25 bytes */
+/* the root template has fewer than 2^25 bytes */
+enum { DEPTH_MAX = 10, STACKS_MAX = 500, FIRST_LINE = 1 << 25, LINES_MAX = 1 << 27 };
 
 typedef struct merger {
     lii_node *resources;         /* of the root template */
@@ -51,7 +53,8 @@ static lii_node *first_member(const lii_node *map)
 
 /* ---- finding and reading the file */
 
-/* The local path of a stack's template, or NULL. CDK names it in the metadata, or else only by the hash in its S3 URL. */
+/* The local path of a stack's template, or NULL. CDK names it in the metadata, or else only by the hash in its S3
+ * URL. */
 static const char *find_location(li_template *t, const lii_node *stack)
 {
     const lii_node *properties = lii_tree_get(stack, "Properties"), *value = lii_value_get(t, properties, "Location");
@@ -151,7 +154,8 @@ static void define_parameters(li_template *t, lii_nested *file, const lii_node *
             lii_wrong_at(t, each, "%.200s has no parameter \"%.100s\"%s", file->path, each->key, lii_mean(t, each->key, NULL, declared));
 }
 
-/* Loops are written out before anything is renamed, so they see the file's parameters and mappings under their own names. */
+/* Loops are written out before anything is renamed, so they see the file's parameters and mappings under their own
+ * names. */
 static void write_out_loops(li_template *t, const lii_nested *file, lii_node *root)
 {
     lii_node *outer_root = t->root, *outer_values = t->values, *outer_mappings = t->mappings;
@@ -187,7 +191,8 @@ static void rename_condition(li_template *t, const lii_nested *file, lii_node *o
         rename_condition(t, file, each, 1);
 }
 
-/* SAM adds an API to each stack whose events name none. Here it becomes a resource, so that it differs from the root stack's. */
+/* SAM adds an API to each stack whose events name none. Here it becomes a resource, so that it differs from the root
+ * stack's. */
 static void attach_event(li_template *t, merger *m, lii_nested *file, lii_node *event)
 {
     int is_rest = lii_tree_is(lii_tree_get(event, "Type"), "Api");
@@ -269,7 +274,8 @@ static void merge_stack(li_template *t, merger *m, const lii_node *stack, const 
     merge_sections(t, m, file, lii_nested_rename(t, file, root, file->first_line));
 }
 
-/* The loop also reaches the stacks that it appends. No resource is known yet, so conditions and locations are evaluated tentatively. */
+/* The loop also reaches the stacks that it appends. No resource is known yet, so conditions and locations are evaluated
+ * tentatively. */
 void lii_nested_merge(li_template *t, lii_node *resources)
 {
     merger m = { resources, NULL, FIRST_LINE, 0 };

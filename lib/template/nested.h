@@ -1,8 +1,9 @@
 /* nested.h - nested stacks with local templates.
  *
- * Their resources are merged into the root template before it is read, so a resource of one stack can use a function or an API of another.
- * A resource keeps its logical ID unless that is taken; then the ID of its stack is put before it. Parameters, conditions and mappings are
- * renamed to STACK/NAME. Each nested file gets its own range of line numbers, so the line of a node also identifies its file. */
+ * Their resources are merged into the root template before it is read, so a resource of one stack can use a function or
+ * an API of another. A resource keeps its logical ID unless that is taken; then the ID of its stack is put before it.
+ * Parameters, conditions and mappings are renamed to STACK/NAME. Each nested file gets its own range of line numbers,
+ * so the line of a node also identifies its file. */
 #ifndef LII_TEMPLATE_NESTED_H
 #define LII_TEMPLATE_NESTED_H
 
@@ -33,7 +34,8 @@ void lii_nested_skip(li_template *t, lii_resource *stack);
 /* STACK.Outputs.NAME, or NULL if the stack's template was not read. */
 lii_node *lii_nested_output(li_template *t, const lii_resource *stack, const char *attribute, const lii_node *at);
 
-/* rename.c. Copies a part of a nested file with the new names in its references, and adds `lines` to its line numbers. */
+/* rename.c. Copies a part of a nested file with the new names in its references, and adds `lines` to its line
+ * numbers. */
 lii_node *lii_nested_rename(li_template *t, const lii_nested *file, const lii_node *node, unsigned lines);
 void lii_nested_rename_condition(li_template *t, const lii_nested *file, lii_node *name);
 const char *lii_nested_name(li_template *t, const lii_nested *file, const char *name);

@@ -5,7 +5,8 @@
 
 #include "base/regex.h"
 
-/* The state of a member of t->values. PASSED is a map of the Rules of a nested stack's parameter and the Value that its parent passes. */
+/* The state of a member of t->values. PASSED is a map of the Rules of a nested stack's parameter and the Value that its
+ * parent passes. */
 enum { KNOWN, MISSING, REPORTED, PASSED };
 
 /* What --parameter gives, NAME=VALUE each. */

@@ -1,4 +1,5 @@
-/* properties.c - looks up properties in the table of property_table.c, and reports those that are unknown, malformed or unsupported. */
+/* properties.c - looks up properties in the table of property_table.c, and reports those that are unknown, malformed or
+ * unsupported. */
 #include "template/properties.h"
 
 #include <strings.h>
@@ -105,7 +106,8 @@ int lii_properties_check_names(li_template *t, const char *section, const lii_no
         if ((property = lii_tree_get(index, each->key)) != NULL) {
             check_kind(t, each, property->text[0]);
         } else if (strncmp(each->key, "Fn::", 4) != 0) {
-            int is_first = lii_first(t, "property %u:%u %s", at.line, at.column, each->key); /* an error is not repeated as a warning */
+            /* an error is not repeated as a warning */
+            int is_first = lii_first(t, "property %u:%u %s", at.line, at.column, each->key);
 
             if (what)
                 lii_wrong_at(t, &at, "%s has no property \"%.100s\"%s", what, each->key, lii_mean(t, each->key, NULL, index));

@@ -1,7 +1,8 @@
-/* property_table.c - the class of each property of each supported resource type and SAM event; properties.h explains the columns.
+/* property_table.c - the class of each property of each supported resource type and SAM event; properties.h explains
+ * the columns.
  *
- * tests/house/properties.py reads this file. It compares the rows with AWS's schemas, checks that the code mentions each applied property,
- * and writes the unsupported rows into man/guide/template-properties.md. */
+ * tests/house/properties.py reads this file. It compares the rows with AWS's schemas, checks that the code mentions
+ * each applied property, and writes the unsupported rows into man/guide/template-properties.md. */
 #include "template/properties.h"
 
 #define FUNCTIONS "AWS::Serverless::Function AWS::Lambda::Function"
@@ -23,6 +24,7 @@
 #define NO_CANARY "all requests use the stage's own settings; test the canary's settings in a stage of their own"
 #define NO_DOMAIN "each API is served on its own port, without a base path; use the address that the server prints"
 
+/* clang-format off */
 const lii_property_row lii_property_rows[] = {
     { "Globals", LII_APPLIED, "Api Function HttpApi LayerVersion SimpleTable WebSocketApi", NULL },
     { "Globals", LII_IRRELEVANT, "CapacityProvider MicrovmImage NetworkConnector StateMachine", NULL },
@@ -41,7 +43,8 @@ const lii_property_row lii_property_rows[] = {
       "SourceKMSKeyArn Tags/m Tracing VersionDeletionPolicy/s VersionDescription", NULL },
     { "AWS::Serverless::Function", LII_UNSUPPORTED, "DeploymentPreference/m",
       "the alias switches to each new version immediately, and no hook is called; invoke the hooks directly" },
-    { "AWS::Serverless::Function AWS::Lambda::Function.Code", LII_IRRELEVANT, "ImageUri", NULL }, /* PackageType: Image causes the warning */
+    /* PackageType: Image causes the warning */
+    { "AWS::Serverless::Function AWS::Lambda::Function.Code", LII_IRRELEVANT, "ImageUri", NULL },
     { "AWS::Serverless::Function.FunctionUrlConfig AWS::Lambda::Url", LII_APPLIED, "AuthType Cors InvokeMode", NULL },
     { "AWS::Serverless::Function.EventInvokeConfig AWS::Lambda::EventInvokeConfig", LII_APPLIED,
       "DestinationConfig MaximumEventAgeInSeconds MaximumRetryAttempts", NULL },
@@ -288,7 +291,8 @@ const lii_property_row lii_property_rows[] = {
       "ApiId ConnectionId ConnectionType CredentialsArn Description IntegrationMethod PassthroughBehavior "
       "TlsConfig", NULL },
     { "AWS::ApiGatewayV2::IntegrationResponse", LII_APPLIED, "ApiId IntegrationId ResponseTemplates TemplateSelectionExpression", NULL },
-    { "AWS::ApiGatewayV2::IntegrationResponse", LII_IRRELEVANT, "IntegrationResponseKey ResponseParameters", NULL }, /* a second response is refused */
+    /* a second response is refused */
+    { "AWS::ApiGatewayV2::IntegrationResponse", LII_IRRELEVANT, "IntegrationResponseKey ResponseParameters", NULL },
     { "AWS::ApiGatewayV2::Integration AWS::ApiGatewayV2::IntegrationResponse", LII_UNSUPPORTED, "ContentHandlingStrategy",
       "the message is not converted between text and binary; convert it in the function" },
     { "AWS::ApiGatewayV2::Authorizer", LII_APPLIED,
@@ -296,3 +300,4 @@ const lii_property_row lii_property_rows[] = {
     { "AWS::ApiGatewayV2::Authorizer", LII_IRRELEVANT, "ApiId AuthorizerCredentialsArn IdentityValidationExpression Name", NULL },
     { NULL, LII_APPLIED, NULL, NULL },
 };
+/* clang-format on */

@@ -1,5 +1,6 @@
-/* read_yaml.c - YAML by libyaml's events, as the SAM CLI reads it: !Ref and its like become their long form, yes and off are booleans,
- * dates stay text, anchors and << work. libyaml's own trees take quadratic time on nested brackets. */
+/* read_yaml.c - YAML by libyaml's events, as the SAM CLI reads it: !Ref and its like become their long form, yes and
+ * off are booleans, dates stay text, anchors and << work. libyaml's own trees take quadratic time on nested
+ * brackets. */
 #include "base/os.h"
 #include "template/tree.h"
 
@@ -101,7 +102,8 @@ static const char *find(const char *line, size_t len, const char *text, const ch
     return at && (at == line || strchr(behind, at[-1])) ? at : NULL;
 }
 
-/* What is wrong with a line that is no YAML, and where; NULL: nothing that is known. is_before: the line after it is none. */
+/* What is wrong with a line that is no YAML, and where; NULL: nothing that is known. is_before: the line after it is
+ * none. */
 static const char *look_at_line(const char *line, size_t len, int is_before, const char **at)
 {
     static const char *const quotes[] = { "\xe2\x80\x98", "\xe2\x80\x99", "\xe2\x80\x9c", "\xe2\x80\x9d" };

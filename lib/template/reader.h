@@ -4,7 +4,8 @@
 
 #include <lambdainvoke/template.h>
 
-/* A flag of li_template_options. Problems then name no options of lambdainvoked, and the caller checks for undeclared parameters. */
+/* A flag of li_template_options. Problems then name no options of lambdainvoked, and the caller checks for undeclared
+ * parameters. */
 enum { LII_TEMPLATE_EMBEDDED = 1 << 30 };
 
 /* The names of a template's parameters as a JSON list, or NULL if reading ended before them. */

@@ -58,7 +58,8 @@ static void make_event_config(li_template *t, lii_resource *r)
     lii_copy(t, input, NULL, r->properties, "DestinationConfig");
 }
 
-/* What a bucket tells to functions: of AWS::S3::Bucket, or of the resource in which CDK keeps it, with the API's names. */
+/* What a bucket tells to functions: of AWS::S3::Bucket, or of the resource in which CDK keeps it, with the API's
+ * names. */
 static void notify(li_template *t, lii_resource *r, const char *bucket, const lii_node *list)
 {
     static const char *const places[] = { "Function", "LambdaFunctionArn", "Queue", "QueueArn", "Topic", "TopicArn", NULL };

@@ -1,4 +1,5 @@
-/* sam_policy.c - the policy templates of SAM. Roles decide nothing here, but AWS refuses a template whose parameters are missing. */
+/* sam_policy.c - the policy templates of SAM. Roles decide nothing here, but AWS refuses a template whose parameters
+ * are missing. */
 #include "template/sam.h"
 
 /* NAME/PARAMETER/PARAMETER */

@@ -2,8 +2,8 @@
 #include "template/api.h"
 #include "template/properties.h"
 
-/* ---- APIs. The body of an API has its routes. Events add to that of an HTTP API what is not there, and to that of a REST API only with
- * MergeDefinitions; else they say who may call. */
+/* ---- APIs. The body of an API has its routes. Events add to that of an HTTP API what is not there, and to that of a
+ * REST API only with MergeDefinitions; else they say who may call. */
 
 static int is_in(const lii_node *paths, const char *path, const char *method)
 {
@@ -24,7 +24,8 @@ static int has_route(li_template *t, const lii_resource *api, const char *id, co
         return api && lii_tree_get(api->properties, "DefinitionUri") != NULL;
     if (!is_http && !lii_tree_is_true(lii_tree_get(api->properties, "MergeDefinitions")))
         return 1;
-    if (lii_tree_get(body, "Fn::Transform") && lii_tree_get(lii_api_settings(t, id), "body"))     /* SAM gets the included text */
+    /* SAM gets the included text */
+    if (lii_tree_get(body, "Fn::Transform") && lii_tree_get(lii_api_settings(t, id), "body"))
         body = lii_tree_get(lii_api_settings(t, id), "body");
     paths = lii_value_get(t, body, "paths");
     if (!is_http && !lii_tree_is_map(paths))
@@ -81,8 +82,8 @@ static void check_model(li_template *t, const lii_node *model)
     }
 }
 
-/* The API of an event: *api NULL: the implicit one. 0: it has no routes of events: it is wrong, which has been said, or of another type than
- * SAM's own, which lets its functions be called and adds nothing. */
+/* The API of an event: *api NULL: the implicit one. 0: it has no routes of events: it is wrong, which has been said, or
+ * of another type than SAM's own, which lets its functions be called and adds nothing. */
 static int find_api(li_template *t, const lii_sam_event *e, const char *key, const char *type, lii_resource **api, const char **id)
 {
     const lii_node *raw = lii_tree_get(e->raw, key), *ref = lii_tree_get(raw, "Ref");

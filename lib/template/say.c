@@ -88,7 +88,8 @@ const char *lii_mean(li_template *t, const char *word, const char *words, const 
     size_t best = len < 2 ? len : len < 4 ? 2 : len < 8 ? 3 : 4, far;
     const char *found = NULL, *next;
 
-    if (t->n_errors > 20 || t->n_problems > 200 || t->n_missing > 200)        /* suggestions are slow, and no help among so many problems */
+    /* suggestions are slow, and no help among so many problems */
+    if (t->n_errors > 20 || t->n_problems > 200 || t->n_missing > 200)
         return "";
     for (next = words ? words : each ? each->key : ""; *next; next = words ? next + strcspn(next, " ") + strspn(next + strcspn(next, " "), " ") : each ? each->key : "") {
         n = words ? strcspn(next, " /") : strlen(next);

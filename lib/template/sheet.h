@@ -89,7 +89,8 @@ struct li_template {
     const char *where;           /* "Hello: event Get", for what is said; NULL: nowhere special */
     lii_resource *asking;        /* whose values are looked at; NULL: references are not noted */
     const lii_included *included;        /* NULL: the template itself is read */
-    enum { LII_REQUIRED, LII_OPTIONAL, LII_TENTATIVE } need;     /* a missing value is an error, a warning, or not reported */
+    /* a missing value is an error, a warning, or not reported */
+    enum { LII_REQUIRED, LII_OPTIONAL, LII_TENTATIVE } need;
     unsigned n_missing;          /* how often a value was missing */
     int depth;                   /* of values in values */
     int is_quiet;                /* only errors are said: these values take no part in invoking */
@@ -113,7 +114,8 @@ lii_resource *lii_resource_find(const li_template *t, const char *id);
 lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_wrong *wrong);     /* JSON or YAML */
 
 /* ---- value.c, condition.c, parameter.c */
-lii_node *lii_value(li_template *t, const lii_node *node);       /* NULL: AWS::NoValue; may be the node itself: it is not changed */
+/* NULL: AWS::NoValue; may be the node itself: it is not changed */
+lii_node *lii_value(li_template *t, const lii_node *node);
 lii_node *lii_value_get(li_template *t, const lii_node *map, const char *key);
 lii_node *lii_unknown(li_template *t, const lii_node *at, const char *text);
 int lii_condition(li_template *t, const lii_node *node);
@@ -186,7 +188,8 @@ void lii_user_pool(li_template *t, lii_resource *r, const lii_node *at, const ch
 const char *lii_upper(li_template *t, const char *text);
 int lii_is_api(const char *type);
 int lii_is_api_part(const char *type);   /* a type that configures routes, such as an authorizer or a stage */
-lii_resource *lii_api_find(li_template *t, const char *id);      /* by its id as requests have it; NULL: it is none of this template's */
+/* by its id as requests have it; NULL: it is none of this template's */
+lii_resource *lii_api_find(li_template *t, const char *id);
 void lii_apis_make(li_template *t);
 
 /* ---- api_warn.c */
@@ -202,7 +205,8 @@ void lii_sam_globals(li_template *t);
 void lii_sam_api(li_template *t, lii_resource *r);
 void lii_resource_calls(li_template *t, lii_resource *r);
 void lii_gateway_calls(li_template *t, lii_resource *r);
-/* For the ID of an API or of a REST resource, the JSON of what routes in other stacks need to know about it. Otherwise NULL. */
+/* For the ID of an API or of a REST resource, the JSON of what routes in other stacks need to know about it. Otherwise
+ * NULL. */
 const char *lii_gateway_export(li_template *t, const char *id);
 
 #endif

@@ -209,8 +209,9 @@ static void read_resources(li_template *t)
     t->where = NULL;
 }
 
-/* A dangling reference or a missing parameter is only a warning in a property that is not used. Such a property is replaced by its value,
- * which has a placeholder, so that no later step fails on it. A nested stack evaluates its parameters where it uses them. */
+/* A dangling reference or a missing parameter is only a warning in a property that is not used. Such a property is
+ * replaced by its value, which has a placeholder, so that no later step fails on it. A nested stack evaluates its
+ * parameters where it uses them. */
 static void settle_optional(li_template *t, const lii_resource *r)
 {
     const lii_node *value;
@@ -232,7 +233,8 @@ static void settle_optional(li_template *t, const lii_resource *r)
     }
 }
 
-/* All values are evaluated for their errors. Values that only AWS knows cause a warning later, and only where they are used. */
+/* All values are evaluated for their errors. Values that only AWS knows cause a warning later, and only where they are
+ * used. */
 static void check_values(li_template *t)
 {
     lii_resource *r;
@@ -265,7 +267,8 @@ static void make_outputs(li_template *t)
     t->need = LII_OPTIONAL;
     for (each = outputs ? outputs->first : NULL; each; each = each->next) {
         t->where = lii_tree_format(&t->tree, "output %.100s", each->key);
-        t->is_quiet = !lii_tree_get(each, "Export"); /* a placeholder does no harm in an output that is only displayed */
+        /* a placeholder does no harm in an output that is only displayed */
+        t->is_quiet = !lii_tree_get(each, "Export");
         condition = lii_tree_get(each, "Condition");
         value = lii_tree_is_scalar(condition) && !lii_condition_named(t, condition->text, condition) ? NULL : lii_value_get(t, each, "Value");
         if (!value)
@@ -283,8 +286,8 @@ static void make_outputs(li_template *t)
     t->where = NULL;
 }
 
-/* Resources are created before those that refer to them: layers; then functions, streams and tables; then everything that invokes a function.
- * lii_messaging_calls has created the queues, topics and event buses. */
+/* Resources are created before those that refer to them: layers; then functions, streams and tables; then everything
+ * that invokes a function. lii_messaging_calls has created the queues, topics and event buses. */
 static int turn_of(const lii_resource *r, int is_function)
 {
     if (is_function)

@@ -143,7 +143,8 @@ static void index_grown(lii_tree *tree, lii_node *map, lii_node *node)
         index_one(map, each);
 }
 
-/* A node in many places takes no memory, but whoever walks through them all takes the time: as much as memory would be. */
+/* A node in many places takes no memory, but whoever walks through them all takes the time: as much as memory would
+ * be. */
 static void take_in(lii_tree *tree, lii_node *node, const lii_node *child)
 {
     node->is_open |= child->is_open;

@@ -1,6 +1,6 @@
-/* tree.h - a text of JSON or YAML as a tree of nodes that know their line. All of a template's memory is one arena, which
- * goes at once; where it ends, or has all that a template may have, reading ends by a jump to li_template_read. So nothing here returns
- * an error, and a small text that stands for a huge one costs no more than the limit. */
+/* tree.h - a text of JSON or YAML as a tree of nodes that know their line. All of a template's memory is one arena,
+ * which goes at once; where it ends, or has all that a template may have, reading ends by a jump to li_template_read.
+ * So nothing here returns an error, and a small text that stands for a huge one costs no more than the limit. */
 #ifndef LII_API_TEMPLATE_TREE_H
 #define LII_API_TEMPLATE_TREE_H
 
@@ -46,7 +46,8 @@ lii_node lii_tree_node(lii_kind kind, const char *text, const lii_node *at);
 lii_node *lii_tree_new(lii_tree *tree, lii_kind kind, const char *text, const lii_node *at);
 /* Both take a shallow copy: a node can be in many places, and its children are shared. */
 lii_node *lii_tree_add(lii_tree *tree, lii_node *list, const lii_node *value);
-lii_node *lii_tree_put(lii_tree *tree, lii_node *map, const char *key, const lii_node *value); /* in place of one of that name */
+/* in place of one of that name */
+lii_node *lii_tree_put(lii_tree *tree, lii_node *map, const char *key, const lii_node *value);
 lii_node *lii_tree_put_text(lii_tree *tree, lii_node *map, const char *key, const char *text);  /* NULL: nothing */
 lii_node *lii_tree_put_map(lii_tree *tree, lii_node *map, const char *key);
 

@@ -1,4 +1,5 @@
-/* trigger.c - triggers by the properties that CloudFormation has for them. SAM's events come here, too, so that both give equal ones. */
+/* trigger.c - triggers by the properties that CloudFormation has for them. SAM's events come here, too, so that both
+ * give equal ones. */
 #include "template/types.h"
 
 #include <strings.h>

@@ -7,6 +7,7 @@
 #define TABLE "Arn=" ARN("dynamodb", "table/%n") "|StreamArn=" ARN("dynamodb", "table/%n/stream/2026-01-01T00:00:00.000")
 #define HTTP_API "ApiId=%l|ApiEndpoint=https://%l.execute-api.%r.amazonaws.com"
 
+/* clang-format off */
 static const lii_type types[] = {
     { "AWS::Serverless::Function", "FunctionName", "%n", "Arn=" FUNCTION, 0 },
     { "AWS::Lambda::Function", "FunctionName", "%n", "Arn=" FUNCTION, 0 },
@@ -27,7 +28,8 @@ static const lii_type types[] = {
     { "AWS::DynamoDB::GlobalTable", "TableName", "%n", TABLE, 0 },
     { "AWS::Serverless::SimpleTable", "TableName", "%n", TABLE, 0 },
     { "AWS::Kinesis::Stream", "Name", "%n", "Arn=" ARN("kinesis", "stream/%n"), 0 },
-    { "AWS::Kinesis::StreamConsumer", "ConsumerName", "%n", "ConsumerARN=|ConsumerName=%n", 0 },       /* names.c knows its ARN */
+    /* names.c knows its ARN */
+    { "AWS::Kinesis::StreamConsumer", "ConsumerName", "%n", "ConsumerARN=|ConsumerName=%n", 0 },
     { "AWS::KinesisFirehose::DeliveryStream", "DeliveryStreamName", "%n", "Arn=" ARN("firehose", "deliverystream/%n"), 0 },
     { "AWS::Events::EventBus", "Name", "%n", "Arn=" ARN("events", "event-bus/%n") "|Name=%n", 0 },
     { "AWS::Events::Rule", "Name", "%n", "Arn=" ARN("events", "rule/%n"), 0 },
@@ -70,6 +72,7 @@ static const lii_type types[] = {
     { "AWS::RDS::DBCluster", "DBClusterIdentifier", "%n", "DBClusterArn=" ARN("rds", "cluster:%n"), LII_LOWER },
     { "AWS::DocDB::DBCluster", "DBClusterIdentifier", "%n", "", LII_LOWER },
 };
+/* clang-format on */
 
 const lii_type *lii_type_find(const char *type)
 {

@@ -1,4 +1,5 @@
-/* yaml_json.c - converts a YAML document that is not a template, such as samconfig.yaml, to JSON. project/samconfig.c calls it. */
+/* yaml_json.c - converts a YAML document that is not a template, such as samconfig.yaml, to JSON. project/samconfig.c
+ * calls it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* follow.c - applies a row of the table "trigger" that another engine has changed. The engine's follower calls it (lib/open.c). Deliveries that
- * are under way finish with the old trigger. */
+/* follow.c - applies a row of the table "trigger" that another engine has changed. The engine's follower calls it
+ * (lib/open.c). Deliveries that are under way finish with the old trigger. */
 #include "trigger/trigger.h"
 
 static li_status read_changed(lii_triggers *r, const li_store_change *change, li_trigger **out)

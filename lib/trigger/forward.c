@@ -1,5 +1,5 @@
-/* forward.c - sends the event of a trigger to a queue, a topic, an event bus or a stream. The kinds of topics, rules, schedules and buckets
- * call it. A target is looked up like a destination, so it can be local or at an endpoint. */
+/* forward.c - sends the event of a trigger to a queue, a topic, an event bus or a stream. The kinds of topics, rules,
+ * schedules and buckets call it. A target is looked up like a destination, so it can be local or at an endpoint. */
 #include "trigger/forward.h"
 
 #include <lambdainvoke/sources.h>

@@ -1,5 +1,5 @@
-/* forward.h - triggers whose target is not a function but a queue, a topic, an event bus or a stream. Topics, rules, schedules and buckets
- * use these functions as their is_direct and direct hooks. */
+/* forward.h - triggers whose target is not a function but a queue, a topic, an event bus or a stream. Topics, rules,
+ * schedules and buckets use these functions as their is_direct and direct hooks. */
 #ifndef LII_TRIGGER_FORWARD_H
 #define LII_TRIGGER_FORWARD_H
 
@@ -14,8 +14,8 @@ int lii_is_fifo_arn(li_slice arn);
 /* For prepare: check the options of a target. services lists those that it can be of, such as "sqs sns". */
 li_status lii_target_check(const li_trigger *t, const char *services, li_error *err);
 
-/* Send a message to its target. The record is copied. Only its target, body, attributes, trace, group and deduplication ID are read.
- * After LI_OK, done is called when the target has stored the message or refused it. */
+/* Send a message to its target. The record is copied. Only its target, body, attributes, trace, group and deduplication
+ * ID are read. After LI_OK, done is called when the target has stored the message or refused it. */
 li_status lii_forward(li_engine *engine, const li_record *message, lii_direct_done done, void *user);
 /* A direct hook: the event is the message, for the options targetArn, and messageGroupId or partitionKey. */
 li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out, lii_direct_done done, void *user);
@@ -23,8 +23,8 @@ li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice eve
 /* lii_occasion_run, but all messages for local queues are stored with one write. */
 li_status lii_fan_out(lii_occasion *occasion, li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err);
 
-/* Returns the user argument for lii_published with which done gets the refusal of a source event. If that event is not started, free it
- * with lii_relay_free. NULL: out of memory. */
+/* Returns the user argument for lii_published with which done gets the refusal of a source event. If that event is not
+ * started, free it with lii_relay_free. NULL: out of memory. */
 lii_publisher *lii_relay_new(li_engine *engine, lii_direct_done done, void *user);
 void lii_relay_free(lii_publisher *relay);
 

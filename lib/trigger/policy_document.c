@@ -1,5 +1,5 @@
-/* policy_document.c - whole policy documents, as li_permission_put takes them. It checks a document, and evaluates its statements when a
- * service wants to invoke the function. policy.c stores them. */
+/* policy_document.c - whole policy documents, as li_permission_put takes them. It checks a document, and evaluates its
+ * statements when a service wants to invoke the function. policy.c stores them. */
 #include <stdio.h>
 
 #include "trigger/policy.h"
@@ -123,7 +123,8 @@ static int are_strings(lii_json_value values, int may_be_bool)
     return n > 0;
 }
 
-/* Every member of the object must be among the names, if there are any. With has_strings, its values must be strings. */
+/* Every member of the object must be among the names, if there are any. With has_strings, its values must be
+ * strings. */
 static li_status check_elements(lii_json_value object, const char *what, const char *names, int has_strings, li_error *err)
 {
     char text[DOCUMENT_TEXT];

@@ -9,7 +9,8 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     const char *event = li_invocation_get_payload(invocation, &len);
 
     (void)environment, (void)user;
-    printf("%.*s\n", (int)len, event); /* {"eventSourceArn":"arn:aws:rds:…","events":[{"event":{…}}],"eventSource":"aws:docdb"} */
+    /* {"eventSourceArn":"arn:aws:rds:…","events":[{"event":{…}}],"eventSource":"aws:docdb"} */
+    printf("%.*s\n", (int)len, event);
     return LI_DONE;
 }
 

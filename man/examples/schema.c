@@ -2,8 +2,8 @@
 #include <lambdainvoke/schema.h>
 #include <stdio.h>
 
-/* JSON Schema in Confluent's wire format: a zero, four bytes of the schema's id, and the document, which is JSON already. Whoever has a
- * client of the registry would look the id up here. */
+/* JSON Schema in Confluent's wire format: a zero, four bytes of the schema's id, and the document, which is JSON
+ * already. Whoever has a client of the registry would look the id up here. */
 static li_status decode(void *user, li_schema_data *data, const li_writer *out)
 {
     const unsigned char *id = (const unsigned char *)data->data.ptr + 1;

@@ -1,5 +1,5 @@
-/* aws.c - SQS, Kinesis and DynamoDB Streams for `make check-brokers`. Record i of a stream has the partition key i % 4; change i of a table is
- * that item i appears. */
+/* aws.c - SQS, Kinesis and DynamoDB Streams for `make check-brokers`. Record i of a stream has the partition key i % 4;
+ * change i of a table is that item i appears. */
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>

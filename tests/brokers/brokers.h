@@ -1,6 +1,7 @@
 /* brokers.h - one kind of source for `make check-brokers`: how records are sent to its server, and how they are read.
  *
- * To add a kind: a file here with its broker_kind, a row in life.c, a script NAME.sh that starts the server, and a row in run.py. */
+ * To add a kind: a file here with its broker_kind, a row in life.c, a script NAME.sh that starts the server, and a row
+ * in run.py. */
 #ifndef TESTS_BROKERS_BROKERS_H
 #define TESTS_BROKERS_BROKERS_H
 

@@ -70,7 +70,8 @@ static int send_records(int n)
 
 static int source(li_mapping_spec *spec, li_error *err)
 {
-    static const char *const settings[] = { "session.timeout.ms", "6000", NULL };    /* until the group misses who was killed */
+    /* until the group misses who was killed */
+    static const char *const settings[] = { "session.timeout.ms", "6000", NULL };
     li_kafka_options options = LI_KAFKA_OPTIONS_INIT;
 
     options.servers = li_z(getenv("KAFKA_BROKERS"));

@@ -1,7 +1,8 @@
 /* life.c - a program of `make check-brokers`: life KIND send N, or life KIND run LEDGER, until it is killed.
  *
- * Its function fails at random, by record and by batch, and always for one record of a thousand. What it has done is in the ledger before it
- * answers: a line "p NUMBER" a record. What was given up is there as "f " and the record of the on-failure destination. */
+ * Its function fails at random, by record and by batch, and always for one record of a thousand. What it has done is in
+ * the ledger before it answers: a line "p NUMBER" a record. What was given up is there as "f " and the record of the
+ * on-failure destination. */
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>

@@ -1,5 +1,6 @@
-/* sink.c - a module of one function, `sink`, that writes down what it has processed, and fails at random: now and then the whole batch, now
- * and then one record of it. Each line of the file SINK names is the identifier that failed, if any, a tab, and the event. */
+/* sink.c - a module of one function, `sink`, that writes down what it has processed, and fails at random: now and then
+ * the whole batch, now and then one record of it. Each line of the file SINK names is the identifier that failed, if
+ * any, a tab, and the event. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -77,7 +77,8 @@ static inline void ask_end(asked *a)
     li_clock_free(a->clock);
 }
 
-/* "METHOD TARGET", lines with headers, an empty line, and the body. The texts are those of data, which is written into. */
+/* "METHOD TARGET", lines with headers, an empty line, and the body. The texts are those of data, which is written
+ * into. */
 static inline int ask_read(char *data, size_t size, li_api_header *headers, size_t max, li_api_request *request)
 {
     char *line = data, *end = data + size, *stop, *middle;

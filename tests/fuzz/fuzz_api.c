@@ -1,4 +1,5 @@
-/* fuzz_api.c - any request to the API: "METHOD TARGET", headers, an empty line, the body. First its head alone, then all of it. */
+/* fuzz_api.c - any request to the API: "METHOD TARGET", headers, an empty line, the body. First its head alone, then
+ * all of it. */
 #include "ask.h"
 
 static int32_t echo(li_invocation *invocation, void *environment, void *user)

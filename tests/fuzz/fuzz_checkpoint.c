@@ -1,6 +1,7 @@
-/* fuzz_checkpoint.c - what a function may say of its execution, in any order. Each line of the input does one thing, by its first byte: [ is
- * the updates of a checkpoint, t lets as many seconds pass as a number says, p pauses, r resumes, h beats for the last callback, s asks for the
- * state from a marker, and anything else is the answer of the turn. A checkpoint that is refused has to leave the history as it was. */
+/* fuzz_checkpoint.c - what a function may say of its execution, in any order. Each line of the input does one thing, by
+ * its first byte: [ is the updates of a checkpoint, t lets as many seconds pass as a number says, p pauses, r resumes,
+ * h beats for the last callback, s asks for the state from a marker, and anything else is the answer of the turn. A
+ * checkpoint that is refused has to leave the history as it was. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +10,8 @@
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/lambdainvoke.h>
 
-#define RETENTION_NS (14 * 24 * LI_HOUR_NS) /* what a function without settings of its own has: one that has ended is forgotten then */
+/* what a function without settings of its own has: one that has ended is forgotten then */
+#define RETENTION_NS (14 * 24 * LI_HOUR_NS)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

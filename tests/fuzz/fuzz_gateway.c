@@ -1,5 +1,6 @@
-/* fuzz_gateway.c - the readers of JWTs and of the XML that SQS and SNS respond with. The input is the Authorization header, then the claims
- * of a well-formed token, and then an XML document. The function's event and the converted XML must be valid JSON. */
+/* fuzz_gateway.c - the readers of JWTs and of the XML that SQS and SNS respond with. The input is the Authorization
+ * header, then the claims of a well-formed token, and then an XML document. The function's event and the converted XML
+ * must be valid JSON. */
 #include "ask.h"
 
 #include <lambdainvoke/services.h>

@@ -1,4 +1,5 @@
-/* fuzz_history.c - any bytes as the history of an execution, replayed: no step runs, and what differs or cannot be read is said. */
+/* fuzz_history.c - any bytes as the history of an execution, replayed: no step runs, and what differs or cannot be read
+ * is said. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* fuzz_json_schema.c - models of request validators. The input is a schema, which also serves as the API's other models, and after the first `
- * a body. Every refusal must have a text. */
+/* fuzz_json_schema.c - models of request validators. The input is a schema, which also serves as the API's other
+ * models, and after the first ` a body. Every refusal must have a text. */
 #include <stdlib.h>
 
 #include <lambdainvoke/services.h>

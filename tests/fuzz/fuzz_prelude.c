@@ -1,5 +1,5 @@
-/* fuzz_prelude.c - what a function streams behind its URL: metadata, eight zero bytes and a body, in pieces of the length that the first
- * byte says. With 0 it does not stream. */
+/* fuzz_prelude.c - what a function streams behind its URL: metadata, eight zero bytes and a body, in pieces of the
+ * length that the first byte says. With 0 it does not stream. */
 #include "ask.h"
 #include "json/scan.h"
 

@@ -1,7 +1,8 @@
-/* fuzz_runtime.c - runtimes that do anything at any time. Each line of the input does one thing, by its first byte: i invokes, s invokes
- * and reads pieces, r reads on, x ends the program, l prints, t lets a second pass, c opens a request and leaves it in its body, and
- * anything else is a whole request, "METHOD TARGET" and, behind a tab each, its headers and its body. In a target @ is the id of the
- * last event. All callers and all requests must have been answered once at the end. */
+/* fuzz_runtime.c - runtimes that do anything at any time. Each line of the input does one thing, by its first byte: i
+ * invokes, s invokes and reads pieces, r reads on, x ends the program, l prints, t lets a second pass, c opens a
+ * request and leaves it in its body, and anything else is a whole request, "METHOD TARGET" and, behind a tab each, its
+ * headers and its body. In a target @ is the id of the last event. All callers and all requests must have been answered
+ * once at the end. */
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/runtime.h>
 #include <stdio.h>

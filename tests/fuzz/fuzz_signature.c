@@ -1,5 +1,6 @@
-/* fuzz_signature.c - signatures of clients. An even first byte: a request as it comes. An odd one: the names of signed headers and a
- * query, with a credential and a time that are good, so that the sum is made; its secret is nobody's. None may ever be right. */
+/* fuzz_signature.c - signatures of clients. An even first byte: a request as it comes. An odd one: the names of signed
+ * headers and a query, with a credential and a time that are good, so that the sum is made; its secret is nobody's.
+ * None may ever be right. */
 #include <time.h>
 
 #include "ask.h"

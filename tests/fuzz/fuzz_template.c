@@ -1,4 +1,5 @@
-/* fuzz_template.c - any bytes as a template: calls whose inputs are JSON, or errors with lines; and what cannot be read says why. */
+/* fuzz_template.c - any bytes as a template: calls whose inputs are JSON, or errors with lines; and what cannot be read
+ * says why. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* fuzz_unpack.c - any names, links and permissions in a package: all that is unpacked stays in its folder, wherever links lead. And any
- * bytes as a zip. */
+/* fuzz_unpack.c - any names, links and permissions in a package: all that is unpacked stays in its folder, wherever
+ * links lead. And any bytes as a zip. */
 #include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
@@ -55,7 +55,8 @@ static void unpack(const char *zip, size_t len)
     check(rmdir(root) == 0 && mkdir(root, 0700) == 0);       /* nothing came to lie beside the folder */
 }
 
-/* Lines: a sign for the kind of file, its name, and behind a space what is in it. A few letters make names that meet. */
+/* Lines: a sign for the kind of file, its name, and behind a space what is in it. A few letters make names that
+ * meet. */
 static void add_lines(zip_maker *zip, const char *text, size_t len)
 {
     const char *end;

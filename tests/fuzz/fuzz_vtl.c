@@ -1,5 +1,5 @@
-/* fuzz_vtl.c - mapping templates. The input is a template, and after the first ` a body. Rendering must fail if the check does, and the
- * overrides must be JSON. */
+/* fuzz_vtl.c - mapping templates. The input is a template, and after the first ` a body. Rendering must fail if the
+ * check does, and the overrides must be JSON. */
 #include <stdlib.h>
 
 #include <lambdainvoke/services.h>

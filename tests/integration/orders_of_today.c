@@ -1,4 +1,5 @@
-/* orders_of_today.c - durable functions for cli-durable.sh and the page: an order, and the same with a step that has another name. */
+/* orders_of_today.c - durable functions for cli-durable.sh and the page: an order, and the same with a step that has
+ * another name. */
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/lambdainvoke.h>
 

@@ -1,5 +1,5 @@
-/* says.c - a function that is told by its request what to answer: the body of a function URL, with ~ for a zero byte. With ?type=T it
- * streams, and that is its content type. */
+/* says.c - a function that is told by its request what to answer: the body of a function URL, with ~ for a zero byte.
+ * With ?type=T it streams, and that is its content type. */
 #include <cjson/cJSON.h>
 #include <string.h>
 

@@ -1,9 +1,10 @@
-/* layer.c - checks, through the public API, what lib/base/os.h does differently on each system. run.sh runs it in an empty folder on every
- * platform, where the Check suites cannot be built.
+/* layer.c - checks, through the public API, what lib/base/os.h does differently on each system. run.sh runs it in an
+ * empty folder on every platform, where the Check suites cannot be built.
  *
  *   layer             runs the checks
  *   layer write FILE  creates a queue file with one event
- *   layer read FILE   opens that file, perhaps on another platform, and prints how many events ran or why it is refused */
+ *   layer read FILE   opens that file, perhaps on another platform, and prints how many events ran or why it is
+ *                     refused */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>

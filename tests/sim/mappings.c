@@ -1,11 +1,12 @@
-/* mappings.c - lives of event source mappings on the virtual clock, each made from one seed: a stream, a log and a FIFO queue are read by a
- * function that fails at random, while shards are split and merged, partitions taken away and given back, mappings changed, disabled
- * and enabled.
+/* mappings.c - lives of event source mappings on the virtual clock, each made from one seed: a stream, a log and a FIFO
+ * queue are read by a function that fails at random, while shards are split and merged, partitions taken away and given
+ * back, mappings changed, disabled and enabled.
  *
  *   mappings [FIRST..LAST]      lives of these seeds (standard: 1..40)
  *
- * Checked at each step: a record is seen only when all before it with its key have succeeded (ESM-91, 108), and no batch is larger than its
- * mapping says. At the end the faults stop, and every record has succeeded once at least (ESM-212). */
+ * Checked at each step: a record is seen only when all before it with its key have succeeded (ESM-91, 108), and no
+ * batch is larger than its mapping says. At the end the faults stop, and every record has succeeded once at least
+ * (ESM-212). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

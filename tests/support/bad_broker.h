@@ -1,4 +1,5 @@
-/* bad_broker.h - a mapping's host for one source, and servers that are no broker: they say something else, half of it, nothing, or hang up. */
+/* bad_broker.h - a mapping's host for one source, and servers that are no broker: they say something else, half of it,
+ * nothing, or hang up. */
 #ifndef TESTS_SUPPORT_BAD_BROKER_H
 #define TESTS_SUPPORT_BAD_BROKER_H
 

@@ -1,4 +1,5 @@
-/* fake_activemq.h - a broker of one queue that speaks AMQP 1.0 as ActiveMQ does, on a port of its own, and refuses or goes away when told. */
+/* fake_activemq.h - a broker of one queue that speaks AMQP 1.0 as ActiveMQ does, on a port of its own, and refuses or
+ * goes away when told. */
 #ifndef TESTS_SUPPORT_FAKE_ACTIVEMQ_H
 #define TESTS_SUPPORT_FAKE_ACTIVEMQ_H
 

@@ -1,7 +1,8 @@
-/* fake_aws.h - a server that speaks as AWS services do, on a port of its own: it answers what it was told to, refuses, lies and stalls.
+/* fake_aws.h - a server that speaks as AWS services do, on a port of its own: it answers what it was told to, refuses,
+ * lies and stalls.
  *
- * Answers are told in order, each for an action: the next request of that action gets it. What has none gets the action's last one with
- * `always`, or {}. What was asked is kept as text. */
+ * Answers are told in order, each for an action: the next request of that action gets it. What has none gets the
+ * action's last one with `always`, or {}. What was asked is kept as text. */
 #ifndef TESTS_SUPPORT_FAKE_AWS_H
 #define TESTS_SUPPORT_FAKE_AWS_H
 
@@ -25,7 +26,8 @@ enum { FAKE_WHOLE = 0, FAKE_HALF = 1, FAKE_NEVER = 2, FAKE_CLOSES = 3,
 enum { FAKE_ANSWERS = 64, FAKE_ASKED = 400 };
 
 typedef struct fake_answer {
-    char action[100];             /* what the X-Amz-Target, or the first line, has in it; or a part of the target, a space, and how the body begins */
+    /* what the X-Amz-Target, or the first line, has in it; or a part of the target, a space, and how the body begins */
+    char action[100];
     int status, how, is_used, is_always;
     const char *body;            /* static */
     const char *header;          /* one more line of the response, with its CRLF; NULL if there is none */
@@ -127,7 +129,8 @@ static inline int fake_count(fake_aws *f, const char *action, const char *part, 
     return n;
 }
 
-/* One request and its answer: 0, or -1 when the connection has ended. An answer without news takes a moment, as a long poll does. */
+/* One request and its answer: 0, or -1 when the connection has ended. An answer without news takes a moment, as a long
+ * poll does. */
 static inline int fake_serve(fake_aws *f, int fd, char *text, size_t size)
 {
     size_t len = 0, body_len = 0, head;

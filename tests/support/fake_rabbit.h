@@ -1,5 +1,6 @@
-/* fake_rabbit.h - one queue of a broker that speaks AMQP 0-9-1 as RabbitMQ does, on a port of its own: it sends no more than its consumer
- * wants without acknowledgement, and what is given back comes again in its place, marked as redelivered. One consumer at a time. */
+/* fake_rabbit.h - one queue of a broker that speaks AMQP 0-9-1 as RabbitMQ does, on a port of its own: it sends no more
+ * than its consumer wants without acknowledgement, and what is given back comes again in its place, marked as
+ * redelivered. One consumer at a time. */
 #ifndef TESTS_SUPPORT_FAKE_RABBIT_H
 #define TESTS_SUPPORT_FAKE_RABBIT_H
 

@@ -1,5 +1,6 @@
-/* messaging_help.h - what the tests of queues, topics and streams share: an engine on a store that commits only when it is told to, requests
- * to SQS, SNS, EventBridge and Kinesis without a socket, and a function "keeper" that collects its events. */
+/* messaging_help.h - what the tests of queues, topics and streams share: an engine on a store that commits only when it
+ * is told to, requests to SQS, SNS, EventBridge and Kinesis without a socket, and a function "keeper" that collects its
+ * events. */
 #ifndef TESTS_SUPPORT_MESSAGING_HELP_H
 #define TESTS_SUPPORT_MESSAGING_HELP_H
 

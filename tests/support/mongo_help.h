@@ -1,5 +1,6 @@
-/* mongo_help.h - a server of change streams in this process, on a free port of loopback, which refuses and says half of an answer, as a real
- * one (mongod.h) does not when it is told to. It speaks as much of MongoDB's protocol as a client needs that watches. */
+/* mongo_help.h - a server of change streams in this process, on a free port of loopback, which refuses and says half of
+ * an answer, as a real one (mongod.h) does not when it is told to. It speaks as much of MongoDB's protocol as a client
+ * needs that watches. */
 #ifndef TESTS_SUPPORT_MONGO_HELP_H
 #define TESTS_SUPPORT_MONGO_HELP_H
 
@@ -21,8 +22,9 @@ typedef struct mongo {
     int forgets;                       /* and so many more, one just before each stream is opened */
     int cursors[1000], n_cursors;      /* where each stands */
     int hides_log;
-    int refuse;                        /* atomic, as cuts and n_watched: a code of the server's: every stream gets it; 0: none;
-                                          -136: 136 in the sense of CappedPositionLost */
+    /* atomic, as cuts and n_watched: a code of the server's: every stream gets it; 0: none; -136: 136 in the sense of
+     * CappedPositionLost */
+    int refuse;
     int cuts;                          /* so many answers end in their middle */
     int n_watched;                     /* streams that were opened */
     int listener, port, is_ending;

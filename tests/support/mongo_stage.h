@@ -1,4 +1,5 @@
-/* mongo_stage.h - a mapping of a change stream on a world that is stored, and a function that keeps what it was given. */
+/* mongo_stage.h - a mapping of a change stream on a world that is stored, and a function that keeps what it was
+ * given. */
 #ifndef TESTS_SUPPORT_MONGO_STAGE_H
 #define TESTS_SUPPORT_MONGO_STAGE_H
 
@@ -36,7 +37,8 @@ static int32_t see(li_invocation *invocation, void *environment, void *user)
     return fails ? LI_FAILED : LI_DONE;
 }
 
-/* An engine that goes on where the last one ended, with the server at uri. user: NULL, or who comes with "hush" as the password. */
+/* An engine that goes on where the last one ended, with the server at uri. user: NULL, or who comes with "hush" as the
+ * password. */
 static void live(const char *uri, const char *user)
 {
     li_endpoint place = { .size = sizeof place, .service = li_z("docdb"), .target = li_z("arn:aws:docdb:"), .uri = li_z(uri), .key = li_z(user),

@@ -1,5 +1,6 @@
-/* mongod.h - a MongoDB server of our own for tests: a replica set of one member on a free port of loopback, in a temporary folder, ended by
- * its process id. It speaks TLS with who asks for that. Its log of changes is so small that it can be made to forget. */
+/* mongod.h - a MongoDB server of our own for tests: a replica set of one member on a free port of loopback, in a
+ * temporary folder, ended by its process id. It speaks TLS with who asks for that. Its log of changes is so small that
+ * it can be made to forget. */
 #ifndef TESTS_SUPPORT_MONGOD_H
 #define TESTS_SUPPORT_MONGOD_H
 

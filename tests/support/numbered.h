@@ -1,5 +1,5 @@
-/* numbered.h - a queue in SQLite without an engine, and events that are told apart by number: which of them are there after what
- * has happened to the file? */
+/* numbered.h - a queue in SQLite without an engine, and events that are told apart by number: which of them are there
+ * after what has happened to the file? */
 #ifndef TESTS_SUPPORT_NUMBERED_H
 #define TESTS_SUPPORT_NUMBERED_H
 

@@ -1,4 +1,5 @@
-/* postgres.h - a PostgreSQL server of our own for tests: in a temporary folder, reached by a socket there, ended by its process id. */
+/* postgres.h - a PostgreSQL server of our own for tests: in a temporary folder, reached by a socket there, ended by its
+ * process id. */
 #ifndef TESTS_SUPPORT_POSTGRES_H
 #define TESTS_SUPPORT_POSTGRES_H
 

@@ -1,7 +1,9 @@
-/* executions.c - durable executions whose process is killed again and again. A ledger outside knows each step that was answered: none of
- * them runs again, none is missing, and every execution that was started ends once (DUR-111, DUR-112).
+/* executions.c - durable executions whose process is killed again and again. A ledger outside knows each step that was
+ * answered: none of them runs again, none is missing, and every execution that was started ends once (DUR-111,
+ * DUR-112).
  *
- * executions [KILLS [EXECUTIONS]]   exit status 0: it is so. The process is killed when the ledger has grown by a random number of lines. */
+ * executions [KILLS [EXECUTIONS]]   exit status 0: it is so. The process is killed when the ledger has grown by a
+ *                                   random number of lines. */
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/lambdainvoke.h>
 

@@ -1,7 +1,7 @@
 /* queue_shared.h - contract tests for a li_queue that has LI_QUEUE_SHARED, with two servers on one store.
  *
- * A test simulates the death of a server by stopping its threads and no longer calling it, which is all that other servers see of a real
- * crash. The tests wait in real time for the surviving server to notice. */
+ * A test simulates the death of a server by stopping its threads and no longer calling it, which is all that other
+ * servers see of a real crash. The tests wait in real time for the surviving server to notice. */
 #ifndef LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 #define LAMBDAINVOKE_CONTRACT_QUEUE_SHARED_H
 
@@ -24,7 +24,8 @@ extern "C" {
 
 typedef struct li_contract_shared_env {
     li_contract_queue_env queue;                      /* the first server; its close is also called for the second one */
-    li_status (*join)(void *user, li_queue *queue);   /* opens a second server on the most recently opened store; user is the queue's */
+    /* opens a second server on the most recently opened store; user is the queue's */
+    li_status (*join)(void *user, li_queue *queue);
     uint32_t patience_ms;                             /* how long a server may take to notice a change; 0: 60,000 */
     uint32_t reserved;                                /* 0 */
 } li_contract_shared_env;

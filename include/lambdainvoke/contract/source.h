@@ -1,4 +1,5 @@
-/* source.h - contract tests for li_source: what an event source mapping requires of a queue, stream or topic (ESM-350..362).
+/* source.h - contract tests for li_source: what an event source mapping requires of a queue, stream or topic
+ * (ESM-350..362).
  *
  * The tests need no engine. The traits and capabilities of the source determine which of them apply. */
 #ifndef LAMBDAINVOKE_CONTRACT_SOURCE_H

@@ -1,4 +1,5 @@
-/* source_places.h - the tests of source.h that reopen a source, and check where it resumes and what it delivers again. */
+/* source_places.h - the tests of source.h that reopen a source, and check where it resumes and what it delivers
+ * again. */
 #ifndef LAMBDAINVOKE_CONTRACT_SOURCE_PLACES_H
 #define LAMBDAINVOKE_CONTRACT_SOURCE_PLACES_H
 

@@ -1,4 +1,5 @@
-/* source_world.h - the fixture for the tests of source.h. It opens a source as a mapping does, and fetches its records. */
+/* source_world.h - the fixture for the tests of source.h. It opens a source as a mapping does, and fetches its
+ * records. */
 #ifndef LAMBDAINVOKE_CONTRACT_SOURCE_WORLD_H
 #define LAMBDAINVOKE_CONTRACT_SOURCE_WORLD_H
 
@@ -51,20 +52,24 @@ static inline void li_contract_memory_init(li_contract_memory *memory)
     memory->fail_in = -1;
 }
 
-/* Describes your source to the tests. A test may call open and put many times. With is_new 1, open must start with an empty queue or
- * stream that has at least one partition. */
+/* Describes your source to the tests. A test may call open and put many times. With is_new 1, open must start with an
+ * empty queue or stream that has at least one partition. */
 typedef struct li_contract_source_env {
     li_status (*open)(void *user, int32_t is_new, li_source *source);
-    /* Adds a record. group is its message group or partition key, if the source has them. Strings are NUL-terminated. */
+    /* Adds a record. group is its message group or partition key, if the source has them. Strings are
+     * NUL-terminated. */
     li_status (*put)(void *user, const char *group, const char *data);
-    void (*work)(void *user);  /* lets the source work for some ms, and is called until a record arrives; NULL: the source responds at once */
-    void (*pass)(void *user);  /* passes the visibility timeout of unacknowledged records; NULL: those tests are skipped */
+    /* lets the source work for some ms, and is called until a record arrives; NULL: the source responds at once */
+    void (*work)(void *user);
+    /* passes the visibility timeout of unacknowledged records; NULL: those tests are skipped */
+    void (*pass)(void *user);
     uint64_t (*now_ms)(void *user);
-    /* Set this if the source allocates its memory here and not through li_source_host. If it uses neither allocator, the memory tests
-     * are skipped. */
+    /* Set this if the source allocates its memory here and not through li_source_host. If it uses neither allocator,
+     * the memory tests are skipped. */
     li_contract_memory *memory;
     const char *arn;
-    uint32_t n_many;           /* number of records in the test "steady"; 0: 100000. Records that the source retains count as growth */
+    /* number of records in the test "steady"; 0: 100000. Records that the source retains count as growth */
+    uint32_t n_many;
     uint32_t n_rounds;         /* how often work is called before a test gives up; 0: 1000 */
     void *user;
 } li_contract_source_env;

@@ -1,7 +1,8 @@
-/* invocation.c - the admin route that lists the invocations in the history, or those of one request together with their retries, deliveries
- * and messages. api.c lists the routes.
+/* invocation.c - the admin route that lists the invocations in the history, or those of one request together with their
+ * retries, deliveries and messages. api.c lists the routes.
  *
- * The history has no index, so a request reads it three times: to choose the invocations, to fill a row for each, and to find their causes. */
+ * The history has no index, so a request reads it three times: to choose the invocations, to fill a row for each, and
+ * to find their causes. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
-/* invocation_detail.c - the admin routes of one invocation in the history: get its event, response and log, and run it again. api.c lists the
- * routes. */
+/* invocation_detail.c - the admin routes of one invocation in the history: get its event, response and log, and run it
+ * again. api.c lists the routes. */
 #include <stdio.h>
 #include <stdlib.h>
 

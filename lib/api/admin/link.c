@@ -1,5 +1,6 @@
-/* link.c - the admin route that lists where functions and queues send things, for the diagram of the web console. Destinations and dead-letter
- * queues are configured. What a function's code invokes or sends to is known only from the history. api.c lists the routes. */
+/* link.c - the admin route that lists where functions and queues send things, for the diagram of the web console.
+ * Destinations and dead-letter queues are configured. What a function's code invokes or sends to is known only from the
+ * history. api.c lists the routes. */
 #include <stdio.h>
 
 #include "api/admin/history.h"

@@ -35,7 +35,8 @@ static void list_samples(lii_request *request)
 
 enum { VALUES = 64 };
 
-/* The parameters of a sample, which are those of the query: NAME=VALUE&… Their texts are put into *texts. How many, or -1. */
+/* The parameters of a sample, which are those of the query: NAME=VALUE&… Their texts are put into *texts. How many, or
+ * -1. */
 static int read_values(li_slice query, lii_buf *texts, li_sample_value *values)
 {
     const char *at = query.ptr, *end = query.ptr + query.len;

@@ -218,8 +218,8 @@ static int check_all(lii_request *request, const cJSON *records)
     return 0;
 }
 
-/* As in PutRecords, each record has a result of its own. All records after a refused one are refused too, so that a retry keeps their order.
- * If none was put, the request fails. */
+/* As in PutRecords, each record has a result of its own. All records after a refused one are refused too, so that a
+ * retry keeps their order. If none was put, the request fails. */
 static int put_all(lii_request *request, li_local_stream *stream, lii_json_writer *w, const cJSON *records)
 {
     li_status status = LI_OK;
@@ -304,7 +304,8 @@ static int is_log_record(lii_request *request, const cJSON *body)
     return 0;
 }
 
-/* {"Partition":N,"Key":text,"Value":text}: an absent key or value is a null; any other body is the value of a record in partition 0. */
+/* {"Partition":N,"Key":text,"Value":text}: an absent key or value is a null; any other body is the value of a record in
+ * partition 0. */
 static void put_log_record(lii_request *request)
 {
     li_local_stream *log = find(request, 1);

@@ -1,4 +1,5 @@
-/* table.c - the admin routes of local DynamoDB streams: list them, create one, and report a change of an item. api.c lists the routes. */
+/* table.c - the admin routes of local DynamoDB streams: list them, create one, and report a change of an item. api.c
+ * lists the routes. */
 #include <cjson/cJSON.h>
 
 #include "api/request.h"

@@ -1,5 +1,6 @@
-/* aws.h - what functions ask of other services than Lambda. Queues, topics, buses and streams of this engine are served, so that what a function sends
- * goes on; any other request is answered with a 501 that names its service, and never leaves this machine. */
+/* aws.h - what functions ask of other services than Lambda. Queues, topics, buses and streams of this engine are
+ * served, so that what a function sends goes on; any other request is answered with a 501 that names its service, and
+ * never leaves this machine. */
 #ifndef LII_API_AWS_H
 #define LII_API_AWS_H
 
@@ -52,22 +53,25 @@ const char *lii_aws_text(const struct cJSON *map, const char *name);            
 int lii_aws_integer(const struct cJSON *value, int64_t lowest, int64_t highest, int64_t *out);
 int lii_aws_boolean(const struct cJSON *value);                                          /* 1, 0, or -1 if it is neither */
 const char *lii_aws_shown(const struct cJSON *value, char room[LII_AWS_SHOWN]);          /* for the text of an error */
-const char *lii_aws_trace(const lii_aws_call *call, char trace[LII_AWS_TRACE]);          /* X-Amzn-Trace-Id, or ""; call may be NULL */
+/* X-Amzn-Trace-Id, or ""; call may be NULL */
+const char *lii_aws_trace(const lii_aws_call *call, char trace[LII_AWS_TRACE]);
 long lii_aws_bad_character(const char *text);                                            /* the first that XML does not allow, or -1 */
 int lii_aws_is_fifo_id(const char *text);                                                /* a valid group or deduplication ID */
 /* Returns what is wrong with a message attribute, or NULL. Its size is added to *size. */
 const char *lii_aws_check_attribute(const struct cJSON *attribute, size_t *size);
-size_t lii_aws_message_size(const struct cJSON *message, const char *body);              /* of the member `body` and the attributes */
+/* of the member `body` and the attributes */
+size_t lii_aws_message_size(const struct cJSON *message, const char *body);
 li_status lii_aws_check_batch(const struct cJSON *entries, lii_aws_error *error);
 /* Write the BatchResultErrorEntry of an entry. */
 void lii_aws_write_failure(const lii_aws_call *call, const struct cJSON *entry, li_status status, const lii_aws_error *error, lii_json_writer *w);
 void lii_aws_set(struct cJSON *map, const char *name, const char *text);                 /* NULL removes the member */
 
 /* ---- sqs_send.c, sqs_receive.c */
-/* Send a message that has the members of SendMessage, and write the members of the response. Without a call, as for the admin route, a
- * message to a FIFO queue needs no deduplication ID. */
+/* Send a message that has the members of SendMessage, and write the members of the response. Without a call, as for the
+ * admin route, a message to a FIFO queue needs no deduplication ID. */
 li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, const struct cJSON *message, lii_json_writer *w, lii_aws_error *error);
-void lii_aws_write_attribute(lii_json_writer *w, const li_record_attribute *attribute);  /* a member of MessageAttributes */
+/* a member of MessageAttributes */
+void lii_aws_write_attribute(lii_json_writer *w, const li_record_attribute *attribute);
 
 /* ---- form.c. Returns NULL if a form is malformed, or memory runs out. */
 struct cJSON *lii_aws_form_read(li_slice query, li_slice form);
@@ -76,14 +80,16 @@ void lii_aws_form_reply(const lii_aws_call *call);
 /* ---- response.c */
 #define LII_AWS_REQUEST_ID "00000000-0000-0000-0000-000000000000"
 const char *lii_aws_new_id(const lii_aws_call *call, char id[LI_ID_TEXT_SIZE]);
-/* Add a message that a function has sent to the history. Nothing happens if the trace is empty, since the sender is then unknown. */
+/* Add a message that a function has sent to the history. Nothing happens if the trace is empty, since the sender is
+ * then unknown. */
 void lii_aws_record_send(const lii_aws_call *call, const char *trace, const char *arn, li_slice message);
 /* Respond with the JSON in out, or with a document, which is deleted. The query protocol converts it. */
 void lii_aws_reply(const lii_aws_call *call);
 void lii_aws_reply_document(const lii_aws_call *call, struct cJSON *document);
 /* Answer with an error in the words of the service's protocol. */
 void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, const char *format, ...) __attribute__((format(printf, 4, 5)));
-/* Answer that a message could not be stored, with an error that the SDKs retry: a throttle for LI_E_FULL, and 500 otherwise. */
+/* Answer that a message could not be stored, with an error that the SDKs retry: a throttle for LI_E_FULL, and 500
+ * otherwise. */
 void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status);
 const char *lii_aws_unstored_code(const char *service, li_status status);
 const char *lii_aws_unstored_text(li_status status);

@@ -1,5 +1,5 @@
-/* connections.c - what functions do with clients of a WebSocket API: POST, GET and DELETE /@connections/ID. The host has the clients
- * (TRG-105). */
+/* connections.c - what functions do with clients of a WebSocket API: POST, GET and DELETE /@connections/ID. The host
+ * has the clients (TRG-105). */
 #include <string.h>
 
 #include "api/aws/aws.h"

@@ -32,8 +32,8 @@ static void record_entry(const lii_aws_call *call, const char *trace, lii_json_v
     lii_aws_record_send(call, trace, strncmp(name, "arn:", 4) == 0 ? name : arn, lii_piece(entry.ptr, entry.len));
 }
 
-/* Copy the body, and give each entry that has no TraceHeader the trace of the request. The lineage is left out, because Lambda does not
- * detect recursive loops through EventBridge. out stays empty if there is nothing to add. */
+/* Copy the body, and give each entry that has no TraceHeader the trace of the request. The lineage is left out, because
+ * Lambda does not detect recursive loops through EventBridge. out stays empty if there is nothing to add. */
 static void add_trace(const lii_aws_call *call, li_slice body, lii_buf *out)
 {
     enum { ENTRIES_MAX = 10 };

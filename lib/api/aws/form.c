@@ -1,5 +1,6 @@
-/* form.c - the query protocol, which SNS uses, and which SQS clients used until the end of 2023. The parameters of a form become the
- * object that the JSON protocol would send, and a JSON response becomes XML. parameters.c and response.c call it. */
+/* form.c - the query protocol, which SNS uses, and which SQS clients used until the end of 2023. The parameters of a
+ * form become the object that the JSON protocol would send, and a JSON response becomes XML. parameters.c and
+ * response.c call it. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -88,7 +89,8 @@ static cJSON *collect(cJSON *numbered, int is_map)
             cJSON_AddItemToArray(to, each);
             continue;
         }
-        key = cJSON_GetStringValue(cJSON_GetObjectItem(each, cJSON_HasObjectItem(each, "Name") ? "Name" : "Key"));       /* of any case */
+        /* of any case */
+        key = cJSON_GetStringValue(cJSON_GetObjectItem(each, cJSON_HasObjectItem(each, "Name") ? "Name" : "Key"));
         value = cJSON_HasObjectItem(each, "Value") ? cJSON_DetachItemFromObject(each, "Value") : cJSON_CreateNull();
         if (!cJSON_AddItemToObject(to, key ? key : "", value))
             cJSON_Delete(value);

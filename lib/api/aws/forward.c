@@ -1,5 +1,5 @@
-/* forward.c - hands a request for another AWS service to the server (li_api_options.forward), and passes the response on. service.c
- * routes requests here. */
+/* forward.c - hands a request for another AWS service to the server (li_api_options.forward), and passes the response
+ * on. service.c routes requests here. */
 #include <strings.h>
 
 #include "api/aws/forward.h"

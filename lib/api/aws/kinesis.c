@@ -1,5 +1,5 @@
-/* kinesis.c - the Kinesis API on the engine's local streams: PutRecord, PutRecords, and the operations that create, list and describe
- * streams. Only event source mappings read the records. service.c routes requests here. */
+/* kinesis.c - the Kinesis API on the engine's local streams: PutRecord, PutRecords, and the operations that create,
+ * list and describe streams. Only event source mappings read the records. service.c routes requests here. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -154,7 +154,8 @@ static void put_record(const lii_aws_call *call, const cJSON *body)
     lii_aws_reply(call);
 }
 
-/* All records after a refused one are refused too, so that a retry keeps their order. If none was put, the request fails. */
+/* All records after a refused one are refused too, so that a retry keeps their order. If none was put, the request
+ * fails. */
 static li_status put_all(const lii_aws_call *call, li_local_stream *stream, li_local_record *records, size_t n)
 {
     li_status status = LI_OK;

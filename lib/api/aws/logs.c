@@ -1,14 +1,16 @@
-/* logs.c - FilterLogEvents and GetLogEvents of CloudWatch Logs, which read the log lines of the engine's history. service.c routes requests here.
+/* logs.c - FilterLogEvents and GetLogEvents of CloudWatch Logs, which read the log lines of the engine's history.
+ * service.c routes requests here.
  *
- * A pagination token is a direction and a position in the history. "f/N" continues with the events after the entry N, and "b/N" with the entry N
- * and those before it. A position stays valid when old entries are deleted. */
+ * A pagination token is a direction and a position in the history. "f/N" continues with the events after the entry N,
+ * and "b/N" with the entry N and those before it. A position stays valid when old entries are deleted. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "api/aws/logs.h"
 
 enum { EVENTS_MAX = 10000, PAGE_BYTES = 1048576, EVENT_OVERHEAD = 26, STREAMS_MAX = 100, PATTERN_MAX = 1024,
-       MATCHED_BYTES_MAX = 2 * PAGE_BYTES };     /* a request applies its pattern to this much text, and the next page continues */
+       /* a request applies its pattern to this much text, and the next page continues */
+       MATCHED_BYTES_MAX = 2 * PAGE_BYTES };
 
 /* ---- parameters */
 
@@ -117,7 +119,8 @@ static int32_t note_place(void *user, const li_history_entry *e)
     return 0;
 }
 
-/* Narrow the range to the candidates of one page. A page with a pattern may have fewer events than the limit, or none, as on AWS. */
+/* Narrow the range to the candidates of one page. A page with a pattern may have fewer events than the limit, or none,
+ * as on AWS. */
 static void choose_range(log_query *q)
 {
     const log_place *places = (const log_place *)(void *)q->places.data;
@@ -159,7 +162,8 @@ static int32_t note_event(void *user, const li_history_entry *e)
     return 0;
 }
 
-/* Write the matches up to the limit, and narrow the range to them. Only FilterLogEvents lists the newest first when it goes backward. */
+/* Write the matches up to the limit, and narrow the range to them. Only FilterLogEvents lists the newest first when it
+ * goes backward. */
 static void write_events(log_query *q, lii_json_writer *w)
 {
     const log_place *places = (const log_place *)(void *)q->places.data;

@@ -1,7 +1,8 @@
-/* logs_describe.c - the log groups and log streams of CloudWatch Logs: DescribeLogGroups and DescribeLogStreams. logs.c lists the operations.
+/* logs_describe.c - the log groups and log streams of CloudWatch Logs: DescribeLogGroups and DescribeLogStreams. logs.c
+ * lists the operations.
  *
- * Neither is stored. A log stream exists while the history has one of its lines. A log group also exists while a function is configured to write
- * to it, so that a client can follow it before the first invocation. */
+ * Neither is stored. A log stream exists while the history has one of its lines. A log group also exists while a
+ * function is configured to write to it, so that a client can follow it before the first invocation. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,5 +1,6 @@
-/* parameters.c - reads the parameters of a request to SQS, SNS or Kinesis, and checks those that SQS and SNS have in common. Whatever the
- * protocol, an operation gets them as the object that the JSON protocol would send. In a form, numbers and booleans are strings. */
+/* parameters.c - reads the parameters of a request to SQS, SNS or Kinesis, and checks those that SQS and SNS have in
+ * common. Whatever the protocol, an operation gets them as the object that the JSON protocol would send. In a form,
+ * numbers and booleans are strings. */
 #include <cjson/cJSON.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -41,7 +41,8 @@ void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, 
     lii_reply_raw(request, status, "text/xml", request->out.data, request->out.len);
 }
 
-/* SNS declares the throttle "Throttled", but botocore retries only "Throttling", which all services of the query protocol may send. */
+/* SNS declares the throttle "Throttled", but botocore retries only "Throttling", which all services of the query
+ * protocol may send. */
 const char *lii_aws_unstored_code(const char *service, li_status status)
 {
     int is_full = status == LI_E_FULL;
@@ -62,7 +63,8 @@ const char *lii_aws_unstored_text(li_status status)
 
 void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status)
 {
-    int32_t http = status != LI_E_FULL ? 500 : strcmp(call->service, "sqs") == 0 ? 403 : 400;    /* as in botocore's _retry.json */
+    /* as in botocore's _retry.json */
+    int32_t http = status != LI_E_FULL ? 500 : strcmp(call->service, "sqs") == 0 ? 403 : 400;
 
     lii_aws_refuse(call, http, lii_aws_unstored_code(call->service, status), "The message was not stored: %s",
                    lii_aws_unstored_text(status));

@@ -1,4 +1,5 @@
-/* service.c - which service of AWS a request is for, and which operation; one that is not served says where it could be. */
+/* service.c - which service of AWS a request is for, and which operation; one that is not served says where it could
+ * be. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <string.h>
@@ -108,7 +109,8 @@ static void run_operation(const lii_aws_operation *operation, const lii_aws_call
 {
     li_engine *engine = call->request->engine;
     int use = li_settings_is_shared(engine) ? use_of(operation) : LII_USES_NOTHING;
-    cJSON *body = operation == lii_events_operations ? NULL : lii_aws_parameters(call);      /* PutEvents reads the text itself */
+    /* PutEvents reads the text itself */
+    cJSON *body = operation == lii_events_operations ? NULL : lii_aws_parameters(call);
     li_error err = LI_ERROR_INIT;
 
     if (!body && operation != lii_events_operations)

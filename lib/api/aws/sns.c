@@ -1,5 +1,6 @@
-/* sns.c - the SNS API on the engine's local topics: the table of operations, and those that create, describe, list and delete topics.
- * Attributes that do not change how a topic works are only stored, as a JSON object in its annotations. service.c routes requests here. */
+/* sns.c - the SNS API on the engine's local topics: the table of operations, and those that create, describe, list and
+ * delete topics. Attributes that do not change how a topic works are only stored, as a JSON object in its annotations.
+ * service.c routes requests here. */
 #include "api/aws/sns.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* sns.h - what the files of the SNS API share. sns.c has the table of operations and those on topics, sns_publish.c publishes, and
- * sns_subscription.c has the operations on subscriptions. */
+/* sns.h - what the files of the SNS API share. sns.c has the table of operations and those on topics, sns_publish.c
+ * publishes, and sns_subscription.c has the operations on subscriptions. */
 #ifndef LII_API_AWS_SNS_H
 #define LII_API_AWS_SNS_H
 

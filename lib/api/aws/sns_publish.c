@@ -1,5 +1,6 @@
-/* sns_publish.c - Publish and PublishBatch: checks messages as SNS does, and responds when the topic's subscriptions have stored them.
- * The messages of a batch are published one after the other, which keeps their order in a FIFO queue at an endpoint too. */
+/* sns_publish.c - Publish and PublishBatch: checks messages as SNS does, and responds when the topic's subscriptions
+ * have stored them. The messages of a batch are published one after the other, which keeps their order in a FIFO queue
+ * at an endpoint too. */
 #include <stdio.h>
 
 #include "api/aws/sns.h"

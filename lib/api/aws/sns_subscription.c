@@ -1,5 +1,6 @@
-/* sns_subscription.c - the operations of the SNS API on subscriptions. A subscription is a trigger of kind "sns", its ARN is the topic's
- * ARN and the trigger's ID, and its attributes are the trigger's options. sns.c lists these operations. */
+/* sns_subscription.c - the operations of the SNS API on subscriptions. A subscription is a trigger of kind "sns", its
+ * ARN is the topic's ARN and the trigger's ID, and its attributes are the trigger's options. sns.c lists these
+ * operations. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,12 +1,13 @@
-/* sqs.c - the SQS API on the engine's local queues: the table of operations, their errors, batches, and the operations that list, purge
- * and delete queues. service.c routes requests here, and sqs.h names the other files. */
+/* sqs.c - the SQS API on the engine's local queues: the table of operations, their errors, batches, and the operations
+ * that list, purge and delete queues. service.c routes requests here, and sqs.h names the other files. */
 #include "api/aws/sqs.h"
 
 #include <stdio.h>
 
 enum { LIST_MAX = 1000 };
 
-/* Errors whose code in the query protocol, or whose status, is not the plain one. SDKs show that code for the JSON protocol too. */
+/* Errors whose code in the query protocol, or whose status, is not the plain one. SDKs show that code for the JSON
+ * protocol too. */
 static const struct error {
     const char *name, *type, *query_code;
     int32_t status;
@@ -59,7 +60,8 @@ li_local_queue *lii_sqs_queue_of_arn(li_engine *engine, const char *arn)
     return li_local_queue_find(engine, colon + 1, LI_Z, &queue) == LI_OK ? queue : NULL;
 }
 
-/* The name is the last part of a URL or an ARN. A client of the query protocol may send the request to the queue's URL instead. */
+/* The name is the last part of a URL or an ARN. A client of the query protocol may send the request to the queue's URL
+ * instead. */
 li_local_queue *lii_sqs_queue(const lii_aws_call *call, const cJSON *body)
 {
     const lii_request *request = call->request;

@@ -1,5 +1,6 @@
-/* sqs.h - what the files of the SQS API share. sqs.c has the table of operations and those on queues, sqs_attributes.c the attributes and
- * tags of queues, sqs_send.c and sqs_receive.c the operations on messages, and sqs_move.c the redrive out of a dead-letter queue. */
+/* sqs.h - what the files of the SQS API share. sqs.c has the table of operations and those on queues, sqs_attributes.c
+ * the attributes and tags of queues, sqs_send.c and sqs_receive.c the operations on messages, and sqs_move.c the
+ * redrive out of a dead-letter queue. */
 #ifndef LII_API_AWS_SQS_H
 #define LII_API_AWS_SQS_H
 
@@ -18,13 +19,15 @@ li_local_queue *lii_sqs_queue(const lii_aws_call *call, const cJSON *body);
 li_local_queue *lii_sqs_queue_of_arn(li_engine *engine, const char *arn);
 const char *lii_sqs_arn(const li_engine *engine, li_slice name, char arn[LII_SQS_ARN_SIZE]);
 void lii_sqs_write_url(const lii_aws_call *call, const char *name, lii_json_writer *w);
-/* Run an operation on one message, or on each entry of a batch. It writes the members of its result, or fills *error. */
+/* Run an operation on one message, or on each entry of a batch. It writes the members of its result, or fills
+ * *error. */
 typedef li_status (*lii_sqs_action)(const lii_aws_call *call, li_local_queue *queue, const cJSON *entry, lii_json_writer *w, lii_aws_error *error);
 void lii_sqs_run_one(const lii_aws_call *call, const cJSON *body, lii_sqs_action action);
 void lii_sqs_run_batch(const lii_aws_call *call, const cJSON *body, lii_sqs_action action);
 
 /* ---- sqs_attributes.c */
-/* The options of a queue. Their annotations are a JSON object with Attributes, Tags and MoveTask, which is parsed into notes. */
+/* The options of a queue. Their annotations are a JSON object with Attributes, Tags and MoveTask, which is parsed into
+ * notes. */
 typedef struct lii_sqs_settings {
     li_local_queue_options options;
     char dead_letter_queue[100];

@@ -1,5 +1,6 @@
-/* sqs_attributes.c - CreateQueue, and the operations on the attributes and tags of a queue. Attributes that change how a queue works become
- * its options. The others, such as policies and encryption keys, are only stored in its annotations. sqs.c lists these operations. */
+/* sqs_attributes.c - CreateQueue, and the operations on the attributes and tags of a queue. Attributes that change how
+ * a queue works become its options. The others, such as policies and encryption keys, are only stored in its
+ * annotations. sqs.c lists these operations. */
 #include <stddef.h>
 #include <stdio.h>
 
@@ -77,7 +78,8 @@ li_status lii_sqs_settings_write(li_engine *engine, lii_sqs_settings *s, lii_aws
     li_local_queue *dead;
     li_status status;
 
-    if (s->dead_letter_queue[0] && li_local_queue_find(engine, s->dead_letter_queue, LI_Z, &dead) != LI_OK) {    /* it was deleted */
+    /* it was deleted */
+    if (s->dead_letter_queue[0] && li_local_queue_find(engine, s->dead_letter_queue, LI_Z, &dead) != LI_OK) {
         s->dead_letter_queue[0] = '\0';
         s->options.max_receive_count = 0;
     }

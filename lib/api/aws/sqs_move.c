@@ -1,5 +1,6 @@
-/* sqs_move.c - StartMessageMoveTask, which redrives the messages of a dead-letter queue, and the operations that list and cancel such tasks.
- * A task is finished when its request is answered. The queue's annotations have the result of its last one. sqs.c lists these operations. */
+/* sqs_move.c - StartMessageMoveTask, which redrives the messages of a dead-letter queue, and the operations that list
+ * and cancel such tasks. A task is finished when its request is answered. The queue's annotations have the result of
+ * its last one. sqs.c lists these operations. */
 #include <stdio.h>
 
 #include "api/aws/sqs.h"

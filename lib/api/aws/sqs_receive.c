@@ -1,5 +1,6 @@
-/* sqs_receive.c - ReceiveMessage with long polling, DeleteMessage, ChangeMessageVisibility, and their batch forms. A receipt handle is the
- * receipt of the local queue, so a function can also use those in its events. sqs.c lists these operations. */
+/* sqs_receive.c - ReceiveMessage with long polling, DeleteMessage, ChangeMessageVisibility, and their batch forms. A
+ * receipt handle is the receipt of the local queue, so a function can also use those in its events. sqs.c lists these
+ * operations. */
 #include <stdio.h>
 
 #include "api/aws/sqs.h"
@@ -150,8 +151,8 @@ static int32_t is_abandoned(void *user)
     return request->given.is_abandoned && request->given.is_abandoned(request->user);
 }
 
-/* A virtual clock stands still while a function runs, so the function's own long poll would never end. The SDKs pass on the trace header
- * of the invocation, which has a Lineage. */
+/* A virtual clock stands still while a function runs, so the function's own long poll would never end. The SDKs pass on
+ * the trace header of the invocation, which has a Lineage. */
 static int would_wait_forever(const lii_request *request)
 {
     li_slice trace = lii_request_header(request, "X-Amzn-Trace-Id");

@@ -1,5 +1,6 @@
-/* sqs_send.c - SendMessage and SendMessageBatch: checks a message as SQS does, sends it to a local queue, and writes the digests that
- * clients compare with their own. sqs.c lists these operations, and the admin route of queues (admin/queue.c) sends through it too. */
+/* sqs_send.c - SendMessage and SendMessageBatch: checks a message as SQS does, sends it to a local queue, and writes
+ * the digests that clients compare with their own. sqs.c lists these operations, and the admin route of queues
+ * (admin/queue.c) sends through it too. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>

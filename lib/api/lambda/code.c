@@ -1,7 +1,8 @@
-/* code.c - functions made over the API: their code is checked, hashed and kept, and comes back byte for byte (INV-610..624).
+/* code.c - functions made over the API: their code is checked, hashed and kept, and comes back byte for byte
+ * (INV-610..624).
  *
- * Such a function is bound to the handler that a program registers by its name, or by "c:SYMBOL" as its Handler; where there is none,
- * and programs run functions, its code runs in one of them (INV-611). */
+ * Such a function is bound to the handler that a program registers by its name, or by "c:SYMBOL" as its Handler; where
+ * there is none, and programs run functions, its code runs in one of them (INV-611). */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <string.h>
@@ -71,14 +72,16 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
                             (snprintf(size, sizeof size, "%zu", len), !cJSON_AddRawToObject(attributes, "CodeSize", size))))
         status = LI_E_NOMEM;
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "TemplateCodeSha256");
-    /* The other servers of a cluster run a template's code without --allow-code. Clients can neither see nor set this attribute. */
+    /* The other servers of a cluster run a template's code without --allow-code. Clients can neither see nor set this
+     * attribute. */
     if (status == LI_OK && request->given.flags & LI_API_OF_HOST && li_settings_is_shared(request->engine) &&
         !cJSON_AddStringToObject(attributes, "TemplateCodeSha256", hash))
         status = LI_E_NOMEM;
     return status;
 }
 
-/* What a function is after its change, or the version that the request wants published of it. The host gets the hash of its code alone. */
+/* What a function is after its change, or the version that the request wants published of it. The host gets the hash of
+ * its code alone. */
 static li_status describe_changed(lii_request *request, li_slice name, const cJSON *body, const lii_draft *s, li_function_info *info, li_error *err)
 {
     li_slice hash = lii_body_text(s->attributes, "CodeSha256");          /* of an image there is none */
@@ -103,7 +106,8 @@ static li_status describe_changed(lii_request *request, li_slice name, const cJS
     return LI_OK;
 }
 
-/* AWS reports a version that a change has published as Pending. The ARN that CreateFunction returns is never qualified. */
+/* AWS reports a version that a change has published as Pending. The ARN that CreateFunction returns is never
+ * qualified. */
 static void reply_changed(lii_request *request, int32_t http, int how, li_status status, const li_function_info *info, const li_error *err)
 {
     int is_version = strcmp(info->full_version, "$LATEST") != 0;
@@ -146,9 +150,10 @@ static li_status check_program(li_engine *engine, li_slice name, const cJSON *at
 {
     li_function_info info = { .size = sizeof info };
 
+    /* it is there: that is said first */
     if (!lii_slice_is(binding, "proc:") || lii_slice_is(lii_body_text(attributes, "PackageType"), "Image") ||
         (lii_body_text(attributes, "Handler").len > 0 && lii_body_text(attributes, "Runtime").len > 0) ||
-        li_function_describe(engine, name.ptr, name.len, NULL, 0, &info, NULL) == LI_OK)         /* it is there: that is said first */
+        li_function_describe(engine, name.ptr, name.len, NULL, 0, &info, NULL) == LI_OK)
         return LI_OK;
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "handler", LI_Z,
                     "Runtime and Handler are mandatory parameters for functions created with deployment packages.");
@@ -273,7 +278,8 @@ static li_status update(lii_request *request, cJSON *body, li_slice zip, li_func
         status = take_code(request, body, zip, s.attributes, is_dry, err);
     if (status == LI_OK && cJSON_IsArray(cJSON_GetObjectItemCaseSensitive(body, "Architectures"))) {
         cJSON_DeleteItemFromObjectCaseSensitive(s.attributes, "Architectures");
-        cJSON_AddItemToArray(s.attributes, cJSON_DetachItemFromObjectCaseSensitive(body, "Architectures"));     /* it keeps its name */
+        /* it keeps its name */
+        cJSON_AddItemToArray(s.attributes, cJSON_DetachItemFromObjectCaseSensitive(body, "Architectures"));
     }
     if (status == LI_OK)
         status = lii_draft_close(request, &s, err);

@@ -1,5 +1,5 @@
-/* code_source.c - gets the package that a request names: it decodes ZipFile, or downloads S3Bucket and S3Key through the engine's access
- * provider. code.c and layers.c call it before they take the lock of changes. */
+/* code_source.c - gets the package that a request names: it decodes ZipFile, or downloads S3Bucket and S3Key through
+ * the engine's access provider. code.c and layers.c call it before they take the lock of changes. */
 #include <cjson/cJSON.h>
 
 #include <lambdainvoke/sources.h>

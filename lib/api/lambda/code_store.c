@@ -1,5 +1,5 @@
-/* code_store.c - the zip files of functions and layers. A file is checked, stored on the shelf under its hash, and removed when no version
- * uses it any more. code.c and layers.c have the operations that call this. */
+/* code_store.c - the zip files of functions and layers. A file is checked, stored on the shelf under its hash, and
+ * removed when no version uses it any more. code.c and layers.c have the operations that call this. */
 #include <stdio.h>
 
 #include "api/lambda/function.h"
@@ -90,8 +90,8 @@ void lii_code_sweep(li_api *api)
     lii_unpacked_sweep(api->unpacked, &api->shelf);
 }
 
-/* A sweep visits every version, so with many versions it waits for as many changes as pay for it. The unused code that remains meanwhile
- * is that of at most one version in VISITS_PER_CHANGE. */
+/* A sweep visits every version, so with many versions it waits for as many changes as pay for it. The unused code that
+ * remains meanwhile is that of at most one version in VISITS_PER_CHANGE. */
 static int is_sweep_due(li_api *api)
 {
     enum { VISITS_PER_CHANGE = 8, FEW_VERSIONS = 32 };
@@ -113,7 +113,8 @@ void lii_code_released(li_api *api)
         collect_code(api);
 }
 
-/* The change that brought this code was made on another server, so no sweep has removed the folders that it replaces. */
+/* The change that brought this code was made on another server, so no sweep has removed the folders that it
+ * replaces. */
 void lii_code_fetched(li_api *api)
 {
     if (!api->shelf.shared.ops || pthread_mutex_trylock(&api->changing) != 0)
@@ -157,7 +158,8 @@ li_status lii_code_keep(const lii_request *request, li_slice zip, int is_dry, ch
     if (lii_shelf_has(&api->shelf, name, NULL))  /* it was checked when it came */
         return LI_OK;
     status = lii_package_check(zip.ptr, zip.len, err);
-    /* A build without minizip can neither check nor unpack a package. It still accepts the host's own, so that templates can be applied. */
+    /* A build without minizip can neither check nor unpack a package. It still accepts the host's own, so that
+     * templates can be applied. */
     if (status != LI_OK && !(status == LI_E_NOTSUP && request->given.flags & LI_API_OF_HOST))
         return status;
     if (!hash[0])

@@ -1,4 +1,5 @@
-/* draft.c - what a request says of a function: some of it is for the engine, the rest is kept in the function's attributes. */
+/* draft.c - what a request says of a function: some of it is for the engine, the rest is kept in the function's
+ * attributes. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <string.h>

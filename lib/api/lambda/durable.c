@@ -1,4 +1,5 @@
-/* durable.c - the operations on durable executions: those of functions while they run, of callbacks, and of whoever looks on. */
+/* durable.c - the operations on durable executions: those of functions while they run, of callbacks, and of whoever
+ * looks on. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -328,7 +329,8 @@ static void ended(void *user, const li_durable_info *info)
     lii_reply_raw(request, 200, "application/json", body.ptr, body.len);
 }
 
-/* The service gives each request a trace that came without one: GetDurableExecution tells it, and all turns go on with it. */
+/* The service gives each request a trace that came without one: GetDurableExecution tells it, and all turns go on with
+ * it. */
 static li_slice trace_of(lii_request *request, li_slice given, char out[48])
 {
     li_id id;
@@ -367,7 +369,8 @@ int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
         lii_reply_error(request, 400, "InvalidParameterValueException", "User", "You cannot invoke a durable function using an unqualified ARN.");
         return 1;
     }
-    if (type == LI_DRY_RUN || !options->tenant.ptr != !(info.flags & LI_FUNCTION_PER_TENANT))       /* the engine refuses the latter */
+    /* the engine refuses the latter */
+    if (type == LI_DRY_RUN || !options->tenant.ptr != !(info.flags & LI_FUNCTION_PER_TENANT))
         return 0;
     o.tenant = options->tenant;
     o.qualifier = request->qualifier;

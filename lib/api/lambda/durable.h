@@ -24,8 +24,8 @@ long lii_durable_max(lii_request *request);
 /* Marker, the number from which a page goes on, 0: from the first; or -1, answered. */
 long lii_durable_marker(lii_request *request);
 
-/* Start an execution for Invoke, if the function is durable. 0: it is not, and nothing has happened; else the request is answered,
- * now or when the execution ends. */
+/* Start an execution for Invoke, if the function is durable. 0: it is not, and nothing has happened; else the request
+ * is answered, now or when the execution ends. */
 int lii_durable_invoke(lii_request *request, const li_invoke_options *options);
 
 #endif

@@ -1,7 +1,8 @@
 /* function.h - functions as documents: what the operations on functions, their versions, code and configuration share.
  *
- * The engine has the settings that it uses itself. All else that AWS keeps of a function, as Runtime, Role, Environment and the hash of
- * its code, is in the function's attributes (li_function_get_attributes), in the form in which answers have it. */
+ * The engine has the settings that it uses itself. All else that AWS keeps of a function, as Runtime, Role, Environment
+ * and the hash of its code, is in the function's attributes (li_function_get_attributes), in the form in which answers
+ * have it. */
 #ifndef LII_API_LAMBDA_FUNCTION_H
 #define LII_API_LAMBDA_FUNCTION_H
 
@@ -12,7 +13,8 @@
 enum {
     LII_LISTED,    /* without its state */
     LII_READ,
-    LII_CREATED,   /* the answers to a change say Pending or InProgress, whatever the next request gets (INV-613, INV-614) */
+    /* the answers to a change say Pending or InProgress, whatever the next request gets (INV-613, INV-614) */
+    LII_CREATED,
     LII_CHANGED
 };
 /* Write the configuration of a function, as every answer has it; its ARN ends in the qualifier, if that is not "". */
@@ -32,13 +34,14 @@ typedef struct lii_draft {
     char *text;                      /* of the attributes, when they are whole */
 } lii_draft;
 
-/* Check the members that CreateFunction and UpdateFunctionConfiguration have in common, and those that only a new one has; NULL: it is
- * not new. 0, or -1. */
+/* Check the members that CreateFunction and UpdateFunctionConfiguration have in common, and those that only a new one
+ * has; NULL: it is not new. 0, or -1. */
 int lii_draft_check(lii_request *request, const struct cJSON *body, const lii_member *of_new);
-/* Take them over, on top of what the function was; was NULL: it is new. The body loses what is kept as it came, and has to be there until the
- * end, which is due. */
+/* Take them over, on top of what the function was; was NULL: it is new. The body loses what is kept as it came, and has
+ * to be there until the end, which is due. */
 li_status lii_draft_begin(const lii_request *request, struct cJSON *body, const li_function_info *was, lii_draft *draft, li_error *err);
-li_status lii_draft_close(const lii_request *request, lii_draft *draft, li_error *err);   /* attributes into the spec, once all are set */
+/* attributes into the spec, once all are set */
+li_status lii_draft_close(const lii_request *request, lii_draft *draft, li_error *err);
 void lii_draft_end(lii_draft *draft);
 /* Whether a member of a configuration says what the engine knows itself, whatever a request or an attribute says. */
 int lii_configuration_is_ours(const char *name);
@@ -48,7 +51,8 @@ struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
 /* ---- isolation.c */
 
 extern const lii_member lii_tenancy_members[], lii_capacity_members[];
-/* Sets the draft's flags, and adds the defaults of Managed Instances to the draft and to the body. was is NULL for a new function. */
+/* Sets the draft's flags, and adds the defaults of Managed Instances to the draft and to the body. was is NULL for a
+ * new function. */
 li_status lii_isolation_read(const lii_request *request, struct cJSON *body, const li_function_info *was, lii_draft *draft, li_error *err);
 
 /* ---- code_source.c */
@@ -95,6 +99,7 @@ li_status lii_layers_open(li_api *api);              /* those of an earlier life
 void lii_layers_mark(li_api *api);                   /* their code */
 /* Checks the layers in the attributes of a function, and sets their sizes. Under the lock of changes. */
 li_status lii_layers_check(const lii_request *request, struct cJSON *attributes, li_error *err);
-li_status lii_layer_hash(li_api *api, const char *arn, char out[48]);        /* "" for an unknown layer. It takes li_api.changing */
+/* "" for an unknown layer. It takes li_api.changing */
+li_status lii_layer_hash(li_api *api, const char *arn, char out[48]);
 
 #endif

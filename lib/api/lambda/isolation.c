@@ -1,8 +1,8 @@
-/* isolation.c - TenancyConfig and CapacityProviderConfig of a function, for draft.c. They decide which invocations may share an execution
- * environment: those of one tenant, or several at the same time.
+/* isolation.c - TenancyConfig and CapacityProviderConfig of a function, for draft.c. They decide which invocations may
+ * share an execution environment: those of one tenant, or several at the same time.
  *
- * AWS fixes both when the function is created. A template may still change them, where CloudFormation would replace the function. It
- * removes one by sending null. */
+ * AWS fixes both when the function is created. A template may still change them, where CloudFormation would replace the
+ * function. It removes one by sending null. */
 #include <cjson/cJSON.h>
 #include <string.h>
 

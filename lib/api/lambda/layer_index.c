@@ -1,7 +1,8 @@
-/* layer_index.c - the list of all layer versions. It is one document, {"NAME":{"Next":3,"Versions":{"2":{…}}}}, held in memory and in a file
- * of the shelf. li_api.changing protects both.
+/* layer_index.c - the list of all layer versions. It is one document, {"NAME":{"Next":3,"Versions":{"2":{…}}}}, held in
+ * memory and in a file of the shelf. li_api.changing protects both.
  *
- * A cluster has a row for each version instead of the file. The row of a deleted version stays, empty, so that its number is not used again. */
+ * A cluster has a row for each version instead of the file. The row of a deleted version stays, empty, so that its
+ * number is not used again. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -194,7 +195,8 @@ static const cJSON *find_own(li_api *api, const char *arn, int *is_own)
 
 /* ---- the layers of a function */
 
-/* A function keeps a layer that was deleted after it was added. A template may name another region's layer, which --layer then supplies. */
+/* A function keeps a layer that was deleted after it was added. A template may name another region's layer, which
+ * --layer then supplies. */
 static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t *unzipped, li_error *err)
 {
     const char *arn = lii_body_text(layer, "Arn").ptr, *region = li_engine_get_region(request->engine);

@@ -1,5 +1,6 @@
-/* layer_policy.c - AddLayerVersionPermission, GetLayerVersionPolicy and RemoveLayerVersionPermission. A policy is the member Policy of its
- * version in layer_index.c, {"RevisionId":…,"Statement":[…]}. It is not enforced, because a server has only one account. */
+/* layer_policy.c - AddLayerVersionPermission, GetLayerVersionPolicy and RemoveLayerVersionPermission. A policy is the
+ * member Policy of its version in layer_index.c, {"RevisionId":…,"Statement":[…]}. It is not enforced, because a server
+ * has only one account. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 
@@ -103,8 +104,9 @@ static cJSON *new_statement(const layer_policy *p)
         snprintf(who, sizeof who, "{\"AWS\":\"%.120s\"}", principal[0] == 'a' ? principal : account);
     if (organization)
         snprintf(condition, sizeof condition, ",\"Condition\":{\"StringEquals\":{\"aws:PrincipalOrgID\":\"%s\"}}", organization);
+    /* the patterns of these members allow no quotes */
     snprintf(text, sizeof text, "{\"Sid\":\"%s\",\"Effect\":\"Allow\",\"Principal\":%s,\"Action\":\"lambda:GetLayerVersion\",\"Resource\":\"%s\"%s}",
-             lii_body_text(p->body, "StatementId").ptr, who, p->arn, condition);         /* the patterns of these members allow no quotes */
+             lii_body_text(p->body, "StatementId").ptr, who, p->arn, condition);
     return cJSON_ParseWithLength(text, strlen(text));
 }
 

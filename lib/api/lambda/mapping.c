@@ -71,7 +71,8 @@ static void reply_exists(lii_request *request, const li_mapping_info *there, con
                     there->uuid);
 }
 
-/* Clusters without an ARN are the same when they share a server: for the same topic and function that is a conflict, too. */
+/* Clusters without an ARN are the same when they share a server: for the same topic and function that is a conflict,
+ * too. */
 typedef struct overlap {
     const char *source, *function;
     li_mapping_info there;             /* uuid "": there is none */

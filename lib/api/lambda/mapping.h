@@ -1,7 +1,8 @@
 /* mapping.h - event source mappings as AWS writes them: the one reader and writer of their properties.
  *
- * A body of CreateEventSourceMapping, or the same properties of a template, becomes a li_mapping_spec; what a mapping has becomes the
- * document that clients get. Whoever has such properties (a template, a form) sends them as that operation: its answers are the errors. */
+ * A body of CreateEventSourceMapping, or the same properties of a template, becomes a li_mapping_spec; what a mapping
+ * has becomes the document that clients get. Whoever has such properties (a template, a form) sends them as that
+ * operation: its answers are the errors. */
 #ifndef LII_API_LAMBDA_MAPPING_H
 #define LII_API_LAMBDA_MAPPING_H
 
@@ -24,18 +25,22 @@ void lii_properties_begin(lii_properties *x);
 void lii_properties_end(lii_properties *x);
 /* Read a body over what x has. 0, or -1: answered. */
 int lii_properties_read(lii_request *request, const struct cJSON *body, lii_properties *x);
-/* Read the body as CreateEventSourceMapping does, and make nothing: of a template. 0, or -1: answered. No engine is asked. */
+/* Read the body as CreateEventSourceMapping does, and make nothing: of a template. 0, or -1: answered. No engine is
+ * asked. */
 int lii_mapping_check(lii_request *request);
-/* What a mapping has now, of li_mapping_settings: a body that does not say otherwise keeps it (ESM-37). user: lii_properties */
+/* What a mapping has now, of li_mapping_settings: a body that does not say otherwise keeps it (ESM-37). user:
+ * lii_properties */
 void lii_properties_take(void *user, const char *settings, size_t len);
 
-/* The document of a mapping, or what a list shows of it. state NULL: the one that it has. LI_E_NOT_FOUND: there is none. */
+/* The document of a mapping, or what a list shows of it. state NULL: the one that it has. LI_E_NOT_FOUND: there is
+ * none. */
 li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char *uuid, const char *state, int is_listed);
 
 /* ---- mapping_source.c */
 enum { LII_WINDOW_UNSET_MS = 500 };  /* the window of brokers and clusters that nobody has set (ESM-32) */
 char lii_source_kind(li_slice arn);  /* its letter; 0: unknown */
-/* Read what differs between sources, before the rest; a spec that replaces a mapping is an update. 0, or -1: answered. */
+/* Read what differs between sources, before the rest; a spec that replaces a mapping is an update. 0, or -1:
+ * answered. */
 int lii_source_read(lii_request *request, const struct cJSON *body, lii_properties *x);
 void lii_source_write(lii_json_writer *w, const li_mapping_info *mapping, lii_json_value properties);
 
@@ -51,15 +56,18 @@ void lii_schema_change(const struct cJSON *body, struct cJSON *kept);     /* wha
 int lii_schema_check(lii_request *request, const struct cJSON *kept, int is_enabled);      /* 0, or -1: answered */
 
 /* ---- mapping_tags.c */
-const char *lii_mapping_of_arn(lii_request *request, int *is_answered);   /* the UUID in the path; NULL: it names none, or it is answered */
-int lii_mapping_tags_check(lii_request *request, const struct cJSON *body);     /* of one that is made. 0, or -1: answered */
+/* the UUID in the path; NULL: it names none, or it is answered */
+const char *lii_mapping_of_arn(lii_request *request, int *is_answered);
+/* of one that is made. 0, or -1: answered */
+int lii_mapping_tags_check(lii_request *request, const struct cJSON *body);
 li_status lii_mapping_tag(li_engine *engine, const char *uuid, const struct cJSON *tags, li_error *err);
 void lii_mapping_tags_list(lii_request *request, const char *uuid);      /* these two answer */
 void lii_mapping_untag(lii_request *request, const char *uuid);
 
 /* ---- mapping_change.c */
 typedef struct lii_mapping_change lii_mapping_change;
-/* An operation has changed a mapping, which is in this state for state.pending_ms. out has the document of one that was deleted. */
+/* An operation has changed a mapping, which is in this state for state.pending_ms. out has the document of one that was
+ * deleted. */
 void lii_mapping_changed(lii_request *request, const char *uuid, const char *state);
 const char *lii_mapping_state(li_api *api, const char *uuid);             /* NULL: the one that it has */
 int lii_mapping_is_changing(lii_request *request, const char *uuid);      /* 1: answered */

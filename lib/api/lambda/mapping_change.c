@@ -1,5 +1,6 @@
-/* mapping_change.c - mappings whose change is not over, as clients see them: for state.pending_ms after an operation one is Creating, Updating,
- * Enabling, Disabling or Deleting, and refuses what would change it again (ESM-22, 23). The engine has the change at once. */
+/* mapping_change.c - mappings whose change is not over, as clients see them: for state.pending_ms after an operation
+ * one is Creating, Updating, Enabling, Disabling or Deleting, and refuses what would change it again (ESM-22, 23). The
+ * engine has the change at once. */
 #include "api/lambda/mapping.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* mapping_check.c - the properties of an event source mapping judged without an engine: those of a template, which is only read. */
+/* mapping_check.c - the properties of an event source mapping judged without an engine: those of a template, which is
+ * only read. */
 #include "api/lambda/mapping.h"
 #include "api/members.h"
 

@@ -1,5 +1,6 @@
-/* mapping_form.c - what a body says of a mapping has the form that the service's model has for it: lists are lists, and names are among those that
- * there are. Beyond that nothing is looked at: numbers, and what belongs to which source, are read where they are used. */
+/* mapping_form.c - what a body says of a mapping has the form that the service's model has for it: lists are lists, and
+ * names are among those that there are. Beyond that nothing is looked at: numbers, and what belongs to which source,
+ * are read where they are used. */
 #include "api/lambda/mapping.h"
 
 #include <cjson/cJSON.h>

@@ -1,4 +1,5 @@
-/* mapping_properties.c - event source mappings as AWS writes them: read from a body, written to an answer (ESM-9, 13, 30..37). */
+/* mapping_properties.c - event source mappings as AWS writes them: read from a body, written to an answer (ESM-9, 13,
+ * 30..37). */
 #include "api/lambda/mapping.h"
 #include "base/format/names.h"
 
@@ -81,7 +82,8 @@ static void write_on_failure(lii_json_writer *w, lii_json_value on_failure)
     lii_json_close(w, '}');
 }
 
-/* What the mapping of a stream has beyond a queue's (ESM-30). That of a broker, a cluster or a database says only what was asked for (ESM-32). */
+/* What the mapping of a stream has beyond a queue's (ESM-30). That of a broker, a cluster or a database says only what
+ * was asked for (ESM-32). */
 static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value result, int has_all)
 {
     static const char *const positions[] = { "", "LATEST", "TRIM_HORIZON", "AT_TIMESTAMP" };
@@ -120,7 +122,8 @@ static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value
         lii_json_string(w, "No records processed", LI_Z);
 }
 
-/* Its source has disabled it, or cannot be read, and says why (ESM-20, 163). Of an enabled one the service has these reasons alone. */
+/* Its source has disabled it, or cannot be read, and says why (ESM-20, 163). Of an enabled one the service has these
+ * reasons alone. */
 static int has_reason(const li_mapping_info *m)
 {
     static const char codes[] = "ESM_CONFIG_NOT_VALID EVENT_SOURCE_AUTHN_ERROR EVENT_SOURCE_AUTHZ_ERROR FUNCTION_CONFIG_NOT_VALID";
@@ -184,7 +187,8 @@ static void write_mapping(void *user, const char *settings, size_t len)
     }
     if (is_stream)
         write_stream(w, more, lii_json_get(all, "result", LI_Z), has_all);
-    else if (number_of(all, "is_source_failing")) {    /* AWS omits the member for a queue (ESM-21), but the cause must be visible */
+    else if (number_of(all, "is_source_failing")) {
+        /* AWS omits the member for a queue (ESM-21), but the cause must be visible */
         lii_json_key(w, "LastProcessingResult");
         lii_json_raw(w, lii_json_get(all, "result", LI_Z).ptr, lii_json_get(all, "result", LI_Z).len);
     }
@@ -241,7 +245,8 @@ static int read_position(lii_request *request, const cJSON *body, li_mapping_spe
     const cJSON *time = cJSON_GetObjectItemCaseSensitive(body, "StartingPositionTimestamp");
 
     if (cJSON_IsNumber(time) && time->valuedouble > 0)
-        s->position_ms = time->valuedouble < SECONDS_MOST ? (uint64_t)(time->valuedouble * 1000) : UINT64_MAX;     /* which has not passed */
+        /* which has not passed */
+        s->position_ms = time->valuedouble < SECONDS_MOST ? (uint64_t)(time->valuedouble * 1000) : UINT64_MAX;
     if (!position)
         return 0;
     s->position = strcmp(position, "LATEST") == 0 ? LI_POSITION_LATEST

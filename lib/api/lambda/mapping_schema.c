@@ -1,5 +1,5 @@
-/* mapping_schema.c - the schema registry of a Kafka mapping: looked at, and kept. Without a decoder in the engine such a mapping cannot be enabled:
- * its function would get what it does not expect (ESM-246). */
+/* mapping_schema.c - the schema registry of a Kafka mapping: looked at, and kept. Without a decoder in the engine such
+ * a mapping cannot be enabled: its function would get what it does not expect (ESM-246). */
 #include <lambdainvoke/schema.h>
 
 #include "api/lambda/mapping.h"

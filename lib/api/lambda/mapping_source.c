@@ -1,8 +1,8 @@
-/* mapping_source.c - what differs between the sources of mappings as AWS writes them: which members they have, what is theirs alone, and by
- * which name the library knows them (ESM-12, 30..41, 143, 152).
+/* mapping_source.c - what differs between the sources of mappings as AWS writes them: which members they have, what is
+ * theirs alone, and by which name the library knows them (ESM-12, 30..41, 143, 152).
  *
- * A source inside another, a topic of a cluster or a queue of a broker, has the ARN of that with the name behind a '#': two topics are two
- * sources. A cluster without an ARN has its servers: kafka://HOST:PORT,…#TOPIC. */
+ * A source inside another, a topic of a cluster or a queue of a broker, has the ARN of that with the name behind a '#':
+ * two topics are two sources. A cluster without an ARN has its servers: kafka://HOST:PORT,…#TOPIC. */
 #include "api/lambda/mapping.h"
 
 #include <cjson/cJSON.h>
@@ -12,7 +12,8 @@
 static const struct {
     const char *name, *kinds;
     int is_kept;                     /* for the source alone: as it was given, in li_mapping_spec.properties */
-    int is_fixed;                    /* no update changes it. 1: nor has it, and it is ignored there; 2: it has to fit the source there, too */
+    /* no update changes it. 1: nor has it, and it is ignored there; 2: it has to fit the source there, too */
+    int is_fixed;
 } members[] = {
     { "StartingPosition", "KDMSB", 0, 1 },
     { "StartingPositionTimestamp", "KDMSB", 0, 1 },
@@ -97,8 +98,8 @@ static const char *only(const cJSON *list)
     return cJSON_GetArraySize(list) == 1 ? cJSON_GetStringValue(cJSON_GetArrayItem(list, 0)) : NULL;
 }
 
-/* Whoever has to log in says with what. Brokers and databases have a user and a password, and RabbitMQ a virtual host, which no update
- * changes (ESM-12, 41, 133, 164). */
+/* Whoever has to log in says with what. Brokers and databases have a user and a password, and RabbitMQ a virtual host,
+ * which no update changes (ESM-12, 41, 133, 164). */
 static int check_access(lii_request *request, const cJSON *body, char kind, int is_update)
 {
     const cJSON *list = cJSON_GetObjectItemCaseSensitive(body, "SourceAccessConfigurations"), *each;
@@ -209,7 +210,8 @@ static int change_document(lii_request *request, const cJSON *body, cJSON *kept)
     return 0;
 }
 
-/* The counts of single records are for clusters with pollers of their own (ESM-40); the other metrics are for clusters alone (ESM-243). */
+/* The counts of single records are for clusters with pollers of their own (ESM-40); the other metrics are for clusters
+ * alone (ESM-243). */
 static int check_metrics(lii_request *request, const cJSON *kept, char kind)
 {
     int is_kafka = kind == 'M' || kind == 'S', has_pollers = cJSON_GetObjectItemCaseSensitive(kept, "ProvisionedPollerConfig") != NULL;
@@ -223,7 +225,8 @@ static int check_metrics(lii_request *request, const cJSON *kept, char kind)
     return 0;
 }
 
-/* Queues have redrive. A topic is for the records of its own cluster, and not for those that came from it (ESM-200, 207). */
+/* Queues have redrive. A topic is for the records of its own cluster, and not for those that came from it (ESM-200,
+ * 207). */
 static int check_destination(lii_request *request, const li_mapping_spec *s, char kind)
 {
     const char *target = s->on_failure.ptr, *topic = s->source_arn.ptr ? strchr(s->source_arn.ptr, '#') : NULL;

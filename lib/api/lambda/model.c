@@ -1,5 +1,5 @@
-/* model.c - checks the parameters in the path and the query of a request against AWS's service model, before the operation runs, and knows the
- * names of runtimes. The members of a body are checked by each operation. */
+/* model.c - checks the parameters in the path and the query of a request against AWS's service model, before the
+ * operation runs, and knows the names of runtimes. The members of a body are checked by each operation. */
 #include <cjson/cJSON.h>
 
 #include "api/lambda/model.h"

@@ -1,4 +1,5 @@
-/* package.c - zips with the code of functions, by minizip and nettle: libzip would bring libcrypto, a quarter of the host's memory. */
+/* package.c - zips with the code of functions, by minizip and nettle: libzip would bring libcrypto, a quarter of the
+ * host's memory. */
 #include "api/lambda/package.h"
 
 #include <stdio.h>
@@ -75,13 +76,15 @@ static li_status bad(li_error *err, const char *name, const char *why)
 
 /* ---- names */
 
-/* What was seen. A file cannot have the name of a folder: were it a link, the files of that folder would go to where it leads. */
+/* What was seen. A file cannot have the name of a folder: were it a link, the files of that folder would go to where it
+ * leads. */
 typedef struct listing {
     lii_intern files, folders;
 } listing;
 
-/* A name as a path from the folder of the package, without "." and empty parts; "" is that folder. Returns what is wrong with it, or NULL.
- * A backslash is a character of the name, as on AWS: some programs of Windows write it for a slash. */
+/* A name as a path from the folder of the package, without "." and empty parts; "" is that folder. Returns what is
+ * wrong with it, or NULL. A backslash is a character of the name, as on AWS: some programs of Windows write it for a
+ * slash. */
 static const char *read_name(const char *name, const unz_file_info64 *info, char path[NAME])
 {
     size_t len = 0, n;
@@ -132,8 +135,8 @@ static const char *find_file_as_folder(const listing *seen)
     return NULL;
 }
 
-/* Whether a link stays in the package. It goes up first, out of real folders only, and then down: on its way it may meet links, and they
- * stay there, too. */
+/* Whether a link stays in the package. It goes up first, out of real folders only, and then down: on its way it may
+ * meet links, and they stay there, too. */
 static int leads_out(const char *path, const char *target)
 {
     int depth = 0;
@@ -166,7 +169,8 @@ static const char *why_not(int failed)
     return failed == EEXIST || failed == ENOTDIR || failed == EISDIR ? "a file and a folder have the same name" : strerror(failed);
 }
 
-/* Unpack a file. Its checksum is looked at when as many bytes have come as its head promises (size): whether they do is seen here. */
+/* Unpack a file. Its checksum is looked at when as many bytes have come as its head promises (size): whether they do is
+ * seen here. */
 static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_t size, const lii_package_sink *sink, uint64_t *total)
 {
     char piece[PIECE];

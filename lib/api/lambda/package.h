@@ -8,11 +8,13 @@
 
 enum { LII_SHA256_TEXT = 45, LII_UNZIPPED_MAX = 262144000 };
 
-/* Check that a zip can be unpacked as it says: whole, of bounded size, with names that stay below its folder (REL-81, INV-621).
- * LI_E_INVALID, LI_E_CORRUPT with a text for the client; LI_E_NOTSUP this library was built without minizip or nettle. */
+/* Check that a zip can be unpacked as it says: whole, of bounded size, with names that stay below its folder (REL-81,
+ * INV-621). LI_E_INVALID, LI_E_CORRUPT with a text for the client; LI_E_NOTSUP this library was built without minizip
+ * or nettle. */
 li_status lii_package_check(const char *zip, size_t len, li_error *err);
-/* What takes the files of a zip, in its order and piece by piece: at is 0 for the first piece, and an empty file has one without bytes.
- * Of a folder nothing but its first piece comes, of a link its target. 0, or a number of errno.h: the zip is read no further. */
+/* What takes the files of a zip, in its order and piece by piece: at is 0 for the first piece, and an empty file has
+ * one without bytes. Of a folder nothing but its first piece comes, of a link its target. 0, or a number of errno.h:
+ * the zip is read no further. */
 typedef struct lii_package_sink {
     int (*put)(void *user, const char *path, mode_t mode, const char *data, size_t len, uint64_t at);
     void *user;

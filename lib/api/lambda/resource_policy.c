@@ -1,5 +1,5 @@
-/* resource_policy.c - PutResourcePolicy, GetResourcePolicy and DeleteResourcePolicy. They work on the same policy as AddPermission (policy.c),
- * but on the whole document. */
+/* resource_policy.c - PutResourcePolicy, GetResourcePolicy and DeleteResourcePolicy. They work on the same policy as
+ * AddPermission (policy.c), but on the whole document. */
 #include <cjson/cJSON.h>
 
 #include "api/lambda/model.h"

@@ -1,4 +1,5 @@
-/* tag_operations.c - ListTags, TagResource and UntagResource, for functions and event source mappings (INV-650, ESM-14). */
+/* tag_operations.c - ListTags, TagResource and UntagResource, for functions and event source mappings (INV-650,
+ * ESM-14). */
 #include <cjson/cJSON.h>
 
 #include "api/lambda/annotations.h"
@@ -10,7 +11,8 @@ static int read_resource(lii_request *request, li_function_info *info)
 {
     li_slice arn = request->parts[0];
 
-    if (!strstr(arn.ptr, ":function:")) {        /* model.c has checked the ARN; the other kinds of resources do not exist here */
+    /* model.c has checked the ARN; the other kinds of resources do not exist here */
+    if (!strstr(arn.ptr, ":function:")) {
         if (strstr(arn.ptr, ":layer:"))
             lii_reply_error(request, 501, "NotImplementedException", "Service", "Layers cannot be tagged on this server: %.*s", LII_TEXT_OF(arn));
         else

@@ -1,5 +1,5 @@
-/* upkeep.c - configs of functions that deployments read and that change nothing here: code signing, updates of runtimes, scaling by
- * capacity providers (INV-654, INV-656). */
+/* upkeep.c - configs of functions that deployments read and that change nothing here: code signing, updates of
+ * runtimes, scaling by capacity providers (INV-654, INV-656). */
 #include <cjson/cJSON.h>
 #include <string.h>
 

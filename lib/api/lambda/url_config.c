@@ -1,4 +1,5 @@
-/* url_config.c - the operations on configs of function URLs (INV-501..506). They are the annotation "Urls" of a function, by qualifier. */
+/* url_config.c - the operations on configs of function URLs (INV-501..506). They are the annotation "Urls" of a
+ * function, by qualifier. */
 #include <cjson/cJSON.h>
 #include <stdio.h>
 
@@ -81,7 +82,8 @@ static void reply_missing(lii_request *request)
     lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The resource you requested does not exist.");
 }
 
-/* The function without its qualifier, which is $LATEST's URL (none) or an alias; a config outlives its alias (INV-505). 0, or -1. */
+/* The function without its qualifier, which is $LATEST's URL (none) or an alias; a config outlives its alias (INV-505).
+ * 0, or -1. */
 static int read_function(lii_request *request, li_function_info *info, char qualifier[136])
 {
     const char *given = lii_request_qualifier(request);

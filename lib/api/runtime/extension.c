@@ -1,5 +1,5 @@
-/* extension.c - the states of an execution environment's extensions, from the start of their processes to the SHUTDOWN event. The server
- * calls the public functions, and runtime.c and extension_request.c call the others. */
+/* extension.c - the states of an execution environment's extensions, from the start of their processes to the SHUTDOWN
+ * event. The server calls the public functions, and runtime.c and extension_request.c call the others. */
 #include "api/runtime/extension.h"
 
 #include <stdio.h>

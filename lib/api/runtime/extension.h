@@ -1,8 +1,8 @@
 /* extension.h - the extensions of an execution environment (INV-430 to 441).
  *
- * extension.c has their states, and holds back the end of the initialization and the next invocation until all of them wait for an event.
- * extension_request.c serves their requests. platform_event.c writes the platform events of the Telemetry API. The lock of the runtimes
- * guards all of it. */
+ * extension.c has their states, and holds back the end of the initialization and the next invocation until all of them
+ * wait for an event. extension_request.c serves their requests. platform_event.c writes the platform events of the
+ * Telemetry API. The lock of the runtimes guards all of it. */
 #ifndef LII_API_RUNTIME_EXTENSION_H
 #define LII_API_RUNTIME_EXTENSION_H
 
@@ -11,12 +11,14 @@
 
 enum { LII_EXTENSION_NAME = 256 };
 
-enum { LII_EXTENSION_STARTED,    /* an external one that has not registered yet */
-       LII_EXTENSION_REGISTERED,
-       LII_EXTENSION_READY,      /* it has asked for its next event */
-       LII_EXTENSION_RUNNING,    /* it has an INVOKE event */
-       LII_EXTENSION_SHUTDOWN,   /* it has the SHUTDOWN event */
-       LII_EXTENSION_ENDED };
+enum {
+    LII_EXTENSION_STARTED,    /* an external one that has not registered yet */
+    LII_EXTENSION_REGISTERED,
+    LII_EXTENSION_READY,      /* it has asked for its next event */
+    LII_EXTENSION_RUNNING,    /* it has an INVOKE event */
+    LII_EXTENSION_SHUTDOWN,   /* it has the SHUTDOWN event */
+    LII_EXTENSION_ENDED,
+};
 
 typedef struct lii_extension {
     struct lii_extension *next;
@@ -64,7 +66,8 @@ lii_extensions *lii_extensions_get_locked(li_runtime *runtime);          /* crea
 lii_extension *lii_extension_add_locked(lii_extensions *all, li_slice name);     /* NULL: out of memory */
 void lii_extensions_free(lii_extensions *all);
 int lii_extensions_are_ready_locked(const li_runtime *runtime);          /* all of them wait for an event */
-int lii_extensions_are_late_locked(const li_runtime *runtime);           /* one has outlasted the timeout of the last invocation */
+/* one has outlasted the timeout of the last invocation */
+int lii_extensions_are_late_locked(const li_runtime *runtime);
 void lii_extensions_invoke_locked(li_runtime *runtime, li_invocation *invocation);
 /* Give the extension's waiting `next` the SHUTDOWN event. */
 void lii_extension_shut_down_locked(li_runtime *runtime, lii_extension *extension);
@@ -73,7 +76,8 @@ void lii_extensions_over_locked(li_runtime *runtime);                    /* the 
 /* End the environment because of an extension. Opens the lock. */
 void lii_extensions_fail_unlock(li_runtime *runtime, const char *type, const char *message);
 void lii_extensions_log_states_locked(li_runtime *runtime);              /* the EXTENSION lines of an initialization that ends */
-/* Send the responses that are ready, and tell the server if all external extensions have registered. Not under the lock. */
+/* Send the responses that are ready, and tell the server if all external extensions have registered. Not under the
+ * lock. */
 void lii_extensions_flush(li_runtime *runtime);
 
 /* ---- extension_request.c */

@@ -1,5 +1,6 @@
-/* extension_request.c - serves the requests of the Extensions API, and the subscriptions of the Telemetry API and the Logs API. request.c
- * passes them on. Between the headers and the end of a request, its `texts` hold the extension's name or identifier, and one more header. */
+/* extension_request.c - serves the requests of the Extensions API, and the subscriptions of the Telemetry API and the
+ * Logs API. request.c passes them on. Between the headers and the end of a request, its `texts` hold the extension's
+ * name or identifier, and one more header. */
 #include <stdio.h>
 
 #include "api/runtime/extension.h"

@@ -1,5 +1,5 @@
-/* platform_event.c - writes the platform events of the Telemetry API (INV-441), and hands them to the server, which delivers them. The other
- * files of this folder call it when an environment with extensions changes its state. */
+/* platform_event.c - writes the platform events of the Telemetry API (INV-441), and hands them to the server, which
+ * delivers them. The other files of this folder call it when an environment with extensions changes its state. */
 #include <stdio.h>
 
 #include "api/runtime/extension.h"

@@ -1,4 +1,5 @@
-/* references.c - allocation and reference counts of runtimes, which the engine, the server and open requests all hold. */
+/* references.c - allocation and reference counts of runtimes, which the engine, the server and open requests all
+ * hold. */
 #include "api/runtime/extension.h"
 
 li_runtime *lii_runtime_new(li_runtimes *runtimes)

@@ -95,14 +95,15 @@ static void keep_error_type(li_runtime_request *request, li_slice type)
     lii_buf_add_byte(&request->texts, '\0');
 }
 
-/* A page that found its way here by a name of its own has a dot in it; what clients of a runtime write there is their affair. */
+/* A page that found its way here by a name of its own has a dot in it; what clients of a runtime write there is their
+ * affair. */
 static int is_for_us(li_slice host)
 {
     return !host.ptr || lii_access_is_local(host) || !memchr(host.ptr, '.', host.len);
 }
 
-/* AWS's client for Go never sends the response mode, and sends every response in chunks. Its content type is JSON unless the handler has
- * returned a reader. */
+/* AWS's client for Go never sends the response mode, and sends every response in chunks. Its content type is JSON
+ * unless the handler has returned a reader. */
 static int is_streamed(const li_api_request *head, li_slice mode, li_slice type)
 {
     if (mode.len > 0)
@@ -239,8 +240,8 @@ static void release_body(void *user, char *data)
     lii_free(&lii_malloc_allocator, data);
 }
 
-/* What its program has printed belongs to the log of what ends here. Then it is ours to settle; NULL: somebody else did.
- * error_type is for telemetry, and is NULL after a success. */
+/* What its program has printed belongs to the log of what ends here. Then it is ours to settle; NULL: somebody else
+ * did. error_type is for telemetry, and is NULL after a success. */
 static li_invocation *take(li_runtime_request *request, const char *error_type)
 {
     li_runtime *runtime = request->runtime, *host = runtime->host ? runtime->host : runtime;
@@ -375,7 +376,8 @@ static void end_init_error(li_runtime_request *request)
         accept(request);
 }
 
-/* It asks for work: what it worked on is over, and its first question ends the initialisation (INV-402). 1: it waits. */
+/* It asks for work: what it worked on is over, and its first question ends the initialisation (INV-402). 1: it
+ * waits. */
 static int end_next(li_runtime_request *request)
 {
     li_runtime *runtime = request->runtime;

@@ -1,4 +1,5 @@
-/* response.c - responses to a runtime's requests. request.c sends most of them; runtime.c sends the one to a waiting `next`. */
+/* response.c - responses to a runtime's requests. request.c sends most of them; runtime.c sends the one to a waiting
+ * `next`. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <strings.h>

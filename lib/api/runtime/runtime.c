@@ -4,8 +4,10 @@
 #include "api/runtime/extension.h"
 #include "base/log.h"
 
-enum { IDLE_LOG = 4096,          /* bytes of the output between two invocations that are kept for the next */
-       HOUR_MS = 3600000 };
+enum {
+    IDLE_LOG = 4096,          /* bytes of the output between two invocations that are kept for the next */
+    HOUR_MS = 3600000,
+};
 
 const char *lii_runtime_state_name(const li_runtime *runtime)
 {
@@ -26,8 +28,8 @@ static void forget_log_locked(li_runtime *runtime)
     lii_buf_init(&runtime->log, &lii_malloc_allocator);
 }
 
-/* Pass output to the logger without an invocation, under the request ID of the last one. A runtime that is over or attached may have
- * outlived the engine. */
+/* Pass output to the logger without an invocation, under the request ID of the last one. A runtime that is over or
+ * attached may have outlived the engine. */
 static void print_locked(const li_runtime *runtime, const char *text, size_t len)
 {
     if (len > 0 && !runtime->is_over && !runtime->function)
@@ -120,7 +122,8 @@ li_invocation *lii_runtime_take_locked(li_runtime *runtime)
 
 /* ---- its program */
 
-/* The error of a runtime that was killed for its memory (INV-145), or whose extension has failed. Returns NULL if it has just exited. */
+/* The error of a runtime that was killed for its memory (INV-145), or whose extension has failed. Returns NULL if it
+ * has just exited. */
 static const char *find_failure_locked(const li_runtime *runtime, const char **message)
 {
     if (runtime->extensions && runtime->extensions->failure_type[0]) {

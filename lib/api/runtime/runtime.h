@@ -1,6 +1,7 @@
 /* runtime.h - runtimes that ask for their work over HTTP (include/lambdainvoke/runtime.h).
  *
- * The engine's pool decides when there is an environment, and who works in it. Here is what happens between the two sides:
+ * The engine's pool decides when there is an environment, and who works in it. Here is what happens between the two
+ * sides:
  *
  *   runtimes.c  the engine's side: an executor, whose environments are runtimes
  *   runtime.c   one of them: its states, its program, its log
@@ -9,8 +10,8 @@
  *   shared.c    Managed Instances: one process for several environments
  *   extension.h the Extensions API and the Telemetry API
  *
- * All runtimes of an engine share one lock, held for a few stores and, when an event goes out, for a copy of it. The engine is asked
- * with it for what calls nothing back: log lines, and the end of an initialisation. */
+ * All runtimes of an engine share one lock, held for a few stores and, when an event goes out, for a copy of it. The
+ * engine is asked with it for what calls nothing back: log lines, and the end of an initialisation. */
 #ifndef LII_API_RUNTIME_RUNTIME_H
 #define LII_API_RUNTIME_RUNTIME_H
 
@@ -78,7 +79,8 @@ struct li_runtime {
     uint64_t sent_ms;            /* when it has answered */
     lii_buf log;                 /* printed between two invocations, and kept for the next */
     lii_extensions *extensions;  /* NULL: the server has set none, and none has registered */
-    li_runtime *host;            /* of a guest: the runtime that has its process; retained. It is set before any other thread sees it */
+    /* of a guest: the runtime that has its process; retained. It is set before any other thread sees it */
+    li_runtime *host;
     lii_shared_process *shared;  /* of a host, likewise */
     li_runtime *next;            /* in the list of attached ones, of hosts, or of a host's guests */
     char *function;              /* of an attached one; NULL: it is an environment */
@@ -126,31 +128,36 @@ void lii_runtime_drain_init(li_runtime *runtime);
 li_invocation *lii_runtime_take_locked(li_runtime *runtime);
 /* Tell the engine that the program has ended, if it has not been told yet. Opens the lock. */
 void lii_runtime_fail_unlock(li_runtime *runtime);
-/* The runtime's process or one of its extensions has ended: fail the initialization or the invocation. Opens the lock. */
+/* The runtime's process or one of its extensions has ended: fail the initialization or the invocation. Opens the
+ * lock. */
 void lii_runtime_end_unlock(li_runtime *runtime);
 /* End the initialization or the last invocation, if the runtime and all extensions have asked for their next event. */
 void lii_runtime_advance_locked(li_runtime *runtime);
-/* Its initialization has failed, and the engine leaves the cleanup to us. document is the runtime's own error, or empty. */
+/* Its initialization has failed, and the engine leaves the cleanup to us. document is the runtime's own error, or
+ * empty. */
 void lii_runtime_init_failed(li_runtime *runtime, li_slice document);
-/* Returns the `next` that gets the event, which is written into it, or a `next` whose client has gone. NULL: neither. */
+/* Returns the `next` that gets the event, which is written into it, or a `next` whose client has gone. NULL:
+ * neither. */
 li_runtime_request *lii_runtime_match_locked(li_runtime *runtime);
 /* Give the event that waits to the `next` that waits, if both are there. */
 void lii_runtime_meet(li_runtime *runtime);
 
 /* ---- shared.c */
 
-/* Make the guest share a process that has capacity, and return LI_DONE or LI_PENDING. If there is none, *founded is a new host, retained, which
- * the caller must start. LI_FAILED: out of memory. */
+/* Make the guest share a process that has capacity, and return LI_DONE or LI_PENDING. If there is none, *founded is a
+ * new host, retained, which the caller must start. LI_FAILED: out of memory. */
 int32_t lii_guest_join(li_runtime *guest, li_init *init, const li_function_info *info, li_runtime **founded);
 int lii_guest_can_run_locked(const li_runtime *guest);
 void lii_guest_timed_out_locked(li_runtime *guest);
-int lii_guest_is_founder_locked(const li_runtime *guest);    /* the initialization of its host is its own, and has not succeeded */
+/* the initialization of its host is its own, and has not succeeded */
+int lii_guest_is_founder_locked(const li_runtime *guest);
 void lii_guest_leave(li_runtime *guest, int32_t reason);     /* the last one stops the process */
 /* Queue a `next`. Returns one that it displaces, or NULL. */
 li_runtime_request *lii_host_park_locked(li_runtime *host, li_runtime_request *request);
 li_runtime_request *lii_host_match_locked(li_runtime *host); /* lii_runtime_match_locked for any of its guests */
 void lii_host_ready_locked(li_runtime *host);                /* its initialization has succeeded */
-/* Direct a response to the guest that has this invocation. Returns 0 if it belongs to an invocation that has timed out. */
+/* Direct a response to the guest that has this invocation. Returns 0 if it belongs to an invocation that has timed
+ * out. */
 int lii_host_route_locked(li_runtime_request *request, li_slice id);
 int lii_host_take_late_locked(li_runtime *host);             /* 1: a response for an invocation that has timed out was due */
 li_runtime *lii_host_take_founder(li_runtime *host);         /* NULL: the initialization has ended */
@@ -162,8 +169,10 @@ void lii_host_set_memory_locked(const li_runtime *host, uint64_t bytes);
 
 /* ---- response.c */
 
-li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name);       /* ptr is NULL if the header is missing */
-void lii_ask_set_header(li_runtime_request *request, const char *name, const char *value);       /* of the response to an extension */
+/* ptr is NULL if the header is missing */
+li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name);
+/* of the response to an extension */
+void lii_ask_set_header(li_runtime_request *request, const char *name, const char *value);
 void lii_ask_answer(li_runtime_request *request);        /* with its status, headers and body; it is gone afterwards */
 void lii_ask_refuse(li_runtime_request *request, int32_t status, const char *type, const char *format, ...)
     __attribute__((format(printf, 4, 5)));               /* what lii_ask_answer will say */

@@ -186,7 +186,8 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
     if (worker) {
         li_invocation_retain(inv);
         worker->invocation = inv;
-        /* A process may exit after its last response, so the invocation is bound to it only when its `next` gets the event. */
+        /* A process may exit after its last response, so the invocation is bound to it only when its `next` gets the
+         * event. */
         worker->is_deferred = worker == own && li_invocation_defer(inv);
     }
     pthread_mutex_unlock(&runtimes->lock);
@@ -197,7 +198,8 @@ static int32_t run(void *self, li_invocation *inv, void *environment)
     return LI_PENDING;
 }
 
-/* Its time is over. To the engine it is as if the program had ended at this moment, but a shared process keeps running. */
+/* Its time is over. To the engine it is as if the program had ended at this moment, but a shared process keeps
+ * running. */
 static void cancel(void *self, li_invocation *inv, void *environment)
 {
     li_runtimes *runtimes = self;

@@ -1,11 +1,13 @@
 /* shared.c - Lambda Managed Instances: one runtime process serves several invocations at once.
  *
- * The engine still has one execution environment for each concurrent invocation. Here that is a guest: a runtime without a process. Up to
- * PerExecutionEnvironmentMaxConcurrency guests share a host, which is the runtime that the server sees. The host queues the `next` requests of its
- * process, and passes each to a guest that has an invocation. A response goes to the guest with its request ID, and takes the usual way from there.
+ * The engine still has one execution environment for each concurrent invocation. Here that is a guest: a runtime
+ * without a process. Up to PerExecutionEnvironmentMaxConcurrency guests share a host, which is the runtime that the
+ * server sees. The host queues the `next` requests of its process, and passes each to a guest that has an invocation. A
+ * response goes to the guest with its request ID, and takes the usual way from there.
  *
- * The first guest is the founder, whose initialization starts the process. Guests that join meanwhile wait for the result. The process is stopped
- * when the last guest is retired. An invocation that times out keeps running in the process, and counts against its capacity until it responds. */
+ * The first guest is the founder, whose initialization starts the process. Guests that join meanwhile wait for the
+ * result. The process is stopped when the last guest is retired. An invocation that times out keeps running in the
+ * process, and counts against its capacity until it responds. */
 #include "api/runtime/runtime.h"
 #include "json/scan.h"
 
@@ -19,7 +21,8 @@ struct lii_shared_process {
     uint32_t n_guests;           /* that are not retired */
     uint32_t n_late;             /* invocations that have timed out and still run */
     uint32_t capacity;
-    const char *attributes;      /* compared by address: each configuration has its own copy, which lives as long as its guests */
+    /* compared by address: each configuration has its own copy, which lives as long as its guests */
+    const char *attributes;
     uint32_t memory_mb;
     char version[24];
 };
@@ -226,7 +229,8 @@ static int is_running(const li_runtime *guest)
     return guest->invocation && guest->state >= LII_RUNTIME_RUNNING && guest->state <= LII_RUNTIME_ERROR;
 }
 
-/* Invocations that have timed out may have used up the capacity. The engine then replaces the guest with one of another process. */
+/* Invocations that have timed out may have used up the capacity. The engine then replaces the guest with one of another
+ * process. */
 int lii_guest_can_run_locked(const li_runtime *guest)
 {
     const lii_shared_process *p = guest->host->shared;

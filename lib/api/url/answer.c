@@ -260,8 +260,8 @@ static void write_body(lii_buf *out, lii_json_value body, int is_base64)
         out->len = from + lii_base64_read_lenient(out->data + from, out->len - from);
 }
 
-/* What is no JSON was streamed, though the URL is not for streams (INV-553): of metadata with their mark only they are of use, all else is a
- * body as it stands. */
+/* What is no JSON was streamed, though the URL is not for streams (INV-553): of metadata with their mark only they are
+ * of use, all else is a body as it stands. */
 static void answer_streamed(lii_request *request, const li_invoke_result *result)
 {
     const char *mark = lii_memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8), *type = "application/json", *wrong;

@@ -58,7 +58,8 @@ static size_t find_mark(const lii_buf *prelude)
     return 0;
 }
 
-/* Begin the answer with these metadata, of which there may be none. 0: they are malformed, and the request has got a 502. */
+/* Begin the answer with these metadata, of which there may be none. 0: they are malformed, and the request has got a
+ * 502. */
 static int begin_with(answer *a, lii_json_value metadata)
 {
     const char *type = "application/json", *wrong;

@@ -1,7 +1,9 @@
-/* url.h - function URLs: a request of any HTTP client becomes an event, and the function's answer an HTTP answer (INV-501..555).
+/* url.h - function URLs: a request of any HTTP client becomes an event, and the function's answer an HTTP answer
+ * (INV-501..555).
  *
- * The configs are among the annotations of their function, so they go with it and are there after a restart. In memory is only which
- * function an id belongs to (struct li_api), under a lock of its own; what an id leads to is read of the function at each request. */
+ * The configs are among the annotations of their function, so they go with it and are there after a restart. In memory
+ * is only which function an id belongs to (struct li_api), under a lock of its own; what an id leads to is read of the
+ * function at each request. */
 #ifndef LII_API_URL_URL_H
 #define LII_API_URL_URL_H
 
@@ -22,7 +24,8 @@ typedef struct lii_url {
 
 /* A text that is one value and was checked, without a look for its end. */
 lii_json_value lii_url_document(const char *text, size_t len);
-/* Find these members of an object in one pass; the last of a name counts, and one that is not there has the type NONE. */
+/* Find these members of an object in one pass; the last of a name counts, and one that is not there has the type
+ * NONE. */
 void lii_url_members(lii_json_value object, const char *const *names, lii_json_value *values, size_t n);
 
 /* ---- index.c */
@@ -44,7 +47,8 @@ int lii_url_is_host(li_slice name);
 
 /* ---- event.c */
 
-/* Write the event, payload format 2.0, and tell its trace in the head of the answer. rest is the target behind the URL. */
+/* Write the event, payload format 2.0, and tell its trace in the head of the answer. rest is the target behind the
+ * URL. */
 void lii_url_event(lii_request *request, const lii_url *url, li_slice rest, const li_id *id, lii_buf *event);
 
 /* ---- answer.c */
@@ -53,10 +57,11 @@ void lii_url_event(lii_request *request, const lii_url *url, li_slice rest, cons
 void lii_url_answer(lii_request *request, const li_invoke_result *result);
 /* Take status, headers and cookies of a document. NULL, or what is wrong with them (INV-524). */
 const char *lii_url_head(lii_request *request, lii_json_value document, int32_t *status, const char **type);
-/* Respond with 502, which gives the client no reason (INV-525). malformed: what is wrong with the function's response, for the log;
- * NULL if the engine has logged the cause. */
+/* Respond with 502, which gives the client no reason (INV-525). malformed: what is wrong with the function's response,
+ * for the log; NULL if the engine has logged the cause. */
 void lii_url_refuse(lii_request *request, const char *malformed);
-void lii_url_fail(lii_request *request, li_status status, const li_error *err);     /* nothing was invoked, or what was has failed */
+/* nothing was invoked, or what was has failed */
+void lii_url_fail(lii_request *request, li_status status, const li_error *err);
 
 /* ---- cors.c */
 
@@ -67,7 +72,8 @@ void lii_url_cors(lii_request *request, const lii_url *url);
 
 /* ---- stream.c */
 
-/* Invoke the function and stream its response, for a function URL or a REST API (is_gateway_stream). An error: nothing was answered. */
+/* Invoke the function and stream its response, for a function URL or a REST API (is_gateway_stream). An error: nothing
+ * was answered. */
 li_status lii_url_stream(lii_request *request, li_slice function, li_slice event, const li_invoke_options *options);
 
 #endif

@@ -1,5 +1,6 @@
-/* local_dedup.c - the deduplication IDs that a FIFO queue has seen in the last five minutes. They outlive their messages, in memory
- * and in the store. local_send.c looks them up and adds them. Each send and each receive removes those that have expired. */
+/* local_dedup.c - the deduplication IDs that a FIFO queue has seen in the last five minutes. They outlive their
+ * messages, in memory and in the store. local_send.c looks them up and adds them. Each send and each receive removes
+ * those that have expired. */
 #include "backend/queue/local_state.h"
 
 #include <string.h>
@@ -56,7 +57,8 @@ static void append_locked(li_local_queue *q, lii_local_dedup *d, uint64_t sent_m
     q->locked.last_dedup = d;
 }
 
-/* A submitted write may only be committed by the next step of the engine, which this thread may have to run. A later write commits it too. */
+/* A submitted write may only be committed by the next step of the engine, which this thread may have to run. A later
+ * write commits it too. */
 static void wait_locked(li_local_queue *q, const lii_local_dedup *d)
 {
     lii_local_rows rows;
@@ -153,6 +155,7 @@ li_status lii_local_dedup_restore(li_local_queue *q, uint64_t sequence, li_slice
         return LI_E_NOMEM;
     d->sequence = sequence;
     sent_ms = lii_local_row_sent_ms(d->row);
-    append_locked(q, d, sent_ms < now_ms ? sent_ms : now_ms);        /* a clock that was set back does not prolong the interval */
+    /* a clock that was set back does not prolong the interval */
+    append_locked(q, d, sent_ms < now_ms ? sent_ms : now_ms);
     return LI_OK;
 }

@@ -1,8 +1,10 @@
-/* local_message.c - creates the messages of local queues, and encodes the rows in which they are stored. The other local_*.c files call it.
+/* local_message.c - creates the messages of local queues, and encodes the rows in which they are stored. The other
+ * local_*.c files call it.
  *
- * All rows are in the table "message". A key is the queue's name, a colon, and a sequence number in 16 hexadecimal digits, so that rows
- * are read in order. That key holds the message. With "." appended, it holds the state that a receive changes. With "#" appended, it
- * holds a deduplication ID (local_dedup.c). Numbers in values have eight bytes, little-endian. */
+ * All rows are in the table "message". A key is the queue's name, a colon, and a sequence number in 16 hexadecimal
+ * digits, so that rows are read in order. That key holds the message. With "." appended, it holds the state that a
+ * receive changes. With "#" appended, it holds a deduplication ID (local_dedup.c). Numbers in values have eight bytes,
+ * little-endian. */
 #include "backend/queue/local_message.h"
 
 #include <stdio.h>
@@ -16,8 +18,9 @@ enum { KEY_DIGITS = 16, NUMBER = 8 };
 
 typedef struct text {
     char key[LII_LOCAL_NAME + 1 + KEY_DIGITS + 2];
-    char state[5 * NUMBER];      /* the receive count, the time of the first receive, the time of writing, visible_ms, and earlier_receives
-                                    unless that is 0 */
+    /* the receive count, the time of the first receive, the time of writing, visible_ms, and earlier_receives unless
+     * that is 0 */
+    char state[5 * NUMBER];
 } text;
 
 /* Written out, so that compilers make one store or load of these two. */

@@ -1,5 +1,6 @@
-/* local_move.c - moves messages between local queues: to a dead-letter queue when local_receive.c finds that they were received too
- * often, and back out of it for li_local_queue_move. One write removes them from the first queue and adds them to the second. */
+/* local_move.c - moves messages between local queues: to a dead-letter queue when local_receive.c finds that they were
+ * received too often, and back out of it for li_local_queue_move. One write removes them from the first queue and adds
+ * them to the second. */
 #include "backend/queue/local_state.h"
 
 #include <stdio.h>
@@ -38,8 +39,8 @@ static li_status append(li_local_queue *to, message *m, lii_local_rows *rows, me
     return LI_OK;
 }
 
-/* As in SQS, a dead letter of a standard queue keeps the time when it was sent. One of a FIFO queue gets a new time, and its message ID
- * becomes its deduplication ID. */
+/* As in SQS, a dead letter of a standard queue keeps the time when it was sent. One of a FIFO queue gets a new time,
+ * and its message ID becomes its deduplication ID. */
 static message *dead_letter_new(const li_local_queue *q, const message *m, uint64_t now_ms)
 {
     char arn[ARN_SIZE], id[LI_ID_TEXT_SIZE];
@@ -59,7 +60,8 @@ static message *dead_letter_new(const li_local_queue *q, const message *m, uint6
     return copy;
 }
 
-/* If the dead-letter queue is full, the message stays and is received again. A FIFO queue that has none deletes it, to unblock its group. */
+/* If the dead-letter queue is full, the message stays and is received again. A FIFO queue that has none deletes it, to
+ * unblock its group. */
 int lii_local_redrive_locked(li_local_queue *q, message *m, lii_local_rows *rows, message **moved)
 {
     li_local_queue *to = q->locked.dead_letter;
@@ -81,7 +83,8 @@ int lii_local_redrive_locked(li_local_queue *q, message *m, lii_local_rows *rows
 
 /* ---- out of a dead-letter queue */
 
-/* Detach the next visible messages up to a sequence number, and return them in their order. An empty source selects all. */
+/* Detach the next visible messages up to a sequence number, and return them in their order. An empty source selects
+ * all. */
 static message *take(li_local_queue *from, li_slice source, uint64_t last)
 {
     message *list = NULL, **end = &list, *m;

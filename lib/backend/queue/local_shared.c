@@ -1,5 +1,6 @@
-/* local_shared.c - a local queue in a cluster. Its messages are rows that all servers share (base/cluster.h), so the queue only has its
- * settings, its listeners, and copies of the messages that it has returned. The other local_*.c files pass their calls on to this one. */
+/* local_shared.c - a local queue in a cluster. Its messages are rows that all servers share (base/cluster.h), so the
+ * queue only has its settings, its listeners, and copies of the messages that it has returned. The other local_*.c
+ * files pass their calls on to this one. */
 #include "backend/queue/local_state.h"
 
 #include <stdio.h>
@@ -51,7 +52,8 @@ static shared_change *change_new(li_local_queue *q, int kind, const void *data, 
     return c;
 }
 
-/* The consumers of this server are woken at once. The others find out by themselves. Frees c, and returns the result for the caller. */
+/* The consumers of this server are woken at once. The others find out by themselves. Frees c, and returns the result
+ * for the caller. */
 static li_status change_end(shared_change *c, li_status status)
 {
     const lii_cluster_change was = c->change;
@@ -207,8 +209,8 @@ void lii_shared_free(li_local_queue *q, message *list)
     }
 }
 
-/* Another server may delete a message, so a copy that is not deleted here is freed when it becomes one too many. The copies are in the queue's
- * list of messages, but detached. */
+/* Another server may delete a message, so a copy that is not deleted here is freed when it becomes one too many. The
+ * copies are in the queue's list of messages, but detached. */
 void lii_shared_keep(li_local_queue *q, message *list, int has_receipts)
 {
     pthread_mutex_lock(&q->lock);
@@ -262,7 +264,8 @@ li_status lii_shared_peek(li_local_queue *q, size_t skip, size_t max, message **
     return status;
 }
 
-/* If the database cannot be reached, the queue must not seem empty: a template deletes the empty queues that it no longer has. */
+/* If the database cannot be reached, the queue must not seem empty: a template deletes the empty queues that it no
+ * longer has. */
 lii_cluster_counts lii_shared_count(li_local_queue *q)
 {
     lii_cluster_queue queue = cluster_queue(q);

@@ -1,5 +1,6 @@
-/* cors.h - what pages of other origins may do, by a configuration as function URLs have it: {"AllowOrigins", "AllowMethods", "AllowHeaders",
- * "ExposeHeaders", "AllowCredentials", "MaxAge"}. HTTP APIs have the same one, and more freedom. */
+/* cors.h - what pages of other origins may do, by a configuration as function URLs have it: {"AllowOrigins",
+ * "AllowMethods", "AllowHeaders", "ExposeHeaders", "AllowCredentials", "MaxAge"}. HTTP APIs have the same one, and more
+ * freedom. */
 #ifndef LII_BASE_FORMAT_CORS_H
 #define LII_BASE_FORMAT_CORS_H
 

@@ -1,5 +1,5 @@
-/* lines.h - what a queue and its store hold as JSON lines, the same from every backend: {"event":{…}} and {"setting":{…}}. Bytes that
- * are no UTF-8 are base64, under a name that says so. */
+/* lines.h - what a queue and its store hold as JSON lines, the same from every backend: {"event":{…}} and
+ * {"setting":{…}}. Bytes that are no UTF-8 are base64, under a name that says so. */
 #ifndef LII_BASE_FORMAT_LINES_H
 #define LII_BASE_FORMAT_LINES_H
 

@@ -1,5 +1,6 @@
-/* access.c - implements access.h. A round starts all lookups at once. Their results arrive on the provider's threads, and the next poll takes
- * them over. The struct is reference-counted, because a lookup can outlive the source that started it. */
+/* access.c - implements access.h. A round starts all lookups at once. Their results arrive on the provider's threads,
+ * and the next poll takes them over. The struct is reference-counted, because a lookup can outlive the source that
+ * started it. */
 #include "connector/access/access.h"
 
 #include <pthread.h>

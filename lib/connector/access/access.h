@@ -1,8 +1,10 @@
-/* access.h - fetches what a connector needs before it logs in to a broker: secrets from the engine's access provider, the brokers of an MSK
- * cluster, and the login file of an endpoint. The Kafka, RabbitMQ, ActiveMQ and DocumentDB connectors use it.
+/* access.h - fetches what a connector needs before it logs in to a broker: secrets from the engine's access provider,
+ * the brokers of an MSK cluster, and the login file of an endpoint. The Kafka, RabbitMQ, ActiveMQ and DocumentDB
+ * connectors use it.
  *
- * No function waits for the provider. A connector calls lii_access_poll until the values are there, and lii_access_expire after a failed login,
- * so that a rotated password is fetched. Only one thread at a time may call these functions for one lii_access. */
+ * No function waits for the provider. A connector calls lii_access_poll until the values are there, and
+ * lii_access_expire after a failed login, so that a rotated password is fetched. Only one thread at a time may call
+ * these functions for one lii_access. */
 #ifndef LII_CONNECTOR_ACCESS_ACCESS_H
 #define LII_CONNECTOR_ACCESS_ACCESS_H
 
@@ -21,11 +23,12 @@ lii_access *lii_access_new(const li_access_provider *provider);
 void lii_access_free(lii_access *access);
 /* Adds one of at most LII_ACCESS_ITEMS items, before the first poll. Returns its index. */
 size_t lii_access_add(lii_access *access, int32_t kind, const char *name);
-/* Has event posted to host whenever a lookup ends. With host NULL, nothing is posted after this returns. access may be NULL. */
+/* Has event posted to host whenever a lookup ends. With host NULL, nothing is posted after this returns. access may be
+ * NULL. */
 void lii_access_watch(lii_access *access, const li_source_host *host, int32_t event);
 
-/* Returns LI_OK when all values are there, and LI_E_BUSY while they are being fetched. After another status, why has a text for
- * li_source_host.state, and the next call tries again. */
+/* Returns LI_OK when all values are there, and LI_E_BUSY while they are being fetched. After another status, why has a
+ * text for li_source_host.state, and the next call tries again. */
 li_status lii_access_poll(lii_access *access, char why[LII_ACCESS_WHY]);
 /* Makes the next poll fetch all values again. */
 void lii_access_expire(lii_access *access);

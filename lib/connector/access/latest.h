@@ -1,4 +1,5 @@
-/* latest.h - tells a connector when the mapping of its source was created, so that LATEST skips nothing that arrived since (ESM-105). */
+/* latest.h - tells a connector when the mapping of its source was created, so that LATEST skips nothing that arrived
+ * since (ESM-105). */
 #ifndef LII_CONNECTOR_ACCESS_LATEST_H
 #define LII_CONNECTOR_ACCESS_LATEST_H
 
@@ -6,14 +7,16 @@
 
 #include <lambdainvoke/source.h>
 
-/* Returns 1 for a mapping at LATEST that existed before it opened this source, because it has been updated or restored. */
+/* Returns 1 for a mapping at LATEST that existed before it opened this source, because it has been updated or
+ * restored. */
 static inline int lii_source_is_resumed(const li_source_host *host)
 {
     return host->size >= offsetof(li_source_host, from) + sizeof(void *) && host->from && host->from->kind == LI_POSITION_LATEST &&
            host->from->time_ms > 0;
 }
 
-/* The age of such a mapping, and 0 for any other. Subtract it from the real time, because the engine's clock may be virtual. */
+/* The age of such a mapping, and 0 for any other. Subtract it from the real time, because the engine's clock may be
+ * virtual. */
 static inline uint64_t lii_source_age_ms(const li_source_host *host)
 {
     uint64_t now_ms = lii_source_is_resumed(host) ? host->now_ms(host->host) : 0;

@@ -1,7 +1,8 @@
 /* activemq.h - a queue of ActiveMQ as event source: what its files share.
  *
- * A thread has the connection, from its first word to its last (link.c). Nobody else touches what is qpid-proton's. What it receives it puts
- * down in `shared`, and there it finds what the mapping's turn wants: how many messages, and what became of those that it has (source.c). */
+ * A thread has the connection, from its first word to its last (link.c). Nobody else touches what is qpid-proton's.
+ * What it receives it puts down in `shared`, and there it finds what the mapping's turn wants: how many messages, and
+ * what became of those that it has (source.c). */
 #ifndef LII_CONNECTOR_ACTIVEMQ_ACTIVEMQ_H
 #define LII_CONNECTOR_ACTIVEMQ_ACTIVEMQ_H
 

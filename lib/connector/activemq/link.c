@@ -57,7 +57,8 @@ static int set_tls(const lii_activemq *a, pn_transport_t *transport)
     return failed ? -1 : 0;
 }
 
-/* A broker refuses a name that it still has a connection of, as that of a host that has lost its power. The consumer's is the mapping's. */
+/* A broker refuses a name that it still has a connection of, as that of a host that has lost its power. The consumer's
+ * is the mapping's. */
 static void name_connection(const lii_activemq *a)
 {
     char name[80];
@@ -182,8 +183,8 @@ static void answer_all(lii_buf *answers)
     lii_buf_clear(answers);
 }
 
-/* What has failed, and all that was sent behind it, in its order. Before that the broker has to send no more: it would come in between; and
- * it is asked for more only when it has them, as proton sends that first. */
+/* What has failed, and all that was sent behind it, in its order. Before that the broker has to send no more: it would
+ * come in between; and it is asked for more only when it has them, as proton sends that first. */
 static void give_back_locked(lii_activemq *a)
 {
     lii_activemq_message *m;

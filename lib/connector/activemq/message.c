@@ -110,8 +110,8 @@ static int jms_kind(pn_data_t *map)
     return 0;
 }
 
-/* "jms/text-message" or "jms/bytes-message", and its data; NULL: it is another. ActiveMQ says of objects only that Java has written them, and
- * sends a text that is null as the value null. */
+/* "jms/text-message" or "jms/bytes-message", and its data; NULL: it is another. ActiveMQ says of objects only that Java
+ * has written them, and sends a text that is null as the value null. */
 static const char *kind_of(pn_message_t *message, li_slice *data)
 {
     pn_data_t *body = pn_message_body(message);

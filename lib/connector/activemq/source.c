@@ -1,4 +1,5 @@
-/* source.c - the table of functions by which a mapping reads a queue of ActiveMQ, and how its source is made (ESM-120..124). */
+/* source.c - the table of functions by which a mapping reads a queue of ActiveMQ, and how its source is made
+ * (ESM-120..124). */
 #include <stdlib.h>
 
 #include "base/error.h"

@@ -1,9 +1,10 @@
-/* aggregate.c - unpacks the aggregated records of the Kinesis Producer Library, as Lambda does for an enhanced fan-out consumer (ESM-107).
- * shard.c calls it with the records of a GetRecords response, and gets a list of the same form with one entry for each user record.
+/* aggregate.c - unpacks the aggregated records of the Kinesis Producer Library, as Lambda does for an enhanced fan-out
+ * consumer (ESM-107). shard.c calls it with the records of a GetRecords response, and gets a list of the same form with
+ * one entry for each user record.
  *
- * An aggregated record is four magic bytes, a protobuf message, and the MD5 of that message. The message lists partition keys (field 1) and
- * user records (field 3). A user record has the index of its key (field 1) and its data (field 3). A record that does not have exactly this
- * form is delivered unchanged. */
+ * An aggregated record is four magic bytes, a protobuf message, and the MD5 of that message. The message lists
+ * partition keys (field 1) and user records (field 3). A user record has the index of its key (field 1) and its data
+ * (field 3). A record that does not have exactly this form is delivered unchanged. */
 #include "base/base64.h"
 #include "base/crc.h"
 #include "base/md5.h"
@@ -112,7 +113,8 @@ static void write_member(lii_json_writer *w, const char *name, lii_json_value va
     lii_json_raw(w, value.ptr, value.len);
 }
 
-/* Writes at most *room user records, and leaves out those that the shard has read before. Returns 1 if it has written the last one. */
+/* Writes at most *room user records, and leaves out those that the shard has read before. Returns 1 if it has written
+ * the last one. */
 static int write_user_records(const aggregate *a, const lii_aws_shard *shard, lii_json_value record, lii_json_writer *w, size_t *room)
 {
     lii_json_value sequence = lii_json_get(record, "SequenceNumber", LI_Z), arrival = lii_json_get(record, "ApproximateArrivalTimestamp", LI_Z);

@@ -51,7 +51,8 @@ static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li
     return lii_fail(err, status, LI_DETAIL_NONE, r->action, LI_Z, "%s", text);
 }
 
-/* "METHOD /path", or a value of X-Amz-Target. Of the services that speak JSON, only SQS and DynamoDB use version 1.0. */
+/* "METHOD /path", or a value of X-Amz-Target. Of the services that speak JSON, only SQS and DynamoDB use version
+ * 1.0. */
 static void set_action(lii_aws_request *r, char *action)
 {
     char *space = strchr(action, ' ');

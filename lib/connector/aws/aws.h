@@ -1,9 +1,11 @@
-/* aws.h - clients of AWS services: queues and streams as event sources, queues, topics, buses and buckets as destinations.
+/* aws.h - clients of AWS services: queues and streams as event sources, queues, topics, buses and buckets as
+ * destinations.
  *
- * An engine that was told where services are has one client (client.c). It has one thread, from its first request on, for all requests of
- * all sources and destinations, long polls included; their callbacks run on it and never wait. A source keeps what has arrived under a
- * lock of its own, which is taken before those of the engine, and tells its mapping that there is something. Redirects are not followed. Without
- * li_aws_options.is_real, only the configured endpoints are contacted. credentials.h describes how keys are renewed. */
+ * An engine that was told where services are has one client (client.c). It has one thread, from its first request on,
+ * for all requests of all sources and destinations, long polls included; their callbacks run on it and never wait. A
+ * source keeps what has arrived under a lock of its own, which is taken before those of the engine, and tells its
+ * mapping that there is something. Redirects are not followed. Without li_aws_options.is_real, only the configured
+ * endpoints are contacted. credentials.h describes how keys are renewed. */
 #ifndef LII_CONNECTOR_AWS_AWS_H
 #define LII_CONNECTOR_AWS_AWS_H
 
@@ -21,7 +23,8 @@
 
 enum { LII_AWS_ANSWER_MOST = 33554432, LII_AWS_REGION = 32, LII_AWS_CODE = 64, LII_AWS_MESSAGE = 500, LII_AWS_URL = 1024 };
 
-/* lii_aws_request.signing. With LII_AWS_MSK_TOKEN nothing is sent: the token becomes the response as soon as there is a key to sign it. */
+/* lii_aws_request.signing. With LII_AWS_MSK_TOKEN nothing is sent: the token becomes the response as soon as there is a
+ * key to sign it. */
 enum { LII_AWS_SIGNED = 0, LII_AWS_UNSIGNED = 1, LII_AWS_MSK_TOKEN = 2 };
 
 typedef struct lii_aws lii_aws;
@@ -43,7 +46,8 @@ typedef struct lii_aws_network {
 typedef struct lii_aws_endpoint {
     struct lii_aws_endpoint *next;
     lii_aws *client;
-    char *service, *target, *uri;      /* as li_endpoint has them; the URI without a slash at its end, or NULL to derive it from the region */
+    /* as li_endpoint has them; the URI without a slash at its end, or NULL to derive it from the region */
+    char *service, *target, *uri;
     const lii_aws_partition *partition;            /* of an endpoint without a URI */
     li_aws_credentials *keys;          /* its own; NULL: those of the client */
     li_engine *engine;                 /* NULL in lii_aws_ask */
@@ -57,7 +61,8 @@ typedef struct lii_aws_connection {
     lii_aws_endpoint *first;
 } lii_aws_connection;
 
-/* A request of its owner, used again and again, by one call at a time. Zeroed and begun once, ended when none is under way. */
+/* A request of its owner, used again and again, by one call at a time. Zeroed and begun once, ended when none is under
+ * way. */
 typedef struct lii_aws_request {
     struct lii_aws_request *next, **link;          /* the client's */
     const lii_aws_endpoint *endpoint;
@@ -86,7 +91,8 @@ typedef struct lii_aws_request {
     char code[LII_AWS_CODE];                       /* of the service's error: "QueueDoesNotExist"; "": none */
     char message[LII_AWS_MESSAGE];                 /* of the service's error, or libcurl's */
     char bucket_region[LII_AWS_REGION];            /* the region that an error response of S3 names, or empty */
-    /* These run on the client's thread. prepare may be NULL; 0: there is nothing to send any more, and done is called with LI_E_CANCELLED. */
+    /* These run on the client's thread. prepare may be NULL; 0: there is nothing to send any more, and done is called
+     * with LI_E_CANCELLED. */
     int (*prepare)(struct lii_aws_request *request);
     /* Sets more options of libcurl, after the usual ones. It returns a CURLcode, and may be NULL. */
     int (*configure)(struct lii_aws_request *request);
@@ -104,7 +110,8 @@ typedef struct lii_aws_readers {
 extern atomic_uint lii_aws_clock_speed;                                    /* 1; tests raise it so that a minute passes quickly */
 lii_aws_readers *lii_aws_readers_of(lii_aws *client);
 lii_aws *lii_aws_new(const li_allocator *allocator);
-li_status lii_aws_configure(lii_aws *client, int has_proxy, li_error *err); /* reads AWS_CA_BUNDLE and HTTPS_PROXY; before any request */
+/* reads AWS_CA_BUNDLE and HTTPS_PROXY; before any request */
+li_status lii_aws_configure(lii_aws *client, int has_proxy, li_error *err);
 void lii_aws_use_keys(lii_aws *client, lii_aws_keys *keys);                /* before any request that needs them; keys may be NULL */
 int lii_aws_start(lii_aws *client);                                        /* returns 1 if the thread is running */
 void lii_aws_wake(lii_aws *client);
@@ -114,7 +121,8 @@ const li_allocator *lii_aws_allocator(const lii_aws *client);
 uint64_t lii_aws_now_ms(void);                                             /* the client's clock: never goes back */
 uint64_t lii_aws_real_ms(void);                                            /* Unix time, as the services have it */
 void lii_aws_sleep(pthread_cond_t *news, pthread_mutex_t *lock, uint64_t until_real_ms);
-/* Waits briefly for news. Returns 0 at once if the time is over, or if the endpoint's requests are waiting for credentials. */
+/* Waits briefly for news. Returns 0 at once if the time is over, or if the endpoint's requests are waiting for
+ * credentials. */
 int lii_aws_wait(const lii_aws_endpoint *endpoint, pthread_cond_t *news, pthread_mutex_t *lock, uint64_t end_real_ms);
 void lii_aws_request_begin(lii_aws_request *request, const lii_aws_endpoint *endpoint, const char *region);
 void lii_aws_request_end(lii_aws_request *request);
@@ -131,7 +139,8 @@ void lii_aws_hide(lii_aws_request *request, li_slice secret);
 /* ---- region.c */
 extern const lii_aws_partition lii_aws_partitions[];
 const lii_aws_partition *lii_aws_partition_of(const char *region);         /* NULL: the name is not that of a region */
-int lii_aws_base_url(const lii_aws_endpoint *endpoint, const char *region, char url[LII_AWS_URL], char why[LII_AWS_MESSAGE]);  /* 0: see why */
+/* 0: see why */
+int lii_aws_base_url(const lii_aws_endpoint *endpoint, const char *region, char url[LII_AWS_URL], char why[LII_AWS_MESSAGE]);
 const char *lii_aws_getenv(const char *name);                              /* NULL if the variable is empty, too */
 int lii_aws_is_true(const char *name);
 const char *lii_aws_configured_url(const char *service_id);                /* by AWS_ENDPOINT_URL_ID or AWS_ENDPOINT_URL; NULL: none */
@@ -146,7 +155,8 @@ li_status lii_aws_endpoints_derive(lii_aws *client, const li_engine *engine, lii
 /* Appends the URL of a queue. SQS finds a queue by the path of that URL, so GetQueueUrl is not needed. */
 void lii_aws_queue_url(const lii_aws_request *request, const lii_arn *arn, lii_buf *out);
 li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, const li_endpoint *endpoint, li_error *err);
-const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *endpoints, const char *arn);        /* the closest; NULL: none was named */
+/* the closest; NULL: none was named */
+const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *endpoints, const char *arn);
 void lii_aws_endpoints_free(lii_aws_endpoint *endpoints);
 
 /* An ARN in pieces, which stand in it: arn:partition:service:region:account:resource. 0, or -1: it is none. */

@@ -1,6 +1,7 @@
-/* chain.c - chooses the provider of credentials in botocore's order: the environment, a role to assume, a web identity, the credentials file,
- * credential_process, the config file, the container and the EC2 instance. The first provider that is configured decides. If it fails, no
- * later one is tried, because that would be another identity. The thread of credentials.c calls it. */
+/* chain.c - chooses the provider of credentials in botocore's order: the environment, a role to assume, a web identity,
+ * the credentials file, credential_process, the config file, the container and the EC2 instance. The first provider
+ * that is configured decides. If it fails, no later one is tried, because that would be another identity. The thread of
+ * credentials.c calls it. */
 #include <stdio.h>
 #include <stdlib.h>
 

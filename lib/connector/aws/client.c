@@ -105,7 +105,8 @@ static void read_bucket_region(lii_aws_request *r)
         memcpy(r->bucket_region, region, strlen(region) + 1);
 }
 
-/* libcurl may have recovered from an error, such as a stale connection. It quotes a malformed proxy URL, and a service might quote a token. */
+/* libcurl may have recovered from an error, such as a stale connection. It quotes a malformed proxy URL, and a service
+ * might quote a token. */
 static void clean_message(const lii_aws *c, lii_aws_request *r)
 {
     char *token = r->hidden[0] ? strstr(r->message, r->hidden) : NULL;
@@ -253,7 +254,8 @@ static int take_posted(lii_aws *c)
     return is_ending;
 }
 
-/* Returns the milliseconds until the next request is due. A request that waits for the client's key stays in the list until its timeout. */
+/* Returns the milliseconds until the next request is due. A request that waits for the client's key stays in the list
+ * until its timeout. */
 static int start_due(lii_aws *c)
 {
     uint64_t now = lii_aws_now_ms(), next_ms = now + POLL_MS;

@@ -1,5 +1,5 @@
-/* credentials.c - caches the access key of a client, and renews it on a thread of its own: before it expires, when its file changes, and when a
- * service rejects it. client.c takes the key for its requests. */
+/* credentials.c - caches the access key of a client, and renews it on a thread of its own: before it expires, when its
+ * file changes, and when a service rejects it. client.c takes the key for its requests. */
 #include "connector/aws/credentials.h"
 
 #include <stdarg.h>
@@ -11,7 +11,8 @@
 #include "base/time.h"
 #include "json/scan.h"
 
-/* EC2 and ECS have a new key at least five minutes before the old one expires. PAUSE_MS is the shortest time between two fetches. */
+/* EC2 and ECS have a new key at least five minutes before the old one expires. PAUSE_MS is the shortest time between
+ * two fetches. */
 enum { EARLY_MS = 300000, PAUSE_MS = 250, RETRY_MOST_MS = 10000, SLEEP_MOST_MS = 60000 };
 
 struct lii_aws_keys {
@@ -47,7 +48,8 @@ int lii_aws_fetch_fail(lii_aws_fetch *f, const char *format, ...)
     return 0;
 }
 
-/* Reads 2026-01-31T12:00:00Z, with an optional fraction, and with Z, an offset or no zone. Returns 0 if it is malformed. */
+/* Reads 2026-01-31T12:00:00Z, with an optional fraction, and with Z, an offset or no zone. Returns 0 if it is
+ * malformed. */
 static uint64_t read_expiration(li_slice given)
 {
     int n = 0, hours = 0, minutes = 0, has_offset;

@@ -1,8 +1,9 @@
-/* credentials.h - access keys that are renewed. credentials.c caches them and has the thread that fetches them. chain.c chooses a provider as
- * the AWS SDKs do, provider_http.c and provider_process.c implement the providers, and sign.c signs what libcurl cannot.
+/* credentials.h - access keys that are renewed. credentials.c caches them and has the thread that fetches them. chain.c
+ * chooses a provider as the AWS SDKs do, provider_http.c and provider_process.c implement the providers, and sign.c
+ * signs what libcurl cannot.
  *
- * Only that thread waits for a provider. The client holds back requests until their key is there. The cache's lock is taken after the lock of
- * a source, and no other lock is taken while it is held. */
+ * Only that thread waits for a provider. The client holds back requests until their key is there. The cache's lock is
+ * taken after the lock of a source, and no other lock is taken while it is held. */
 #ifndef LII_CONNECTOR_AWS_CREDENTIALS_H
 #define LII_CONNECTOR_AWS_CREDENTIALS_H
 
@@ -38,7 +39,8 @@ typedef struct lii_aws_role {
 li_status lii_aws_keys_new(lii_aws *client, li_engine *engine, const li_aws_options *options, lii_aws_keys **keys, li_error *err);
 void lii_aws_keys_stop(lii_aws_keys *keys);            /* waits for the thread; the last key stays in use */
 void lii_aws_keys_free(lii_aws_keys *keys);
-/* Returns LI_OK; LI_E_BUSY while a fetch is awaited, after which the client is woken; or LI_E_DENIED with the reason in why. */
+/* Returns LI_OK; LI_E_BUSY while a fetch is awaited, after which the client is woken; or LI_E_DENIED with the reason in
+ * why. */
 li_status lii_aws_keys_take(lii_aws_keys *keys, li_aws_credentials *out, uint64_t *generation, char why[LII_AWS_MESSAGE]);
 void lii_aws_keys_reject(lii_aws_keys *keys, uint64_t generation);         /* a service has refused that key */
 int lii_aws_keys_are_ready(lii_aws_keys *keys);
@@ -49,7 +51,8 @@ int lii_aws_fetch_set(lii_aws_fetch *fetch, li_slice key, li_slice secret, li_sl
 int lii_aws_fetch_set_json(lii_aws_fetch *fetch, const lii_buf *json, const char *token_member);
 void lii_aws_fetch_watch(lii_aws_fetch *fetch, const char *path);
 void lii_aws_fetch_signal(lii_aws_fetch *fetch);                           /* any thread */
-int lii_aws_fetch_wait(lii_aws_fetch *fetch, uint64_t timeout_ms);         /* for the signal; 0: the time is over, or the engine is being freed */
+/* for the signal; 0: the time is over, or the engine is being freed */
+int lii_aws_fetch_wait(lii_aws_fetch *fetch, uint64_t timeout_ms);
 
 /* ---- the providers */
 int lii_aws_from_chain(lii_aws_fetch *fetch);

@@ -1,4 +1,5 @@
-/* destination.c - records to queues, topics, buses, streams and buckets, each as Lambda sends them (INV-220, 235..237, ESM-200..203). */
+/* destination.c - records to queues, topics, buses, streams and buckets, each as Lambda sends them (INV-220, 235..237,
+ * ESM-200..203). */
 #include "base/percent.h"
 #include "connector/aws/aws.h"
 
@@ -56,9 +57,9 @@ static void report(const delivery *d, li_status status)
     d->endpoint->logged = key;
 }
 
-/* When S3 names another region, the request is signed for that region and sent once more, to the same configured endpoint or to the one that
- * is derived from that region. The host that a redirect names is never contacted (REL-82). A server that is unreachable, has an internal error
- * or rejects an expired key may accept the record later. */
+/* When S3 names another region, the request is signed for that region and sent once more, to the same configured
+ * endpoint or to the one that is derived from that region. The host that a redirect names is never contacted (REL-82).
+ * A server that is unreachable, has an internal error or rejects an expired key may accept the record later. */
 static void delivered(lii_aws_request *r)
 {
     delivery *d = r->user;
@@ -237,7 +238,8 @@ static void write_stream(const li_record *record, const lii_arn *arn, delivery *
     d->request.action = "Kinesis_20131202.PutRecord";
     lii_json_begin(&w, &d->request.body);
     lii_json_open(&w, '{');
-    if (lii_slice_is(arn->account, li_engine_get_account(d->endpoint->engine)))     /* in any other account it names another stream */
+    /* in any other account it names another stream */
+    if (lii_slice_is(arn->account, li_engine_get_account(d->endpoint->engine)))
         lii_json_member_string(&w, "StreamName", arn->resource.ptr + skipped, arn->resource.len - skipped);
     lii_json_member_string(&w, "StreamARN", d->target.ptr, d->target.len);
     lii_json_member_string(&w, "PartitionKey", key.ptr, key.len);

@@ -73,7 +73,8 @@ static void write_change(lii_buf *out, lii_json_value change, uint64_t time_ms)
     lii_buf_add_byte(out, '}');
 }
 
-/* Who has deleted an item whose time was over: {"PrincipalId":…,"Type":…} there, and with small letters in the event. */
+/* Who has deleted an item whose time was over: {"PrincipalId":…,"Type":…} there, and with small letters in the
+ * event. */
 static void write_identity(lii_buf *out, lii_json_value identity)
 {
     lii_json_value name, value;

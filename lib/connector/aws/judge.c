@@ -1,7 +1,8 @@
 /* judge.c - classifies the outcome of a request, and reports failures with the service's own error code and message.
  *
- * client.c calls lii_aws_judge for every response. Sources and destinations call the other functions. The throttling and transient codes are
- * those of botocore's retry rules (botocore/retries/standard.py), plus the throttling errors in the models of the services used here. */
+ * client.c calls lii_aws_judge for every response. Sources and destinations call the other functions. The throttling
+ * and transient codes are those of botocore's retry rules (botocore/retries/standard.py), plus the throttling errors in
+ * the models of the services used here. */
 #include "connector/aws/judge.h"
 
 #include <curl/curl.h>
@@ -83,7 +84,8 @@ static void judge_connection(lii_aws_request *r, int curl)
 
 /* ---- the body of an error */
 
-/* Copies the first line, as far as it is valid UTF-8. After a signature error, the further lines quote the request with its session token. */
+/* Copies the first line, as far as it is valid UTF-8. After a signature error, the further lines quote the request with
+ * its session token. */
 static void copy_line(li_slice text, char *out, size_t size)
 {
     size_t len = 0;
@@ -112,7 +114,8 @@ void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size
     copy_line(lii_slice(at, end ? (size_t)(end - at) : 0), out, size);
 }
 
-/* A code can have a namespace and a suffix: "com.amazonaws.sqs#QueueDoesNotExist", "ThrottlingException:http://internal.amazon.com/". */
+/* A code can have a namespace and a suffix: "com.amazonaws.sqs#QueueDoesNotExist",
+ * "ThrottlingException:http://internal.amazon.com/". */
 static void read_error(lii_aws_request *r, const char *error_type)
 {
     char type[200];

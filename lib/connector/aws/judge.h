@@ -13,7 +13,8 @@ typedef struct lii_aws_health {
     uint32_t shown;                    /* the key of the failure that the mapping shows, or 0 */
 } lii_aws_health;
 
-/* Sets status, http, code, message and needs_new_key. curl is a CURLcode, and error_type is the header x-amzn-ErrorType or NULL. */
+/* Sets status, http, code, message and needs_new_key. curl is a CURLcode, and error_type is the header x-amzn-ErrorType
+ * or NULL. */
 void lii_aws_judge(lii_aws_request *request, int curl, long http, const char *error_type);
 /* Sets code and message from a failed entry of a batch response, and returns the entry's status. */
 li_status lii_aws_judge_entry(lii_aws_request *request, lii_json_value entry);
@@ -23,11 +24,11 @@ void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size
 /* Writes "ListShards failed (HTTP 400): AccessDeniedException: User: … is not authorized". Advice follows if the
  * cause is a missing permission, a wrong region, an expired key or an untrusted certificate. */
 void lii_aws_describe(const lii_aws_request *request, li_status status, char out[LII_AWS_TEXT]);
-/* Identifies a failure by its operation, its code and the first words of its message. The rest of a message can contain times and request IDs.
- * The key is never 0. */
+/* Identifies a failure by its operation, its code and the first words of its message. The rest of a message can contain
+ * times and request IDs. The key is never 0. */
 uint32_t lii_aws_failure_key(const lii_aws_request *request, li_status status);
-/* Reports a new failure to the mapping, and reports recovery when no kind of call fails any more (ESM-20). *last belongs to one kind of call,
- * such as the deletions from a queue or the reads from one shard, and starts as 0. */
+/* Reports a new failure to the mapping, and reports recovery when no kind of call fails any more (ESM-20). *last
+ * belongs to one kind of call, such as the deletions from a queue or the reads from one shard, and starts as 0. */
 void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *request, li_status status);
 
 #endif

@@ -12,7 +12,8 @@ static void name_stream(const lii_shard_source *s, lii_json_writer *w)
     lii_json_member_string(w, "StreamARN", s->arn, strcspn(s->arn, "/") + 1 + strlen(s->name));
 }
 
-/* Some stand-in servers know only StreamName. It is sent for the engine's own account alone, because in any other it names another stream. */
+/* Some stand-in servers know only StreamName. It is sent for the engine's own account alone, because in any other it
+ * names another stream. */
 static void name_stream_twice(const lii_shard_source *s, lii_json_writer *w)
 {
     if (s->endpoint->engine && strcmp(s->account, li_engine_get_account(s->endpoint->engine)) == 0)

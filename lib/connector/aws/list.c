@@ -1,8 +1,9 @@
 /* list.c - keeps the list of a stream's shards up to date, for stream.c (ESM-272).
  *
- * The shards are listed when the source opens, every 60 seconds while its mapping is enabled, and sooner when a shard ends or is not found.
- * A list that fails is retried with backoff. So is a list that lags, which is one that has no shards yet or lacks the children of an ended
- * shard. One request is used for all of this: it waits in the client until the next list is due. */
+ * The shards are listed when the source opens, every 60 seconds while its mapping is enabled, and sooner when a shard
+ * ends or is not found. A list that fails is retried with backoff. So is a list that lags, which is one that has no
+ * shards yet or lacks the children of an ended shard. One request is used for all of this: it waits in the client until
+ * the next list is due. */
 #include "base/backoff.h"
 #include "connector/aws/stream.h"
 
@@ -55,13 +56,15 @@ void lii_shards_resume_locked(lii_shard_source *s)
 
 /* ---- the shards */
 
-/* A finished shard of a deleted stream can have the ID of a shard of the new stream. The mapping must forget it before it is listed again. */
+/* A finished shard of a deleted stream can have the ID of a shard of the new stream. The mapping must forget it before
+ * it is listed again. */
 static int is_outdated(const lii_aws_shard *shard)
 {
     return shard->is_finished && shard->created_ms > 0 && shard->created_ms < shard->source->created_ms;
 }
 
-/* This happens only when the mapping asks for its lanes, because until then it may still use the IDs that it was given. */
+/* This happens only when the mapping asks for its lanes, because until then it may still use the IDs that it was
+ * given. */
 void lii_shards_forget_locked(lii_shard_source *s)
 {
     lii_aws_shard **link = &s->first, *shard;
@@ -136,8 +139,9 @@ static int has_child(lii_aws_shard *shard)
     return shard->has_child;
 }
 
-/* Applies a complete list, and returns 1 if it lags. A shard expires with its last record. If the service does not find a shard and a later list
- * lacks it too, the shard ends so that its children can start. An empty list proves nothing. */
+/* Applies a complete list, and returns 1 if it lags. A shard expires with its last record. If the service does not find
+ * a shard and a later list lacks it too, the shard ends so that its children can start. An empty list proves
+ * nothing. */
 static int end_list_locked(lii_shard_source *s)
 {
     lii_aws_shard *shard = s->first;
@@ -185,7 +189,8 @@ static int prepare(lii_aws_request *r)
     return 1;
 }
 
-/* A stream can be read without its creation time. Only an error that the list would not report in the same way is worth a line of its own. */
+/* A stream can be read without its creation time. Only an error that the list would not report in the same way is worth
+ * a line of its own. */
 static void end_summary_locked(lii_shard_source *s, li_status status)
 {
     char text[LII_AWS_TEXT];
@@ -200,7 +205,8 @@ static void end_summary_locked(lii_shard_source *s, li_status status)
     s->listing.action = s->service->list;
 }
 
-/* A transient error keeps the page token, so that a long list gets through a rate limit. After any other error the list starts again. */
+/* A transient error keeps the page token, so that a long list gets through a rate limit. After any other error the list
+ * starts again. */
 static void end_locked(lii_shard_source *s, li_status status)
 {
     int is_retry = status != LI_OK || end_list_locked(s) || s->is_summary_throttled;

@@ -1,5 +1,6 @@
-/* lookup.c - the engine's access provider: it gets secrets from Secrets Manager, objects from S3 and the bootstrap brokers of an MSK cluster,
- * and signs the tokens of MSK's IAM authentication. part.c sets it. The connectors of brokers and the Lambda API call it. */
+/* lookup.c - the engine's access provider: it gets secrets from Secrets Manager, objects from S3 and the bootstrap
+ * brokers of an MSK cluster, and signs the tokens of MSK's IAM authentication. part.c sets it. The connectors of
+ * brokers and the Lambda API call it. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* part.c - connects an engine to AWS endpoints: it adds a finder of event sources, a destination for each endpoint, and the access provider. */
+/* part.c - connects an engine to AWS endpoints: it adds a finder of event sources, a destination for each endpoint, and
+ * the access provider. */
 #include <curl/curl.h>
 #include <stdio.h>
 

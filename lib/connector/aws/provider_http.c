@@ -1,5 +1,6 @@
-/* provider_http.c - the credential providers that make HTTP requests: STS, the container's credential endpoint (ECS and EKS Pod Identity), and
- * the EC2 instance metadata service. chain.c calls them on the thread of credentials.c, which waits for each response. */
+/* provider_http.c - the credential providers that make HTTP requests: STS, the container's credential endpoint (ECS and
+ * EKS Pod Identity), and the EC2 instance metadata service. chain.c calls them on the thread of credentials.c, which
+ * waits for each response. */
 #include <arpa/inet.h>
 #include <curl/curl.h>
 #include <stdio.h>
@@ -171,7 +172,8 @@ int lii_aws_from_role(lii_aws_fetch *f, const lii_aws_role *role)
 
 /* ---- containers */
 
-/* Without TLS, keys and the authorization token may travel only to this machine, or to the addresses of the ECS and EKS agents. */
+/* Without TLS, keys and the authorization token may travel only to this machine, or to the addresses of the ECS and EKS
+ * agents. */
 static int is_container_url(const char *url)
 {
     CURLU *parsed = curl_url();
@@ -222,7 +224,8 @@ static int ask_instance(provider_call *c, li_slice base, const char *method, con
     return call_send(c, method);
 }
 
-/* Version 1 of the service has no session token. The response to this request also fails to arrive in a container if the hop limit is 1. */
+/* Version 1 of the service has no session token. The response to this request also fails to arrive in a container if
+ * the hop limit is 1. */
 static int open_session(provider_call *c, li_slice base)
 {
     const lii_aws_request *r = &c->request;
@@ -260,7 +263,8 @@ int lii_aws_from_instance(lii_aws_fetch *f, li_slice base, li_slice mode)
         return call_end(&c, call_failed(&c, f->origin));
     if (!lii_aws_fetch_set_json(f, response, "Token"))
         return call_end(&c, 0);
-    if (f->result.expires_ms > 0 && f->result.expires_ms <= lii_aws_real_ms())     /* during an outage, AWS extends the validity of the last key */
+    /* during an outage, AWS extends the validity of the last key */
+    if (f->result.expires_ms > 0 && f->result.expires_ms <= lii_aws_real_ms())
         f->result.expires_ms = lii_aws_real_ms() + STALE_KEY_MS;
     return call_end(&c, 1);
 }

@@ -1,5 +1,6 @@
-/* provider_process.c - runs the credential_process of a profile, and reads the credentials that it prints. chain.c calls it on the thread of
- * credentials.c. Messages quote neither the command nor its output, because both can contain secrets. */
+/* provider_process.c - runs the credential_process of a profile, and reads the credentials that it prints. chain.c
+ * calls it on the thread of credentials.c. Messages quote neither the command nor its output, because both can contain
+ * secrets. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -31,7 +32,8 @@ static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
     lii_aws_fetch_signal(run->fetch);
 }
 
-/* The command gets this process's environment, except for the secrets that the connectors and libpq read from it. The caller frees the list. */
+/* The command gets this process's environment, except for the secrets that the connectors and libpq read from it. The
+ * caller frees the list. */
 static const char **environment_new(void)
 {
     static const char secrets[] = "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN AWS_CONTAINER_AUTHORIZATION_TOKEN PGPASSWORD";

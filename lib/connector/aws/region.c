@@ -1,5 +1,5 @@
-/* region.c - the partitions of AWS, the host names of their services, and the environment variables that configure them. The table follows
- * botocore's partitions.json. */
+/* region.c - the partitions of AWS, the host names of their services, and the environment variables that configure
+ * them. The table follows botocore's partitions.json. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -18,8 +18,8 @@ const lii_aws_partition lii_aws_partitions[] = {
     { NULL, NULL, NULL, NULL },
 };
 
-/* A region comes from an ARN that any client of the API can choose, and becomes part of a host name. The form is checked strictly, because
- * sqs.s3-us-west-2.amazonaws.com, for example, is somebody's bucket. */
+/* A region comes from an ARN that any client of the API can choose, and becomes part of a host name. The form is
+ * checked strictly, because sqs.s3-us-west-2.amazonaws.com, for example, is somebody's bucket. */
 const lii_aws_partition *lii_aws_partition_of(const char *region)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyz";

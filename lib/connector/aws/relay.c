@@ -1,5 +1,5 @@
-/* relay.c - passes HTTP requests on to an endpoint, and hands back its responses unchanged (li_aws_relay_send). The server uses it to
- * forward requests to an emulator. */
+/* relay.c - passes HTTP requests on to an endpoint, and hands back its responses unchanged (li_aws_relay_send). The
+ * server uses it to forward requests to an emulator. */
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,7 +38,8 @@ static size_t take_header(char *line, size_t size, size_t n, void *user)
     size_t len = size * n;
     const char *colon = memchr(line, ':', len), *space = memchr(line, ' ', len), *value = colon ? colon + 1 : NULL, *end = line + len;
 
-    if (len > 5 && memcmp(line, "HTTP/", 5) == 0 && space && end - space > 4) {  /* an interim response may have come before */
+    /* an interim response may have come before */
+    if (len > 5 && memcmp(line, "HTTP/", 5) == 0 && space && end - space > 4) {
         r->status = (int32_t)strtol(space, NULL, 10);
         lii_buf_clear(&r->head);
     } else if (colon && !memchr(line, '\0', len) && !is_of_connection(lii_slice(line, (size_t)(colon - line)))) {

@@ -1,4 +1,5 @@
-/* shard.c - the records of a shard: an iterator, then page after page, as long as somebody wants them (ESM-102, 109, 271..273). */
+/* shard.c - the records of a shard: an iterator, then page after page, as long as somebody wants them (ESM-102, 109,
+ * 271..273). */
 #include "base/backoff.h"
 #include "connector/aws/stream.h"
 
@@ -7,7 +8,8 @@
 
 /* Kinesis allows five GetRecords calls per second on a shard, for all its readers together (ESM-271). */
 enum { CAUGHT_UP_MS = 1000, BEHIND_MS = 205, BACKOFF_MS = 250, BACKOFF_MOST_MS = 16000, REFUSALS_QUIET = 2 };
-/* DynamoDB reports no lag. A reader is behind if its last record is this old, or if a response is at least half of the maximum of 1 MB. */
+/* DynamoDB reports no lag. A reader is behind if its last record is this old, or if a response is at least half of the
+ * maximum of 1 MB. */
 enum { OLD_MS = 3000, LARGE_BYTES = 500000 };
 
 void lii_shards_answer_release(const lii_shard_source *s, lii_shards_answer *a)
@@ -103,7 +105,8 @@ static void fix(const lii_buf *text, li_slice *s)
     s->ptr = text->data + (uintptr_t)s->ptr;
 }
 
-/* Advances the shard past a record. A DynamoDB record may lack a sequence number, and then has the position of the record before it. */
+/* Advances the shard past a record. A DynamoDB record may lack a sequence number, and then has the position of the
+ * record before it. */
 static void add_position(lii_aws_shard *shard, lii_buf *text, lii_shards_record *r)
 {
     char position[LII_POSITION_TEXT];
@@ -182,7 +185,8 @@ static int is_behind(const lii_aws_shard *shard, const lii_shards_answer *a, lii
            (shard->request.answer.len >= LARGE_BYTES || a->records[a->n - 1].arrival_ms + OLD_MS < lii_aws_real_ms());
 }
 
-/* A time without a fraction may have been rounded down, as DynamoDB does. Such a record is delivered if it could be new. */
+/* A time without a fraction may have been rounded down, as DynamoDB does. Such a record is delivered if it could be
+ * new. */
 static int is_older(const lii_shards_record *r, uint64_t time_ms)
 {
     return r->arrival_ms + (r->arrival_ms % 1000 == 0 ? 999 : 0) < time_ms;
@@ -249,8 +253,9 @@ static void take_answer_locked(lii_aws_shard *shard)
         shard->trouble = LI_E_JSON;
 }
 
-/* Throttled requests are retried with backoff, and an expired iterator is created again at the same position. Any other error goes to the
- * mapping, which retries it. Only trimmed data moves the position, to records that are all newer (ESM-281). */
+/* Throttled requests are retried with backoff, and an expired iterator is created again at the same position. Any other
+ * error goes to the mapping, which retries it. Only trimmed data moves the position, to records that are all newer
+ * (ESM-281). */
 static void take_refusal_locked(lii_aws_shard *shard, li_status status)
 {
     char text[LII_AWS_TEXT];
@@ -268,7 +273,8 @@ static void take_refusal_locked(lii_aws_shard *shard, li_status status)
         shard->next_ms = lii_aws_now_ms() + lii_backoff(BACKOFF_MS, BACKOFF_MOST_MS, shard->refusals);
     } else {
         if (status == LI_E_INVALID || status == LI_E_NOT_FOUND) {
-            lii_shards_list_locked(shard->source);     /* the list shows whether the shard has expired or the stream is new */
+            /* the list shows whether the shard has expired or the stream is new */
+            lii_shards_list_locked(shard->source);
             if (shard->iterator.len == 0 && !shard->is_missing)
                 shard->is_missing = status == LI_E_NOT_FOUND && shard->request.code[0];
             lii_buf_clear(&shard->iterator);   /* a server that has restarted does not know old iterators */
@@ -278,8 +284,8 @@ static void take_refusal_locked(lii_aws_shard *shard, li_status status)
     shard->refusals += shard->trouble == LI_OK;
 }
 
-/* Occasional throttling is normal when a shard has several readers, and an iterator expires while a function is slow. Both are reported only
- * when they recur. A new iterator does not show yet that GetRecords works again. */
+/* Occasional throttling is normal when a shard has several readers, and an iterator expires while a function is slow.
+ * Both are reported only when they recur. A new iterator does not show yet that GetRecords works again. */
 static void tell_locked(lii_aws_shard *shard)
 {
     lii_shard_source *s = shard->source;
@@ -299,9 +305,11 @@ static void answered(lii_aws_request *r)
     shard->is_busy = 0;
     shard->next_ms = lii_aws_now_ms() + BEHIND_MS;
     if (s->host && !shard->is_stopped) {
-        shard->is_latest = 0;          /* a later LATEST would skip what arrives meanwhile, so a retry starts at the time in position */
+        /* a later LATEST would skip what arrives meanwhile, so a retry starts at the time in position */
+        shard->is_latest = 0;
         if (r->status == LI_OK) {
-            shard->is_missing = 0;     /* the list that was to say why may have failed, too: a later one says nothing of then */
+            /* the list that was to say why may have failed, too: a later one says nothing of then */
+            shard->is_missing = 0;
             take_answer_locked(shard);
         } else {
             take_refusal_locked(shard, r->status);

@@ -1,5 +1,6 @@
-/* sign.c - Signature Version 4 for the two cases that libcurl cannot sign: a presigned URL, which is the token of MSK's IAM authentication, and
- * a path with percent escapes, which libcurl 7.88 does not encode a second time. transfer.c and lookup.c call it. */
+/* sign.c - Signature Version 4 for the two cases that libcurl cannot sign: a presigned URL, which is the token of MSK's
+ * IAM authentication, and a path with percent escapes, which libcurl 7.88 does not encode a second time. transfer.c and
+ * lookup.c call it. */
 #include <stdio.h>
 
 #include "base/base64.h"

@@ -42,8 +42,9 @@ static void tell_locked(const lii_sqs_source *s)
         s->host->post_event(s->host->host, LI_SOURCE_READY, NULL, 0);
 }
 
-/* ---- the queue's visibility timeout. AWS's managed policy does not allow GetQueueUrl, so the URL is built from the ARN. It is requested only
- * if a configured endpoint, which may be a stand-in with URLs of another form, does not know that URL. */
+/* ---- the queue's visibility timeout. AWS's managed policy does not allow GetQueueUrl, so the URL is built from the
+ * ARN. It is requested only if a configured endpoint, which may be a stand-in with URLs of another form, does not know
+ * that URL. */
 
 static void ask_locked(lii_sqs_source *s)
 {
@@ -254,9 +255,9 @@ static int is_same(const lii_sqs_source *one, const lii_sqs_source *other)
            strcmp(one->setup.region, other->setup.region) == 0;
 }
 
-/* What comes for nobody is for who reads the queue now, such as the mapping in the place of the one that was changed: to give it back would
- * count as another receive, and send it to the dead letters unseen. Messages of a group are one batch, or there is no order: whoever takes
- * fewer at once does not get them. 0: nobody has them. */
+/* What comes for nobody is for who reads the queue now, such as the mapping in the place of the one that was changed:
+ * to give it back would count as another receive, and send it to the dead letters unseen. Messages of a group are one
+ * batch, or there is no order: whoever takes fewer at once does not get them. 0: nobody has them. */
 static int pass_on(const lii_sqs_source *s, const lii_sqs_receive *x)
 {
     lii_aws_readers *readers = lii_aws_readers_of(s->endpoint->client);
@@ -342,7 +343,8 @@ static void leave(const lii_sqs_source *s, lii_aws_readers *readers)
         *link = s->next_open;
 }
 
-/* Somebody who makes a mapping is told when there is no such queue. One of the store has no err, and nobody who waits. */
+/* Somebody who makes a mapping is told when there is no such queue. One of the store has no err, and nobody who
+ * waits. */
 static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_sqs_source *s = self;
@@ -370,7 +372,8 @@ static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
     return status;
 }
 
-/* Receives that are under way end by themselves: a server that does not notice that nobody listens would hide what comes meanwhile. */
+/* Receives that are under way end by themselves: a server that does not notice that nobody listens would hide what
+ * comes meanwhile. */
 static void sqs_close(void *self)
 {
     lii_sqs_source *s = self;

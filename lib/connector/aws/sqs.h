@@ -1,8 +1,9 @@
-/* sqs.h - a queue of SQS as event source: sqs.c receives, sqs_change.c deletes and gives back, sqs_event.c makes records.
+/* sqs.h - a queue of SQS as event source: sqs.c receives, sqs_change.c deletes and gives back, sqs_event.c makes
+ * records.
  *
- * Nothing is received that could not be invoked (ESM-76): a receive begins when its mapping has fetched, found nothing, and wants more than
- * is on its way. An empty queue has one long poll. While answers are full there are more and more of them side by side, up to
- * LII_SQS_RECEIVES; messages of a group of a FIFO queue are never in two. */
+ * Nothing is received that could not be invoked (ESM-76): a receive begins when its mapping has fetched, found nothing,
+ * and wants more than is on its way. An empty queue has one long poll. While answers are full there are more and more
+ * of them side by side, up to LII_SQS_RECEIVES; messages of a group of a FIFO queue are never in two. */
 #ifndef LII_CONNECTOR_AWS_SQS_H
 #define LII_CONNECTOR_AWS_SQS_H
 
@@ -54,7 +55,8 @@ typedef struct lii_sqs_changes {
     size_t n, n_called;                /* requests that are about to take ten of them each */
     int32_t is_done;                   /* 1: they are deleted; 0: visible again */
     uint32_t failure;                  /* for lii_aws_tell */
-    uint64_t denied_until_ms;          /* client's clock; the credentials lack the permission, so none is sent before. 0: they never did */
+    /* client's clock; the credentials lack the permission, so none is sent before. 0: they never did */
+    uint64_t denied_until_ms;
     lii_sqs_sending sendings[LII_SQS_SENDINGS];
 } lii_sqs_changes;
 

@@ -1,4 +1,5 @@
-/* sqs_change.c - messages are deleted, or made visible again, up to ten at a time; each entry's answer counts (ESM-77, 261). */
+/* sqs_change.c - messages are deleted, or made visible again, up to ten at a time; each entry's answer counts (ESM-77,
+ * 261). */
 #include "base/backoff.h"
 #include "connector/aws/sqs.h"
 
@@ -120,7 +121,8 @@ static void call_more_locked(lii_sqs_changes *all)
 }
 
 /* Reports the failure of the request or of its first failed entry.
- * Messages are rarely made visible again, so a successful deletion also ends a failure of that call once nothing is left to retry. */
+ * Messages are rarely made visible again, so a successful deletion also ends a failure of that call once nothing is
+ * left to retry. */
 static void tell_locked(lii_sqs_sending *x, lii_json_value answer)
 {
     lii_sqs_source *s = x->source;
@@ -137,7 +139,8 @@ static void tell_locked(lii_sqs_sending *x, lii_json_value answer)
         lii_aws_tell(s->host, &s->health, &s->returns.failure, &x->request, LI_OK);
 }
 
-/* AWS's managed policy does not allow ChangeMessageVisibility. Without it, a message returns when its visibility timeout ends, as in Lambda. */
+/* AWS's managed policy does not allow ChangeMessageVisibility. Without it, a message returns when its visibility
+ * timeout ends, as in Lambda. */
 static int is_return_denied_locked(lii_sqs_sending *x)
 {
     lii_sqs_source *s = x->source;
@@ -153,7 +156,8 @@ static int is_return_denied_locked(lii_sqs_sending *x)
     return 1;
 }
 
-/* What failed is tried again for as long as its receipt is good; then the message comes back by itself, and is a duplicate. */
+/* What failed is tried again for as long as its receipt is good; then the message comes back by itself, and is a
+ * duplicate. */
 static void done(lii_aws_request *r)
 {
     lii_sqs_sending *x = r->user;
@@ -203,7 +207,8 @@ li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, in
     lii_sqs_changes *all = is_done ? &s->deletes : &s->returns;
     lii_sqs_change *c;
 
-    if (m->receipt.len == 0 || all->denied_until_ms > lii_aws_now_ms())        /* the message returns after its visibility timeout */
+    /* the message returns after its visibility timeout */
+    if (m->receipt.len == 0 || all->denied_until_ms > lii_aws_now_ms())
         return LI_OK;
     c = lii_alloc(s->allocator, sizeof *c + m->receipt.len);
     if (!c)

@@ -1,4 +1,5 @@
-/* sqs_event.c - pure: messages as SQS sends them become records of an event; texts go over as they were escaped (ESM-70..72). */
+/* sqs_event.c - pure: messages as SQS sends them become records of an event; texts go over as they were escaped
+ * (ESM-70..72). */
 #include "connector/aws/sqs.h"
 
 #include <stdlib.h>

@@ -41,7 +41,8 @@ void lii_shards_keep(lii_buf *to, lii_json_value text)
 
 /* ---- the source */
 
-/* Who makes a mapping is told when there is no such stream, and gets one that has begun. One of the store has nobody who waits. */
+/* Who makes a mapping is told when there is no such stream, and gets one that has begun. One of the store has nobody
+ * who waits. */
 li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_shard_source *s = self;
@@ -65,7 +66,8 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
     return is_missing ? lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn) : LI_OK;
 }
 
-/* Until the first list is there it is an error: a mapping takes shards that come later for new ones. It asks again after a while. */
+/* Until the first list is there it is an error: a mapping takes shards that come later for new ones. It asks again
+ * after a while. */
 li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
 {
     lii_shard_source *s = self;
@@ -111,8 +113,9 @@ static void restore(lii_aws_shard *shard, li_slice stored)
         shard->created_ms = created_ms;
 }
 
-/* If the mapping had to wait for the first list, LATEST means the time when the mapping was created. Otherwise the records that arrived
- * during the wait would be lost. The same holds if the mapping was updated, restored or enabled again before it had a checkpoint. */
+/* If the mapping had to wait for the first list, LATEST means the time when the mapping was created. Otherwise the
+ * records that arrived during the wait would be lost. The same holds if the mapping was updated, restored or enabled
+ * again before it had a checkpoint. */
 li_status lii_shards_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
     lii_shard_source *s = self;

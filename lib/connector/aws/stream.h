@@ -1,14 +1,16 @@
-/* stream.h - a stream of shards as event source: stream.c is the source, list.c lists its shards, shard.c reads them, kinesis.c and
- * dynamodb.c know how a service calls things.
+/* stream.h - a stream of shards as event source: stream.c is the source, list.c lists its shards, shard.c reads them,
+ * kinesis.c and dynamodb.c know how a service calls things.
  *
- * A shard has one request at a time: for an iterator, then for records, as long as its lane asks for more than has arrived. What is read
- * is remembered by sequence number, never by iterator: one that has expired is made again behind the last record (ESM-109, 273). A position
- * without a record is a time, written @MILLISECONDS.
+ * A shard has one request at a time: for an iterator, then for records, as long as its lane asks for more than has
+ * arrived. What is read is remembered by sequence number, never by iterator: one that has expired is made again behind
+ * the last record (ESM-109, 273). A position without a record is a time, written @MILLISECONDS.
  *
- * The position that the mapping stores is that text, a NUL byte, and the stream's creation time in milliseconds. A position is discarded only
- * when the stream turns out to be newer. Release 0.2 stores no creation time and reads up to the NUL, so both releases can share a store.
+ * The position that the mapping stores is that text, a NUL byte, and the stream's creation time in milliseconds. A
+ * position is discarded only when the stream turns out to be newer. Release 0.2 stores no creation time and reads up to
+ * the NUL, so both releases can share a store.
  *
- * A position inside an aggregated record is the position before that record, another NUL byte, and the two numbers of lii_shards_part. */
+ * A position inside an aggregated record is the position before that record, another NUL byte, and the two numbers of
+ * lii_shards_part. */
 #ifndef LII_CONNECTOR_AWS_STREAM_H
 #define LII_CONNECTOR_AWS_STREAM_H
 
@@ -79,12 +81,15 @@ typedef struct lii_shards_service {
     const char *summary;                           /* the action that returns the creation time; NULL if the list has it */
     size_t at_once;                                /* records of a request */
     int has_optional_records;                      /* GetRecords may omit Records */
-    void (*ask_list)(const lii_shard_source *source, lii_buf *body);       /* the summary takes the same body as the first page */
+    /* the summary takes the same body as the first page */
+    void (*ask_list)(const lii_shard_source *source, lii_buf *body);
     uint64_t (*created_ms)(lii_json_value answer); /* from the summary or a page of the list; 0 if it is not there */
-    /* The shards of an answer, one by one; *at begins with 0. Returns 0 at the end, and puts into next what the next page needs. */
+    /* The shards of an answer, one by one; *at begins with 0. Returns 0 at the end, and puts into next what the next
+     * page needs. */
     int (*next_shard)(lii_shard_source *source, lii_json_value answer, size_t *at, lii_aws_shard *shard);
     void (*ask_iterator)(const lii_aws_shard *shard, lii_buf *body);
-    void (*name_stream)(const lii_shard_source *source, lii_json_writer *w);       /* in GetRecords; NULL if the iterator is enough */
+    /* in GetRecords; NULL if the iterator is enough */
+    void (*name_stream)(const lii_shard_source *source, lii_json_writer *w);
     li_status (*write)(const lii_shard_source *source, const lii_aws_shard *shard, lii_json_value record, lii_buf *out, lii_shards_record *r);
 } lii_shards_service;
 
@@ -132,7 +137,8 @@ size_t lii_shard_position(const lii_aws_shard *shard, char out[LII_POSITION_TEXT
 void lii_shard_log(const lii_shard_source *source, const char *what, const char *text);
 
 /* ---- aggregate.c */
-/* Appends the list of records with its aggregates unpacked. Returns 0 if it stopped early, because there are too many user records. */
+/* Appends the list of records with its aggregates unpacked. Returns 0 if it stopped early, because there are too many
+ * user records. */
 int lii_shard_unpack(const lii_aws_shard *shard, lii_json_value records, lii_buf *out);
 void lii_shard_read_part(lii_json_value record, lii_shards_part *part);    /* of an entry of that list */
 

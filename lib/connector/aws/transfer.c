@@ -1,5 +1,5 @@
-/* transfer.c - turns a request into the options of a libcurl handle: its URL, headers and signature, the proxy and the trusted certificates.
- * client.c calls it on the client's thread. */
+/* transfer.c - turns a request into the options of a libcurl handle: its URL, headers and signature, the proxy and the
+ * trusted certificates. client.c calls it on the client's thread. */
 #include <curl/curl.h>
 #include <stdio.h>
 
@@ -85,7 +85,8 @@ static CURLcode set_route(const lii_aws_request *r, const lii_aws_network *netwo
 
 int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii_aws_network *network, const char *base_url)
 {
-    char url[8 * LII_AWS_URL];         /* an S3 key and a version ID have up to 1024 bytes each, before they are percent-encoded */
+    /* an S3 key and a version ID have up to 1024 bytes each, before they are percent-encoded */
+    char url[8 * LII_AWS_URL];
     CURL *h = r->easy;
     CURLcode code;
 

@@ -1,4 +1,5 @@
-/* access.c - how a client proves who it is: secrets of SourceAccessConfigurations as settings of librdkafka (ESM-147, 151). */
+/* access.c - how a client proves who it is: secrets of SourceAccessConfigurations as settings of librdkafka (ESM-147,
+ * 151). */
 #include "base/error.h"
 #include "connector/kafka/kafka.h"
 #include "json/scan.h"

@@ -1,8 +1,8 @@
-/* client.c - creates and destroys the clients of librdkafka, for group.c and topics.c. It supplies the tokens of MSK's IAM authentication
- * through the OAUTHBEARER callback.
+/* client.c - creates and destroys the clients of librdkafka, for group.c and topics.c. It supplies the tokens of MSK's
+ * IAM authentication through the OAUTHBEARER callback.
  *
- * If a broker is unreachable, librdkafka takes up to session.timeout.ms to close a consumer, and has no call that shortens this. A detached
- * thread therefore destroys each consumer, and the caller waits for it only briefly. */
+ * If a broker is unreachable, librdkafka takes up to session.timeout.ms to close a consumer, and has no call that
+ * shortens this. A detached thread therefore destroys each consumer, and the caller waits for it only briefly. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -77,7 +77,8 @@ static void token_arrived(void *user, li_status status, const char *text, size_t
     token_release(t);
 }
 
-/* librdkafka calls it on its background thread: at first, after 80 % of a token's lifetime, and ten seconds after a failure. */
+/* librdkafka calls it on its background thread: at first, after 80 % of a token's lifetime, and ten seconds after a
+ * failure. */
 static void refresh_token(rd_kafka_t *client, const char *config, void *user)
 {
     lii_kafka_token *t = ((lii_kafka_client *)user)->token;

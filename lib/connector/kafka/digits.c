@@ -2,9 +2,9 @@
 #include "base/base64.h"
 #include "connector/kafka/kafka.h"
 
-/* 24 bytes at a time where the processor can. Four bytes of the vector get three of the data each, whose sixes of bits are moved to where they
- * belong by multiplication; then a digit is its number and the distance of its kind: A to Z, a to z, 0 to 9, +, /. Returns how many bytes are
- * done; each step reads 28. */
+/* 24 bytes at a time where the processor can. Four bytes of the vector get three of the data each, whose sixes of bits
+ * are moved to where they belong by multiplication; then a digit is its number and the distance of its kind: A to Z, a
+ * to z, 0 to 9, +, /. Returns how many bytes are done; each step reads 28. */
 #if defined __x86_64__ && defined __GNUC__
 #include <immintrin.h>
 

@@ -4,7 +4,8 @@
 #include "connector/kafka/kafka.h"
 #include "json/write.h"
 
-enum { RECORD_FIXED = 190, PARTITION_FIXED = 24, ESCAPED = 6, NUMBERED = 5 }; /* no less than is written; a byte: \u0001, and -128, */
+/* no less than is written; a byte: \u0001, and -128, */
+enum { RECORD_FIXED = 190, PARTITION_FIXED = 24, ESCAPED = 6, NUMBERED = 5 };
 
 static int32_t partition_of(const li_item *item)
 {
@@ -152,7 +153,8 @@ static li_status flush(lii_buf *text, const li_writer *out)
     return status;
 }
 
-/* Records of a partition stand together. The event without records has the longest name there can be: sizes are never too small. */
+/* Records of a partition stand together. The event without records has the longest name there can be: sizes are never
+ * too small. */
 li_status lii_kafka_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
 {
     lii_kafka *k = self;

@@ -1,5 +1,5 @@
-/* group.c - the mapping as a member of its consumer group: partitions come and go, offsets are committed, troubles are told
- * (ESM-144, 148, 290..293). */
+/* group.c - the mapping as a member of its consumer group: partitions come and go, offsets are committed, troubles are
+ * told (ESM-144, 148, 290..293). */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -42,8 +42,8 @@ static int is_unreachable(int32_t err)
     return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN || err == RD_KAFKA_RESP_ERR__RESOLVE || is_login_failure(err);
 }
 
-/* A failed login also brings all brokers down, which must not hide the cause. In TLS 1.3, a broker refuses a client certificate only after the
- * handshake, with an alert. */
+/* A failed login also brings all brokers down, which must not hide the cause. In TLS 1.3, a broker refuses a client
+ * certificate only after the handshake, with an alert. */
 void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
 {
     int is_alert = text && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__SSL) && strstr(text, " alert ");
@@ -158,7 +158,8 @@ static void refused(lii_kafka *k, rd_kafka_error_t *error)
     rd_kafka_error_destroy(error);
 }
 
-/* Without memory for all lanes there are none of the rest: their partitions are not read until the group deals again. */
+/* Without memory for all lanes there are none of the rest: their partitions are not read until the group deals
+ * again. */
 static void assign(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
 {
     lii_kafka_lane **last = &k->lanes;
@@ -176,7 +177,8 @@ static void assign(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitio
         refused(k, rd_kafka_incremental_assign(k->client, partitions));
 }
 
-/* Their lanes stay until the partitions come back, or the member leaves: librdkafka still puts something into their queues. */
+/* Their lanes stay until the partitions come back, or the member leaves: librdkafka still puts something into their
+ * queues. */
 static void unassign(lii_kafka *k)
 {
     rd_kafka_topic_partition_list_t *leaving = k->leaving;
@@ -278,7 +280,8 @@ static void take_commits(lii_kafka *k)
     }
 }
 
-/* A commit costs the broker more than a hundred records do. So there is one in COMMIT_EVERY_MS, and the engine asks again when the next may go. */
+/* A commit costs the broker more than a hundred records do. So there is one in COMMIT_EVERY_MS, and the engine asks
+ * again when the next may go. */
 static int may_commit(lii_kafka *k)
 {
     uint64_t now_ms = k->host->now_ms(k->host->host);
@@ -294,8 +297,8 @@ static int may_commit(lii_kafka *k)
     return 0;
 }
 
-/* There is one under way at a time, and its answer asks for the next. One that failed is made good by the next one, at the latest when
- * librdkafka has its minute's news. */
+/* There is one under way at a time, and its answer asks for the next. One that failed is made good by the next one, at
+ * the latest when librdkafka has its minute's news. */
 void lii_kafka_commit(lii_kafka *k, int is_last)
 {
     rd_kafka_topic_partition_list_t *list;

@@ -1,11 +1,13 @@
 /* kafka.h - a topic of Kafka as event source: what its files share.
  *
- * librdkafka is the member of the group. It has threads of its own; they only say that there is news (group.c: on_news), and everything
- * else happens in the mapping's turn, which never waits for a broker. Each partition has its own queue of fetched records, so that a lane
- * takes what it has room for, and the rest waits there, bounded by librdkafka's settings.
+ * librdkafka is the member of the group. It has threads of its own; they only say that there is news (group.c:
+ * on_news), and everything else happens in the mapping's turn, which never waits for a broker. Each partition has its
+ * own queue of fetched records, so that a lane takes what it has room for, and the rest waits there, bounded by
+ * librdkafka's settings.
  *
- * The life of a partition: the group gives it (a lane appears), its records are fetched and committed, the group takes it back: the engine
- * is told by LI_SOURCE_REVOKE, ends or gives up the batch, commits, and calls stop; then the group is answered. */
+ * The life of a partition: the group gives it (a lane appears), its records are fetched and committed, the group takes
+ * it back: the engine is told by LI_SOURCE_REVOKE, ends or gives up the batch, commits, and calls stop; then the group
+ * is answered. */
 #ifndef LII_CONNECTOR_KAFKA_KAFKA_H
 #define LII_CONNECTOR_KAFKA_KAFKA_H
 
@@ -29,7 +31,8 @@ typedef struct lii_kafka_producer lii_kafka_producer;
 
 /* Who signs the tokens of MSK's IAM authentication. */
 typedef struct lii_kafka_iam {
-    li_access_provider provider;      /* a copy, because the engine frees its own before it closes its mappings. get NULL: no IAM */
+    /* a copy, because the engine frees its own before it closes its mappings. get NULL: no IAM */
+    li_access_provider provider;
     char region[LII_KAFKA_REGION];
 } lii_kafka_iam;
 
@@ -101,11 +104,13 @@ typedef struct lii_kafka {
     int32_t is_asked;                 /* the engine has been asked to look again then */
     int32_t is_committing;
     int32_t is_troubled;
-    int32_t is_result_stale;          /* the mapping shows an older failure, so the next one is reported even if it has the same code */
+    /* the mapping shows an older failure, so the next one is reported even if it has the same code */
+    int32_t is_result_stale;
     int32_t head_partition;           /* -1: none */
 } lii_kafka;
 
-/* One record of a fetch: li_item.internal. What an event needs of the message, which has left the processor's caches by then. */
+/* One record of a fetch: li_item.internal. What an event needs of the message, which has left the processor's caches by
+ * then. */
 typedef struct lii_kafka_record {
     rd_kafka_message_t *message;
     rd_kafka_headers_t *headers;      /* NULL: it has none */
@@ -130,9 +135,11 @@ li_status lii_kafka_topics_put(lii_kafka_topics *topics, const li_record *record
 /* Takes conf, also when it fails. Returns NULL with the reason in why. */
 lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, const lii_kafka_iam *iam, void *user, char *why, size_t size);
 void lii_kafka_client_free(lii_kafka_client *client);
-/* Takes over k's consumer, queues and lanes, whose callbacks must be disabled. They are freed in the background if wait_ms is not enough. */
+/* Takes over k's consumer, queues and lanes, whose callbacks must be disabled. They are freed in the background if
+ * wait_ms is not enough. */
 void lii_kafka_consumer_close(const lii_kafka *k, unsigned wait_ms);
-/* Records that are left in the queue of a deleted partition would keep librdkafka before 2.6.1 from ever destroying the client. */
+/* Records that are left in the queue of a deleted partition would keep librdkafka before 2.6.1 from ever destroying the
+ * client. */
 void lii_kafka_queue_free(rd_kafka_queue_t *records);
 
 /* ---- renew.c: fetches the login, joins the group when it is there, and handles the group's events */
@@ -140,14 +147,16 @@ li_status lii_kafka_keep_up(lii_kafka *k);
 
 /* ---- access.c */
 li_status lii_kafka_access(rd_kafka_conf_t *conf, const li_kafka_options *options, li_error *err);
-/* Applies one method. Without a secret, it only selects the protocol and the mechanism. Without a type, it only sets the user and the password. */
+/* Applies one method. Without a secret, it only selects the protocol and the mechanism. Without a type, it only sets
+ * the user and the password. */
 li_status lii_kafka_set_login(rd_kafka_conf_t *conf, const li_kafka_access *access, li_error *err);
 li_status lii_kafka_set(rd_kafka_conf_t *conf, const char *name, const char *value, li_error *err);
 
 /* ---- group.c: the member, its partitions and commits */
 li_status lii_kafka_join(lii_kafka *k);            /* also when it has */
 void lii_kafka_serve(lii_kafka *k);                /* what has happened since */
-void lii_kafka_commit(lii_kafka *k, int is_last);  /* what is finished; is_last: also while another commit is under way */
+/* what is finished; is_last: also while another commit is under way */
+void lii_kafka_commit(lii_kafka *k, int is_last);
 void lii_kafka_left(lii_kafka *k, lii_kafka_lane *lane);
 void lii_kafka_revoke_all(lii_kafka *k);           /* tells the mapping that its partitions are lost */
 void lii_kafka_leave(lii_kafka *k);                /* the group; also when it has */
@@ -158,7 +167,8 @@ int lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_li
 void lii_kafka_start_offset_end(lii_kafka *k);            /* waits for the thread */
 
 /* ---- digits.c */
-char *lii_kafka_digits(char *at, const char *data, size_t len);           /* as lii_base64, where there is room; returns their end */
+/* as lii_base64, where there is room; returns their end */
+char *lii_kafka_digits(char *at, const char *data, size_t len);
 
 /* ---- event.c: the bytes of events, and what filters and failure records say */
 size_t lii_kafka_headers_size(const rd_kafka_headers_t *headers);

@@ -1,7 +1,9 @@
-/* login.c - chooses how a mapping logs in to its cluster, from its SourceAccessConfigurations and the cluster's endpoint (ESM-147, 151).
+/* login.c - chooses how a mapping logs in to its cluster, from its SourceAccessConfigurations and the cluster's
+ * endpoint (ESM-147, 151).
  *
- * The endpoint's own login and certificates take precedence over a mapping's secrets. A mapping whose secret nobody can supply is refused, so
- * it never falls back to a weaker method. part.c makes the choice, and group.c applies it each time that it creates a client. */
+ * The endpoint's own login and certificates take precedence over a mapping's secrets. A mapping whose secret nobody can
+ * supply is refused, so it never falls back to a weaker method. part.c makes the choice, and group.c applies it each
+ * time that it creates a client. */
 #include "connector/kafka/login.h"
 
 #include <stdio.h>
@@ -152,7 +154,8 @@ static li_status choose(lii_kafka_login *l, li_engine *engine, const char *arn, 
 
     if (status != LI_OK)
         return status;
-    if (arn && l->methods[METHOD_CERTIFICATE].type[0])     /* a listener of MSK has one method, and mutual TLS ranks first */
+    /* a listener of MSK has one method, and mutual TLS ranks first */
+    if (arn && l->methods[METHOD_CERTIFICATE].type[0])
         l->methods[METHOD_USER].type[0] = '\0';
     drop_overridden(l, engine);
     find_region(l, engine, arn);

@@ -1,5 +1,6 @@
-/* login.h - the configured Kafka clusters, and how a mapping logs in to one. part.c reads the endpoints, login.c chooses and fetches a mapping's
- * login, and client.c creates and destroys librdkafka's clients, with the token of MSK's IAM authentication. */
+/* login.h - the configured Kafka clusters, and how a mapping logs in to one. part.c reads the endpoints, login.c
+ * chooses and fetches a mapping's login, and client.c creates and destroys librdkafka's clients, with the token of
+ * MSK's IAM authentication. */
 #ifndef LII_CONNECTOR_KAFKA_LOGIN_H
 #define LII_CONNECTOR_KAFKA_LOGIN_H
 
@@ -21,7 +22,8 @@ typedef struct lii_kafka_cluster {
 
 /* ---- login.c */
 const char *lii_kafka_setting(const lii_kafka_cluster *cluster, const char *name);     /* NULL: it is not set */
-/* Chooses the login of a mapping. arn is that of an MSK cluster, or NULL. Errors: the mapping needs a secret that nobody can supply. */
+/* Chooses the login of a mapping. arn is that of an MSK cluster, or NULL. Errors: the mapping needs a secret that
+ * nobody can supply. */
 li_status lii_kafka_login_new(const lii_kafka_cluster *cluster, li_engine *engine, const char *arn, lii_json_value properties, lii_kafka_login **login,
                               li_error *err);
 void lii_kafka_login_free(lii_kafka_login *login);

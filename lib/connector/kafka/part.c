@@ -1,4 +1,5 @@
-/* part.c - clusters by their endpoints: kafka://HOST:PORT,…?SETTING=VALUE&…, for the mappings of an engine that say their topic. */
+/* part.c - clusters by their endpoints: kafka://HOST:PORT,…?SETTING=VALUE&…, for the mappings of an engine that say
+ * their topic. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -156,7 +157,8 @@ static int names_one_of(const char *servers, const char *wanted)
     return 0;
 }
 
-/* Addresses in a mapping come from whoever may ask the API: they name a cluster, and nothing is sent there, least of all a password. */
+/* Addresses in a mapping come from whoever may ask the API: they name a cluster, and nothing is sent there, least of
+ * all a password. */
 static const cluster *cluster_at(const clusters *c, const char *servers)
 {
     size_t i;

@@ -1,5 +1,6 @@
-/* renew.c - keeps the login of a mapping up to date. It waits for the secrets before the first client is created. While the cluster refuses
- * the login or does not respond, it fetches them again with backoff, and replaces the client if they have changed. source.c calls it. */
+/* renew.c - keeps the login of a mapping up to date. It waits for the secrets before the first client is created. While
+ * the cluster refuses the login or does not respond, it fetches them again with backoff, and replaces the client if
+ * they have changed. source.c calls it. */
 #include "base/backoff.h"
 #include "connector/kafka/login.h"
 

@@ -85,8 +85,9 @@ static lii_kafka_lane *lane_of(const lii_kafka *k, const li_source_lane *like)
     return lane;
 }
 
-/* The group knows where a partition begins. A lane that lost records in our memory goes back behind the last one that it has, or else to
- * the first one that is not finished; that is the only call that waits, for a thread of librdkafka's. */
+/* The group knows where a partition begins. A lane that lost records in our memory goes back behind the last one that
+ * it has, or else to the first one that is not finished; that is the only call that waits, for a thread of
+ * librdkafka's. */
 static li_status kafka_start(void *self, const li_source_lane *like, const li_source_position *from)
 {
     lii_kafka *k = self;
@@ -165,7 +166,8 @@ static size_t take_some(lii_kafka *k, const lii_kafka_lane *lane, size_t max, li
     lii_kafka_record *records = fetch->internal;
     ssize_t n = rd_kafka_consume_batch_queue(lane->records, 0, messages, max < TAKEN_AT_ONCE ? max : TAKEN_AT_ONCE), i;
 
-    for (i = 0; i < n; i++)            /* what says whether there are headers stands behind the payload, and is waited for at once */
+    /* what says whether there are headers stands behind the payload, and is waited for at once */
+    for (i = 0; i < n; i++)
         __builtin_prefetch((const char *)messages[i]->payload + messages[i]->len);
     for (i = 0; i < n; i++) {
         if (messages[i]->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
@@ -279,7 +281,8 @@ static li_status configure(lii_kafka *k, const li_kafka_options *o, li_slice ser
                                         "auto.offset.reset", "earliest", "partition.assignment.strategy", "cooperative-sticky",
                                         "max.poll.interval.ms", "900000", "statistics.interval.ms", "60000",
                                         "queued.max.messages.kbytes", "65536",
-                                        "fetch.message.max.bytes", "2000000",      /* a tenth less work a record than with 1 MB, here and at the broker */
+                                        /* a tenth less work a record than with 1 MB, here and at the broker */
+                                        "fetch.message.max.bytes", "2000000",
                                         NULL };
     char *text = lii_copy_text(&k->allocator, servers.ptr, servers.len);
     const char *const *s;
@@ -295,7 +298,8 @@ static li_status configure(lii_kafka *k, const li_kafka_options *o, li_slice ser
     lii_free(&k->allocator, text);
     for (s = ours; status == LI_OK && *s; s += 2)
         status = lii_kafka_set(k->conf, s[0], s[1], err);
-    rd_kafka_conf_set(k->conf, "fetch.queue.backoff.ms", "10", NULL, 0);   /* a full queue is looked at again; before 2.2 it is a second, and no setting */
+    /* a full queue is looked at again; before 2.2 it is a second, and no setting */
+    rd_kafka_conf_set(k->conf, "fetch.queue.backoff.ms", "10", NULL, 0);
     if (status == LI_OK)
         status = lii_kafka_access(k->conf, o, err);
     for (s = o->settings; status == LI_OK && s && s[0] && s[1]; s += 2)

@@ -1,8 +1,10 @@
-/* start_offset.c - finds the offset at which a partition without a committed offset starts, for LATEST and AT_TIMESTAMP.
+/* start_offset.c - finds the offset at which a partition without a committed offset starts, for LATEST and
+ * AT_TIMESTAMP.
  *
- * librdkafka has only blocking calls for this, so a short-lived thread makes them and then assigns the partitions. The offsets are committed
- * at once, so that a restart before the first record begins at the same offset (ESM-105, 143, 352). LATEST is searched by the time of the
- * mapping's creation, because joining the group can take long, and the records of that time must not be skipped. */
+ * librdkafka has only blocking calls for this, so a short-lived thread makes them and then assigns the partitions. The
+ * offsets are committed at once, so that a restart before the first record begins at the same offset (ESM-105, 143,
+ * 352). LATEST is searched by the time of the mapping's creation, because joining the group can take long, and the
+ * records of that time must not be skipped. */
 #include <time.h>
 
 #include "base/os.h"
@@ -55,8 +57,8 @@ static rd_kafka_resp_err_t count(const lii_kafka *k, int32_t *n)
     return *n > 0 ? RD_KAFKA_RESP_ERR_NO_ERROR : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
 }
 
-/* Behind the last partition of which the group has a commit; 0: it has none. A mapping commits where each partition begins: in a later life those
- * without a commit are new. */
+/* Behind the last partition of which the group has a commit; 0: it has none. A mapping commits where each partition
+ * begins: in a later life those without a commit are new. */
 static int32_t count_known(const rd_kafka_topic_partition_list_t *all)
 {
     int32_t n = 0;
@@ -68,7 +70,8 @@ static int32_t count_known(const rd_kafka_topic_partition_list_t *all)
     return n;
 }
 
-/* A partition that the topic got later is read from its first record on: those that came before the group heard of it are as new. */
+/* A partition that the topic got later is read from its first record on: those that came before the group heard of it
+ * are as new. */
 static void start_new_partitions(const lii_kafka *k, rd_kafka_topic_partition_list_t *all)
 {
     int i;

@@ -1,7 +1,8 @@
-/* topics.c - kafka://TOPIC as a destination: what was given up becomes messages of that topic, with the keys that they had (ESM-200, 208).
+/* topics.c - kafka://TOPIC as a destination: what was given up becomes messages of that topic, with the keys that they
+ * had (ESM-200, 208).
  *
- * Each mapping has a producer with its own login. Its client is created with the first record, and its results come on a thread of
- * librdkafka's. */
+ * Each mapping has a producer with its own login. Its client is created with the first record, and its results come on
+ * a thread of librdkafka's. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -55,7 +56,8 @@ static void deliver(const lii_kafka_producer *p, const rd_kafka_message_t *messa
     lii_free(&lii_malloc_allocator, d);
 }
 
-/* The consumer may still be connected with a password that has been rotated, so the producer reports a failed login, too. */
+/* The consumer may still be connected with a password that has been rotated, so the producer reports a failed login,
+ * too. */
 static void on_event(rd_kafka_t *client, rd_kafka_event_t *event, void *user)
 {
     lii_kafka_producer *p = ((lii_kafka_client *)user)->user;

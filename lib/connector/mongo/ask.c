@@ -3,7 +3,8 @@
 
 #include "connector/mongo/mongo.h"
 
-/* The oldest or the newest entry of its log. 0: it does not answer; one that does not show its log leaves both numbers as they are. */
+/* The oldest or the newest entry of its log. 0: it does not answer; one that does not show its log leaves both numbers
+ * as they are. */
 static int ask_log(const lii_mongo *s, int order, uint32_t *seconds, uint32_t *increment, bson_error_t *error)
 {
     mongoc_collection_t *log = mongoc_client_get_collection(s->server->client, "local", "oplog.rs");

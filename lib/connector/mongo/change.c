@@ -4,8 +4,10 @@
 #include "base/buf.h"
 #include "connector/mongo/mongo.h"
 
-enum { EVENT_MOST = 6291456, ENVELOPE = 2300,      /* of all events together, and what stands around them */
-       CHECKPOINT_MOST = 4096 };                        /* what the engine keeps */
+enum {
+    EVENT_MOST = 6291456, ENVELOPE = 2300,      /* of all events together, and what stands around them */
+    CHECKPOINT_MOST = 4096,                        /* what the engine keeps */
+};
 
 /* libbson writes a blank around everything. */
 static size_t squeeze(char *text)
@@ -84,7 +86,8 @@ char *lii_mongo_checkpoint_at(const li_allocator *allocator, uint32_t seconds, u
     return lii_copy_text(allocator, text, (size_t)len);
 }
 
-/* Behind an event that ends the stream, as when its collection is dropped, a new one goes on by another option (ESM-321). */
+/* Behind an event that ends the stream, as when its collection is dropped, a new one goes on by another option
+ * (ESM-321). */
 static const char *option_behind(const bson_t *change)
 {
     bson_iter_t type;
@@ -111,7 +114,8 @@ lii_mongo_change *lii_mongo_change_new(const lii_mongo *s, const bson_t *change)
     }
     if (bson_iter_init_find(&member, change, "clusterTime") && BSON_ITER_HOLDS_TIMESTAMP(&member))
         bson_iter_timestamp(&member, &seconds, &increment);
-    if (checkpoint && strlen(checkpoint) > CHECKPOINT_MOST) {     /* a token has the document's key in it, which may be long: this change comes again */
+    /* a token has the document's key in it, which may be long: this change comes again */
+    if (checkpoint && strlen(checkpoint) > CHECKPOINT_MOST) {
         lii_free(allocator, checkpoint);
         checkpoint = lii_mongo_checkpoint_at(allocator, seconds, increment);
     }

@@ -1,10 +1,11 @@
 /* mongo.h - change streams of Amazon DocumentDB and MongoDB as event sources: what its files share.
  *
- * libmongoc waits for the server that it asks. So each server that was named has a thread, from the first mapping on, which reads the change
- * streams of all its mappings in turn (reader.c); a mapping's own turn only takes what has arrived (source.c). What both of them know is
- * under the server's lock, which is taken before those of the engine.
+ * libmongoc waits for the server that it asks. So each server that was named has a thread, from the first mapping on,
+ * which reads the change streams of all its mappings in turn (reader.c); a mapping's own turn only takes what has
+ * arrived (source.c). What both of them know is under the server's lock, which is taken before those of the engine.
  *
- * A checkpoint in a stream is written as the option by which the server goes on there: {"resumeAfter":{"_data":"82…"}}. */
+ * A checkpoint in a stream is written as the option by which the server goes on there:
+ * {"resumeAfter":{"_data":"82…"}}. */
 #ifndef LII_CONNECTOR_MONGO_MONGO_H
 #define LII_CONNECTOR_MONGO_MONGO_H
 

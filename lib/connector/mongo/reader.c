@@ -1,4 +1,5 @@
-/* reader.c - the thread of a server: it reads the change streams of all mappings in turn, each as far as changes were asked for. */
+/* reader.c - the thread of a server: it reads the change streams of all mappings in turn, each as far as changes were
+ * asked for. */
 #include <stdio.h>
 #include <time.h>
 
@@ -181,7 +182,8 @@ static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
     return 1;
 }
 
-/* The server moves on although nothing happens in this stream: who begins again after a long time shall not have lost its checkpoint. */
+/* The server moves on although nothing happens in this stream: who begins again after a long time shall not have lost
+ * its checkpoint. */
 static void add_checkpoint(lii_mongo *s, round_of *r)
 {
     const bson_t *token = mongoc_change_stream_get_resume_token(s->stream);
@@ -229,7 +231,8 @@ static void begin_checkpoint(lii_mongo *s, int32_t position, uint64_t late_ms, r
     lii_free(s->server->allocator, checkpoint);
 }
 
-/* What was the oldest change when it was asked for may be gone before the first is read: then another one is the oldest. */
+/* What was the oldest change when it was asked for may be gone before the first is read: then another one is the
+ * oldest. */
 static void look_for_horizon(lii_mongo *s, round_of *r)
 {
     if (s->is_at_horizon && r->is_failed && is_lost(&r->error)) {
@@ -371,7 +374,8 @@ static int is_due(const lii_mongo *s, uint64_t now_ms, uint64_t *due_ms)
     return s->due_ms <= now_ms;
 }
 
-/* After a connection broke libmongoc would not try another for 5 s. A new client does; streams go on there behind what they gave last. */
+/* After a connection broke libmongoc would not try another for 5 s. A new client does; streams go on there behind what
+ * they gave last. */
 static void renew_locked(lii_mongo_server *server)
 {
     lii_mongo *s;
@@ -389,8 +393,8 @@ static void renew_locked(lii_mongo_server *server)
     pthread_mutex_lock(&server->lock);
 }
 
-/* Each in its turn; others are put behind the last meanwhile, and only this thread takes one out. It returns when to look again; 0: now,
- * since something may have been asked for while the lock was open. */
+/* Each in its turn; others are put behind the last meanwhile, and only this thread takes one out. It returns when to
+ * look again; 0: now, since something may have been asked for while the lock was open. */
 static uint64_t read_all_locked(lii_mongo_server *server)
 {
     uint64_t due_ms = lii_mongo_now_ms() + IDLE_MS;

@@ -1,4 +1,5 @@
-/* source.c - the table of functions by which a mapping reads a change stream: what has arrived is taken here (ESM-160..164). */
+/* source.c - the table of functions by which a mapping reads a change stream: what has arrived is taken here
+ * (ESM-160..164). */
 #include "base/error.h"
 #include "connector/access/latest.h"
 #include "connector/mongo/mongo.h"
@@ -134,7 +135,8 @@ static void give_item(li_item *item, lii_mongo_change *c)
     item->internal = c;
 }
 
-/* A mapping that begins at the latest change begins when it is made: that is waited for, but not for long (ESM-105, 352). */
+/* A mapping that begins at the latest change begins when it is made: that is waited for, but not for long (ESM-105,
+ * 352). */
 static li_status wait_for_checkpoint_locked(const lii_mongo *s)
 {
     uint64_t until_ms = lii_mongo_now_ms() + PLACE_MS;

@@ -199,7 +199,8 @@ void lii_broker_failed(lii_broker *b, li_status status, const char *reason, cons
     uint64_t wait_ms = lii_backoff(AGAIN_FIRST_MS, status == LI_E_DENIED ? DENIED_MOST_MS : AGAIN_MOST_MS, b->troubles);
     char text[600], uri[4000];
 
-    /* An unescaped @ or / in a password puts the rest of it into the host or the virtual host, which the client library then quotes. */
+    /* An unescaped @ or / in a password puts the rest of it into the host or the virtual host, which the client library
+     * then quotes. */
     snprintf(uri, sizeof uri, "%s:%s@%s/%s", b->user, b->password, b->hosts, b->virtual_host);
     snprintf(text, sizeof text, "%s", why ? why : "");
     li_uri_redact(text, sizeof text, uri, LI_Z);

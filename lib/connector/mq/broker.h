@@ -1,7 +1,9 @@
-/* broker.h - what queues of message brokers have in common as event sources, whatever they speak: RabbitMQ's and ActiveMQ's.
+/* broker.h - what queues of message brokers have in common as event sources, whatever they speak: RabbitMQ's and
+ * ActiveMQ's.
  *
- * A queue is one lane, which has one batch at a time. What a connection gave and has no answer about is the broker's again when it breaks: the
- * lane is revoked, and begins anew on the next connection. The protocols are in amqp/ and activemq/, whose sources begin with a lii_broker. */
+ * A queue is one lane, which has one batch at a time. What a connection gave and has no answer about is the broker's
+ * again when it breaks: the lane is revoked, and begins anew on the next connection. The protocols are in amqp/ and
+ * activemq/, whose sources begin with a lii_broker. */
 #ifndef LII_CONNECTOR_MQ_BROKER_H
 #define LII_CONNECTOR_MQ_BROKER_H
 
@@ -87,7 +89,8 @@ li_status lii_messages_write(lii_buf *scratch, const li_item *const *items, size
 enum { LII_BROKER_NUMBER = 40 };
 size_t lii_broker_number(double value, int is_float, char out[LII_BROKER_NUMBER]);
 
-/* ---- endpoint.c: URIs of brokers, SCHEME://[USER[:PASSWORD]@]HOST[:PORT][,HOST…][/VIRTUAL_HOST][?cacertfile=FILE&loginfile=FILE] */
+/* ---- endpoint.c: URIs of brokers,
+ * SCHEME://[USER[:PASSWORD]@]HOST[:PORT][,HOST…][/VIRTUAL_HOST][?cacertfile=FILE&loginfile=FILE] */
 typedef struct lii_broker_scheme {
     const char *name;                 /* "amqps"; NULL: the last */
     uint32_t port;
@@ -102,8 +105,9 @@ typedef li_status lii_broker_add(li_engine *engine, const li_source_finder *find
 enum { LII_BROKER_HOST = 300 };
 int lii_broker_take_host(li_slice *hosts, char host[LII_BROKER_HOST], uint32_t *port);
 
-/* li_part.connect: mappings whose queue is at one of these endpoints get what make makes. Each part takes the endpoints whose scheme is one of
- * its own. add is li_source_finder_add, of a library above this one. LI_E_INVALID: an endpoint is no part's, or written otherwise */
+/* li_part.connect: mappings whose queue is at one of these endpoints get what make makes. Each part takes the endpoints
+ * whose scheme is one of its own. add is li_source_finder_add, of a library above this one. LI_E_INVALID: an endpoint
+ * is no part's, or written otherwise */
 li_status lii_broker_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, lii_broker_make *make,
                              lii_broker_add *add, li_error *err);
 

@@ -191,7 +191,8 @@ static li_slice text_of(lii_json_value value, char out[TEXT])
     return lii_slice(out, len < TEXT ? len : 0);
 }
 
-/* The endpoint's own login takes precedence over the mapping's secret. *access stays NULL if nothing has to be fetched. */
+/* The endpoint's own login takes precedence over the mapping's secret. *access stays NULL if nothing has to be
+ * fetched. */
 static li_status find_login(const endpoint *p, li_engine *engine, lii_json_value properties, lii_access **access, li_error *err)
 {
     const li_access_provider *provider = li_access_provider_get(engine);

@@ -77,7 +77,8 @@ static amqp_socket_t *new_socket(lii_rabbit *r)
     return socket;
 }
 
-/* No heartbeats: they are sent only while somebody reads, and a function may run for a quarter of an hour. TCP looks after the line. */
+/* No heartbeats: they are sent only while somebody reads, and a function may run for a quarter of an hour. TCP looks
+ * after the line. */
 static void keep_alive(int fd)
 {
     int on = 1, idle_s = 60, each_s = 10, times = 6;
@@ -233,7 +234,8 @@ static lii_rabbit_message *message_new(lii_rabbit *r)
     return m;
 }
 
-/* What was given back comes before what crossed it on the line. A new one behind it says that the rest does not come again. */
+/* What was given back comes before what crossed it on the line. A new one behind it says that the rest does not come
+ * again. */
 static void whole(lii_rabbit *r)
 {
     lii_rabbit_message *m = r->half, **at = r->n_back > 0 && m->is_again ? r->gap : r->last;

@@ -1,7 +1,8 @@
 /* rabbit.h - a queue of RabbitMQ as event source: what its files share.
  *
- * librabbitmq has no threads. A thread connects and ends (link.c); from then on the mapping's turn reads what has arrived, without waiting,
- * and looks again after some milliseconds. The broker sends no more than a batch without acknowledgement, so the next batch waits there. */
+ * librabbitmq has no threads. A thread connects and ends (link.c); from then on the mapping's turn reads what has
+ * arrived, without waiting, and looks again after some milliseconds. The broker sends no more than a batch without
+ * acknowledgement, so the next batch waits there. */
 #ifndef LII_CONNECTOR_RABBITMQ_RABBIT_H
 #define LII_CONNECTOR_RABBITMQ_RABBIT_H
 

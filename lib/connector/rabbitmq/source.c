@@ -1,4 +1,5 @@
-/* source.c - the table of functions by which a mapping reads a queue of RabbitMQ, and how its source is made (ESM-130..133). */
+/* source.c - the table of functions by which a mapping reads a queue of RabbitMQ, and how its source is made
+ * (ESM-130..133). */
 #include "base/error.h"
 #include "base/options.h"
 #include "connector/rabbitmq/rabbit.h"
@@ -29,9 +30,10 @@ static void rabbit_stop(void *self, const li_source_lane *lane)
 
 /* ---- messages */
 
-/* What failed, and all that was sent behind it: the broker puts it back where it was. What it sends before it hears that waits here for them,
- * but not for long: they may have run out of deliveries, or be another consumer's. The last one that is out is named: RabbitMQ closes the channel
- * of who names one that has its answer, as those have that no filter wants. */
+/* What failed, and all that was sent behind it: the broker puts it back where it was. What it sends before it hears
+ * that waits here for them, but not for long: they may have run out of deliveries, or be another consumer's. The last
+ * one that is out is named: RabbitMQ closes the channel of who names one that has its answer, as those have that no
+ * filter wants. */
 static void give_back(lii_rabbit *r)
 {
     const lii_rabbit_message *m;

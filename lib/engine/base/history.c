@@ -1,7 +1,7 @@
 /* history.c - stores the entries of the invocation history in a list of blocks, and hands them to readers.
  *
- * An entry is appended to the last block and never changes. The oldest block is deleted as a whole when the history is full. A reader holds a
- * reference to one block at a time and no lock, so a slow search does not delay invocations. */
+ * An entry is appended to the last block and never changes. The oldest block is deleted as a whole when the history is
+ * full. A reader holds a reference to one block at a time and no lock, so a slow search does not delay invocations. */
 #include "engine/base/history.h"
 
 #include "base/list.h"

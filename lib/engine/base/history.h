@@ -1,5 +1,5 @@
-/* history.h - the store of the invocation history (lambdainvoke/history.h). Any folder of the engine adds entries. Its lock is taken last, so
- * they may do that while they hold another. */
+/* history.h - the store of the invocation history (lambdainvoke/history.h). Any folder of the engine adds entries. Its
+ * lock is taken last, so they may do that while they hold another. */
 #ifndef LII_ENGINE_BASE_HISTORY_H
 #define LII_ENGINE_BASE_HISTORY_H
 

@@ -176,7 +176,8 @@ static LII_COLD int32_t judge(li_invocation *inv, int32_t verdict)
         li_init_fail(&inv->init, "Sandbox.Timedout", "the init phase took longer than limits.init_ms");
     else if (inv->answer_kind == LII_ANSWER_NONE)
         li_init_fail(&inv->init, "Runtime.InitError", "initialisation failed");
-    if (init->phase == AHEAD && lii_failure_logger(inv->engine->logger)) {       /* no invocation follows that would report it */
+    /* no invocation follows that would report it */
+    if (init->phase == AHEAD && lii_failure_logger(inv->engine->logger)) {
         lii_answer_make(inv);
         lii_log_failure(inv, "initialisation for provisioned concurrency");
     }

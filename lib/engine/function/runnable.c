@@ -1,5 +1,5 @@
-/* runnable.c - asks the executor of a function whether this process can run it. Engines that share a queue ask before they take events or
- * records, which another process may be able to run. */
+/* runnable.c - asks the executor of a function whether this process can run it. Engines that share a queue ask before
+ * they take events or records, which another process may be able to run. */
 #include "base/log.h"
 #include "engine/base/state.h"
 #include "engine/extend.h"

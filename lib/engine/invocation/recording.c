@@ -1,5 +1,5 @@
-/* recording.c - adds an invocation to the history: its event, each line of its log as it is written, and its result. environment/run.c calls
- * it at each stage of an invocation, and log.c with the function's output. */
+/* recording.c - adds an invocation to the history: its event, each line of its log as it is written, and its result.
+ * environment/run.c calls it at each stage of an invocation, and log.c with the function's output. */
 #include "base/log.h"
 #include "base/utf8.h"
 #include "engine/base/history.h"

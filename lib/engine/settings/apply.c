@@ -1,6 +1,7 @@
-/* apply.c - applies one row that another engine has changed to this running engine, for follow.c. A row has the whole new state, and several
- * changes may lie between it and the old one. For example, a function may have been deleted and created again. Nothing is validated, because the
- * other engine has done that. Running invocations keep the code that they began with. */
+/* apply.c - applies one row that another engine has changed to this running engine, for follow.c. A row has the whole
+ * new state, and several changes may lie between it and the old one. For example, a function may have been deleted and
+ * created again. Nothing is validated, because the other engine has done that. Running invocations keep the code that
+ * they began with. */
 #include "engine/base/journal.h"
 #include "engine/settings/read.h"
 
@@ -82,7 +83,8 @@ static int has_new_code_locked(const row_change *c)
             (uint64_t)lii_row_integer(&c->row, "published", 0) <= function->locked.n_published);
 }
 
-/* The code is replaced only if it has changed, so that tags, a new limit or a new version do not restart execution environments. */
+/* The code is replaced only if it has changed, so that tags, a new limit or a new version do not restart execution
+ * environments. */
 static li_status set_function_locked(row_change *c)
 {
     li_function *function = c->function;

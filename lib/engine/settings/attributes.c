@@ -1,4 +1,5 @@
-/* attributes.c - what a function has beside the settings that the engine uses: JSON objects that it keeps for others. */
+/* attributes.c - what a function has beside the settings that the engine uses: JSON objects that it keeps for
+ * others. */
 #include "engine/settings/rows.h"
 #include "json/scan.h"
 

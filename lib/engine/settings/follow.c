@@ -1,6 +1,7 @@
-/* follow.c - keeps the settings of an engine the same as those of the other engines that share its store (the li_settings functions of
- * lambdainvoke/store.h). The store reports the changed rows, and this file hands each to the owner of its table: apply.c, a registry of
- * lib/open.c, or a watcher. The engine has no thread for this, so the application calls li_settings_refresh. */
+/* follow.c - keeps the settings of an engine the same as those of the other engines that share its store (the
+ * li_settings functions of lambdainvoke/store.h). The store reports the changed rows, and this file hands each to the
+ * owner of its table: apply.c, a registry of lib/open.c, or a watcher. The engine has no thread for this, so the
+ * application calls li_settings_refresh. */
 #include "engine/settings/rows.h"
 
 typedef struct table_watcher {
@@ -11,7 +12,8 @@ typedef struct table_watcher {
 } table_watcher;
 
 typedef struct lii_follower {
-    pthread_mutex_t writer;      /* recursive; its owner holds the store's lock, or waits for it. It is taken before `lock` */
+    /* recursive; its owner holds the store's lock, or waits for it. It is taken before `lock` */
+    pthread_mutex_t writer;
     unsigned depth;              /* writer: how often its owner has taken it */
     atomic_ullong n_begun;       /* refreshes */
     pthread_mutex_t lock;        /* held during a refresh, and taken before the locks of all registries */
@@ -123,7 +125,8 @@ static void apply_tables(follow_pass *p)
     }
 }
 
-/* A row can depend on a later one, such as a queue on a higher limit. Applying a row twice changes nothing, so all get a second pass. */
+/* A row can depend on a later one, such as a queue on a higher limit. Applying a row twice changes nothing, so all get
+ * a second pass. */
 static li_status apply_changes(void *engine, const li_store_change *changes, size_t n)
 {
     follow_pass p = { .engine = engine, .changes = changes, .n = n };
@@ -196,7 +199,8 @@ void li_settings_unlock(li_engine *engine)
 
 /* ---- tables of the application */
 
-/* The callback of li_store_ops.each must not call the store, so the rows are copied first: each is a li_store_change, its key and its value. */
+/* The callback of li_store_ops.each must not call the store, so the rows are copied first: each is a li_store_change,
+ * its key and its value. */
 static int32_t copy_row(void *rows, li_slice key, li_slice value)
 {
     li_store_change row = { .key = key, .value = value };

@@ -1,4 +1,5 @@
-/* read.h - parses the rows that rows.c writes. restore.c reads them when an engine opens, and apply.c when another engine has changed them. */
+/* read.h - parses the rows that rows.c writes. restore.c reads them when an engine opens, and apply.c when another
+ * engine has changed them. */
 #ifndef LII_ENGINE_SETTINGS_READ_H
 #define LII_ENGINE_SETTINGS_READ_H
 

@@ -1,5 +1,6 @@
-/* fifo.c - the li_local_fifo_* functions of sources.h. A li_local_fifo is a li_local_queue in FIFO mode (backend/queue/local_*), so
- * this file only translates arguments and results. Programs call it; the library itself uses local_queue.h. */
+/* fifo.c - the li_local_fifo_* functions of sources.h. A li_local_fifo is a li_local_queue in FIFO mode
+ * (backend/queue/local_*), so this file only translates arguments and results. Programs call it; the library itself
+ * uses local_queue.h. */
 #include <lambdainvoke/sources.h>
 #include <stdlib.h>
 

@@ -1,5 +1,6 @@
-/* long_poll.c - receives from a local queue with long polling, for the SQS API and for programs. No thread waits: each queue that has been
- * polled has a list of waiting polls and one timer of the engine, which runs when a message may have arrived or a poll's time is over.
+/* long_poll.c - receives from a local queue with long polling, for the SQS API and for programs. No thread waits: each
+ * queue that has been polled has a list of waiting polls and one timer of the engine, which runs when a message may
+ * have arrived or a poll's time is over.
  *
  * The registry's lock is taken before the engine's. It is not held while a queue or a caller is called. */
 #include <lambdainvoke/local_queue.h>
@@ -40,7 +41,8 @@ typedef struct polls {
     polled_queue *first;
 } polls;
 
-/* Returns 1 if the poll has ended, 0 if it goes on waiting, or the error of a shared queue. done has not been called then. */
+/* Returns 1 if the poll has ended, 0 if it goes on waiting, or the error of a shared queue. done has not been called
+ * then. */
 static int try_poll(li_local_queue *queue, const long_poll *p, int is_last_try)
 {
     lii_local_loan loan = { .timeout_ms = p->timeout_ms, .max = p->max };
@@ -108,7 +110,8 @@ static void serve(lii_timer *timer)
     for (; p; p = next) {
         next = p->next;
         p->next = NULL;
-        if ((!first || p->deadline_ms <= now_ms) && try_waiting_poll(q->queue, p, p->deadline_ms <= now_ms)) {     /* first: the queue was empty */
+        /* first: the queue was empty */
+        if ((!first || p->deadline_ms <= now_ms) && try_waiting_poll(q->queue, p, p->deadline_ms <= now_ms)) {
             lii_free(q->all->allocator, p);
             n_ended++;
         } else {

@@ -1,5 +1,5 @@
-/* registry.c - an engine's local streams and Kafka topics, its source finders, access provider and schema decoder. Programs and connectors
- * register them here, and mappings look them up when they open their sources. */
+/* registry.c - an engine's local streams and Kafka topics, its source finders, access provider and schema decoder.
+ * Programs and connectors register them here, and mappings look them up when they open their sources. */
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -213,8 +213,9 @@ li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn)
     return slash && li_local_stream_get(engine, slash + 1, LI_Z, &s) == LI_OK && strcmp(s->arn, arn) == 0 ? s : NULL;
 }
 
-/* ---- generations: checkpoints can outlive the records of a stream. The store therefore counts how often each stream was created, and
- * that count forms the high bits of its sequence numbers. New records then always come after the old checkpoints. */
+/* ---- generations: checkpoints can outlive the records of a stream. The store therefore counts how often each stream
+ * was created, and that count forms the high bits of its sequence numbers. New records then always come after the old
+ * checkpoints. */
 
 enum { GENERATION_SHIFT = 40 };
 

@@ -1,5 +1,5 @@
-/* stream.c - creates local streams, appends and trims their records, and splits and merges their shards. Programs and the admin API call
- * the li_local_stream functions. topic.c uses the same code for Kafka topics. */
+/* stream.c - creates local streams, appends and trims their records, and splits and merges their shards. Programs and
+ * the admin API call the li_local_stream functions. topic.c uses the same code for Kafka topics. */
 #include "mapping/local/stream.h"
 
 #include <stdio.h>

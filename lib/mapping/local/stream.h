@@ -1,8 +1,10 @@
-/* stream.h - local Kinesis streams, DynamoDB streams (table.c) and Kafka topics, which share one structure. A topic is a stream whose shards are its partitions.
- * stream.c holds the records, stream_source.c and topic.c let mappings read them, stream_store.c stores them, and registry.c finds them.
+/* stream.h - local Kinesis streams, DynamoDB streams (table.c) and Kafka topics, which share one structure. A topic is
+ * a stream whose shards are its partitions. stream.c holds the records, stream_source.c and topic.c let mappings read
+ * them, stream_store.c stores them, and registry.c finds them.
  *
- * A record is one block of memory with its key, its data and its JSON for events. It lives until it is trimmed and no fetch holds it.
- * A stream's lock is held during writes to the store. It is taken before the lock of the mappings, to notify them of new records. */
+ * A record is one block of memory with its key, its data and its JSON for events. It lives until it is trimmed and no
+ * fetch holds it. A stream's lock is held during writes to the store. It is taken before the lock of the mappings, to
+ * notify them of new records. */
 #ifndef LII_MAPPING_LOCAL_STREAM_H
 #define LII_MAPPING_LOCAL_STREAM_H
 
@@ -43,7 +45,8 @@ typedef struct lii_reader_position {
     int32_t is_started;
 } lii_reader_position;
 
-/* The offsets that a mapping has committed in a topic. They outlive its reader, which an update replaces. The stream's lock guards them. */
+/* The offsets that a mapping has committed in a topic. They outlive its reader, which an update replaces. The stream's
+ * lock guards them. */
 typedef struct lii_consumer_group {
     struct lii_consumer_group *next;
     uint32_t n_readers, reserved;
@@ -81,7 +84,8 @@ struct li_local_stream {
     atomic_uint refs;                  /* one for the registry, and one for each reader */
     uint32_t reserved;
     uint64_t retention_ms, max_bytes, created_ms;
-    const atomic_llong *setting;       /* limits.local_stream_bytes, which replaces the default of max_bytes; NULL: it does not */
+    /* limits.local_stream_bytes, which replaces the default of max_bytes; NULL: it does not */
+    const atomic_llong *setting;
     char arn[520];
     const char *name;                  /* points into arn */
     char table[304];                   /* of its rows in the store; "": it is in memory only */
@@ -104,7 +108,8 @@ size_t lii_write_digits(uint64_t number, char out[24]);     /* NUL-terminated; r
 void lii_stream_release(li_local_stream *stream);
 void lii_stream_record_release(const li_local_stream *stream, lii_stream_record *record);
 void lii_stream_trim_locked(li_local_stream *stream);       /* delete the expired records */
-size_t lii_stream_unread_locked(const li_local_stream *stream, const lii_shard *shard);    /* records that a mapping may still need */
+/* records that a mapping may still need */
+size_t lii_stream_unread_locked(const li_local_stream *stream, const lii_shard *shard);
 li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn);     /* NULL: there is none */
 size_t lii_shard_find(const lii_shard *shard, uint64_t sequence);   /* the index of the first later record, or n */
 
@@ -113,7 +118,8 @@ li_status lii_stream_create(li_engine *engine, const li_local_stream_options *op
 /* Like lii_stream_create, but the options are not checked. */
 li_status lii_stream_add(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream, li_error *err);
 int lii_stream_is_name(li_slice name, size_t max);
-li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put); /* lock held */
+/* lock held */
+li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put);
 lii_shard *lii_stream_shard_of(const li_local_stream *stream, li_slice key);
 
 li_status lii_stream_open_shard(li_local_stream *stream, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other);
@@ -121,12 +127,14 @@ void lii_stream_drop_shards(li_local_stream *stream);
 li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms);
 
 /* ---- stream_store.c: call these with the stream's lock held. They do nothing for a stream that is in memory only */
-li_status lii_stream_store_open(li_local_stream *stream, li_error *err);    /* read the shards and records of a new stream */
+/* read the shards and records of a new stream */
+li_status lii_stream_store_open(li_local_stream *stream, li_error *err);
 li_status lii_stream_store_shards(const li_local_stream *stream);
 li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record, li_slice key, li_slice data);
 void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
 li_status lii_topic_store_commit(const lii_stream_reader *reader, const lii_shard *partition, uint64_t offset);
-/* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records after a restart. */
+/* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records
+ * after a restart. */
 li_status lii_topic_store_start(const lii_stream_reader *reader, const lii_shard *partition, uint64_t first);
 
 /* Asks the finders of li_source_finder_add. LI_E_NOT_FOUND: none of them has the source. */
@@ -140,7 +148,8 @@ li_status lii_stream_source_new(li_local_stream *stream, const char *consumer, l
 void lii_stream_notify_locked(li_local_stream *stream, int32_t event);        /* LI_SOURCE_READY or LI_SOURCE_LANES */
 lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *name);    /* lock held; NULL: out of memory */
 li_status lii_reader_open(void *self, const li_source_host *host, li_error *err);
-void lii_reader_finished(lii_stream_reader *reader, const li_source_lane *lane, li_slice position);   /* its checkpoint has advanced */
+/* its checkpoint has advanced */
+void lii_reader_finished(lii_stream_reader *reader, const li_source_lane *lane, li_slice position);
 void lii_reader_close(void *self);
 li_status lii_reader_list_shards(void *self, li_source_lane *lanes, size_t max, size_t *n);
 void lii_reader_free(void *self);

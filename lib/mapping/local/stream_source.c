@@ -1,5 +1,6 @@
-/* stream_source.c - the event source through which a mapping reads a local stream, and the Kinesis event that it produces
- * (ESM-100..109, 223). The poller calls it through li_source_ops. topic.c shares the methods that list, start and fetch shards. */
+/* stream_source.c - the event source through which a mapping reads a local stream, and the Kinesis event that it
+ * produces (ESM-100..109, 223). The poller calls it through li_source_ops. topic.c shares the methods that list, start
+ * and fetch shards. */
 #include "mapping/local/stream.h"
 
 #include <stdio.h>
@@ -235,7 +236,8 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     fetch->is_end = fetch->max > 0 && shard->is_closed && i == shard->n;
     fetch->seen_ms = i < shard->n ? shard->records[shard->first + i]->arrival_ms : li_engine_now_ms(s->engine);
     fetch->behind_ms = i < shard->n ? li_engine_now_ms(s->engine) - shard->records[shard->first + i]->arrival_ms : 0;
-    if (fetch->n == 0 && !at->is_start_reported && !s->kind->is_topic)  /* a checkpoint before the first record (ESM-352) */
+    /* a checkpoint before the first record (ESM-352) */
+    if (fetch->n == 0 && !at->is_start_reported && !s->kind->is_topic)
         fetch->position = lii_slice(fetch->internal, LI_Z);
     if (fetch->is_end) {
         lii_free(s->allocator, fetch->internal);
@@ -279,7 +281,8 @@ size_t lii_reader_encoded_size(void *self, const li_item *item)
     return record_of(item)->json_len + 1 + strlen(((const lii_stream_reader *)self)->consumer);
 }
 
-/* Write a record's JSON from an offset on. It ends with the stream's ARN, or with the consumer's for enhanced fan-out (ESM-100). */
+/* Write a record's JSON from an offset on. It ends with the stream's ARN, or with the consumer's for enhanced fan-out
+ * (ESM-100). */
 static li_status write_rest(const lii_stream_reader *r, const lii_stream_record *record, size_t from, const li_writer *out)
 {
     static const char close[] = "\"}";
@@ -305,7 +308,8 @@ li_status lii_reader_encode(void *self, const li_item *const *items, size_t n, c
     return status == LI_OK ? out->write(out->self, "]}", 2) : status;
 }
 
-/* Filters see one object with the members of "kinesis", except for the data, and the other members of the record (ESM-223). */
+/* Filters see one object with the members of "kinesis", except for the data, and the other members of the record
+ * (ESM-223). */
 static li_status reader_view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
 {
     static const char open[] = "{\"kinesis\":";

@@ -1,9 +1,10 @@
 /* stream_store.c - local streams and Kafka topics in the engine's store, if the setting local_sources.store is 1.
  * stream.c, topic.c and registry.c call it.
  *
- * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence number. Rows are
- * written under the stream's lock, before the change becomes visible. The rows of trimmed records are removed with the next write.
- * The offsets that mappings commit are rows of the table "checkpoint", which mapping/checkpoint.c removes with their mapping. */
+ * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence
+ * number. Rows are written under the stream's lock, before the change becomes visible. The rows of trimmed records are
+ * removed with the next write. The offsets that mappings commit are rows of the table "checkpoint", which
+ * mapping/checkpoint.c removes with their mapping. */
 #include <stdio.h>
 
 #include "base/log.h"
@@ -72,7 +73,8 @@ void lii_stream_store_forget(li_local_stream *s, const lii_stream_record *r)
     s->trimmed.status = LI_OK;
 }
 
-/* This is a write of its own, which needs no space on a full disk. Offsets of a topic must continue after its last record is gone. */
+/* This is a write of its own, which needs no space on a full disk. Offsets of a topic must continue after its last
+ * record is gone. */
 static void remove_trimmed(li_local_stream *s)
 {
     size_t n = s->trimmed.len / KEY_SIZE, i;

@@ -1,8 +1,9 @@
-/* table.c - local streams with DynamoDB's records (ESM-110..113). Programs, templates and the admin API call the li_local_table functions.
- * The rest is that of other local streams: stream.c holds the records, and stream_source.c lets mappings read them.
+/* table.c - local streams with DynamoDB's records (ESM-110..113). Programs, templates and the admin API call the
+ * li_local_table functions. The rest is that of other local streams: stream.c holds the records, and stream_source.c
+ * lets mappings read them.
  *
- * The key of a record is the JSON of the item's keys. Its data is one letter for the kind of change, followed by the members of "dynamodb"
- * that come after Keys, so that a stored record keeps the view type that it was written with. */
+ * The key of a record is the JSON of the item's keys. Its data is one letter for the kind of change, followed by the
+ * members of "dynamodb" that come after Keys, so that a stored record keeps the view type that it was written with. */
 #include <stdio.h>
 
 #include "base/md5.h"
@@ -13,7 +14,8 @@
 
 #define LABEL "/stream/2026-01-01T00:00:00.000"
 
-enum { TABLE_NAME_MAX = 255, ITEM_MAX = 1048576, ITEM_DEPTH = 70 };      /* DynamoDB nests 32 levels, each of which is two in JSON */
+/* DynamoDB nests 32 levels, each of which is two in JSON */
+enum { TABLE_NAME_MAX = 255, ITEM_MAX = 1048576, ITEM_DEPTH = 70 };
 enum { INSERT = 'I', MODIFY = 'M', REMOVE = 'R', EXPIRE = 'T' };
 
 static const char *const view_types[] = { "NEW_AND_OLD_IMAGES", "NEW_IMAGE", "OLD_IMAGE", "KEYS_ONLY" };

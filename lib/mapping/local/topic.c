@@ -1,6 +1,6 @@
-/* topic.c - local Kafka topics, which the public API calls logs (li_local_log_*). A topic is a stream with a fixed number of partitions.
- * Its mappings get Amazon MSK events and commit offsets, and partitions can be revoked from them (ESM-140..145, 185, 358). Programs and
- * the admin API put records, and the poller reads them through li_source_ops. */
+/* topic.c - local Kafka topics, which the public API calls logs (li_local_log_*). A topic is a stream with a fixed
+ * number of partitions. Its mappings get Amazon MSK events and commit offsets, and partitions can be revoked from them
+ * (ESM-140..145, 185, 358). Programs and the admin API put records, and the poller reads them through li_source_ops. */
 #include "mapping/local/stream.h"
 
 #include <stdio.h>
@@ -75,7 +75,8 @@ static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MAX])
     return arn;
 }
 
-/* Records are grouped by partition. The empty event has the longest partition number, so that sizes computed from it are upper bounds. */
+/* Records are grouped by partition. The empty event has the longest partition number, so that sizes computed from it
+ * are upper bounds. */
 static li_status topic_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
 {
     const li_local_stream *s = ((const lii_stream_reader *)self)->stream;

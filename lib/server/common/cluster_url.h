@@ -1,5 +1,6 @@
-/* cluster_url.h - the address in the stored configuration of a cluster that stands for "this server". A template's queue URLs, function URLs and
- * API URLs begin with it, so they are the same whichever server applies the template. Each server puts in its own address when it uses them. */
+/* cluster_url.h - the address in the stored configuration of a cluster that stands for "this server". A template's
+ * queue URLs, function URLs and API URLs begin with it, so they are the same whichever server applies the template.
+ * Each server puts in its own address when it uses them. */
 #ifndef SERVER_CLUSTER_URL_H
 #define SERVER_CLUSTER_URL_H
 

@@ -1,5 +1,5 @@
-/* credentials.c - reads access keys from files in the format of ~/.aws/credentials, and generates the key that functions get. The API looks
- * up secrets here for --auth sigv4, and endpoints.c gets the key of --endpoint-keys. */
+/* credentials.c - reads access keys from files in the format of ~/.aws/credentials, and generates the key that
+ * functions get. The API looks up secrets here for --auth sigv4, and endpoints.c gets the key of --endpoint-keys. */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* endpoints.c - handles --endpoint NAME=URI, which says where a service such as SQS or Kafka is, --emulator and --aws. The engine is
- * connected to these services here, and project/ calls them to create a template's resources. */
+/* endpoints.c - handles --endpoint NAME=URI, which says where a service such as SQS or Kafka is, --emulator and --aws.
+ * The engine is connected to these services here, and project/ calls them to create a template's resources. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

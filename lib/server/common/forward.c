@@ -1,5 +1,6 @@
-/* forward.c - forwards the requests for other AWS services that reach the Lambda API's port to their endpoints, so that one
- * AWS_ENDPOINT_URL serves all services. A request keeps the client's own signature: the server never lends its credentials. */
+/* forward.c - forwards the requests for other AWS services that reach the Lambda API's port to their endpoints, so that
+ * one AWS_ENDPOINT_URL serves all services. A request keeps the client's own signature: the server never lends its
+ * credentials. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
-/* log.c - writes the server's log and the function logs to standard error, as text or as JSON lines. Any thread may call it. It escapes
- * control characters, limits the rate of warnings, and does not let a slow reader block the server. */
+/* log.c - writes the server's log and the function logs to standard error, as text or as JSON lines. Any thread may
+ * call it. It escapes control characters, limits the rate of warnings, and does not let a slow reader block the
+ * server. */
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
@@ -13,11 +14,13 @@
 
 #include "server/common/common.h"
 
-enum { SHORT = 1024,             /* bytes of a message that needs no allocation */
-       LONGEST = 262144,         /* bytes of a message of the server itself; the library limits its own */
-       ID = 36,
-       AT_ONCE = 50, A_SECOND = 5,       /* lines: a burst, and what goes on for long */
-       PATIENCE_MS = 1000, PATIENCE_S = 10 };    /* a slow reader may hold the server up for so many ms in so many seconds */
+enum {
+    SHORT = 1024,             /* bytes of a message that needs no allocation */
+    LONGEST = 262144,         /* bytes of a message of the server itself; the library limits its own */
+    ID = 36,
+    AT_ONCE = 50, A_SECOND = 5,       /* lines: a burst, and what goes on for long */
+    PATIENCE_MS = 1000, PATIENCE_S = 10,    /* a slow reader may hold the server up for so many ms in so many seconds */
+};
 
 static const char *const levels[] = { "", "error", "warning", "info", "debug" };     /* by LI_LOG_* */
 
@@ -57,8 +60,8 @@ static size_t put(char *to, const char *text, size_t len)
     return n;
 }
 
-/* Whether standard error takes PIPE_BUF more bytes. A long line does not fit into a pipe, so the reader gets some time. After that the
- * server goes on without its log. */
+/* Whether standard error takes PIPE_BUF more bytes. A long line does not fit into a pipe, so the reader gets some time.
+ * After that the server goes on without its log. */
 static int is_writable(void)
 {
     struct pollfd fd = { STDERR_FILENO, POLLOUT, 0 };
@@ -199,8 +202,8 @@ static int tell_project(const char *text, size_t len)
     return 1;
 }
 
-/* The engine reports failed invocations at LI_LOG_ERROR, and none of them may be left out. Its other lines at LI_LOG_INFO are
- * details, except for those in which the AWS connector says which credentials and endpoints it uses. */
+/* The engine reports failed invocations at LI_LOG_ERROR, and none of them may be left out. Its other lines at
+ * LI_LOG_INFO are details, except for those in which the AWS connector says which credentials and endpoints it uses. */
 static void engine_line(void *self, int32_t level, const char *text, size_t len)
 {
     int is_of_aws = len > 16 && (memcmp(text, "AWS credentials ", 16) == 0 || memcmp(text, "AWS requests ", 13) == 0);

@@ -1,5 +1,6 @@
-/* parts.c - loads the optional libraries for storage and connectors with dlopen, when an option needs them. With all of them loaded, an
- * idle server takes more than twice the memory and starts more slowly. generation.c and endpoints.c call it. */
+/* parts.c - loads the optional libraries for storage and connectors with dlopen, when an option needs them. With all of
+ * them loaded, an idle server takes more than twice the memory and starts more slowly. generation.c and endpoints.c
+ * call it. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +10,8 @@
 /* The build says which there are, each with a comma behind it. */
 static const char *const names[] = { SERVER_PARTS NULL };
 
-/* Parts lie beside the library. By its name alone one is looked for on the paths of who calls dlopen, which with sanitizers is not this program. */
+/* Parts lie beside the library. By its name alone one is looked for on the paths of who calls dlopen, which with
+ * sanitizers is not this program. */
 static void *load(const char *part)
 {
     void *library = dlsym(RTLD_DEFAULT, "li_version");

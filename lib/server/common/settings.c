@@ -1,6 +1,6 @@
-/* settings.c - applies the engine's settings and limits: those of --set, and those that were changed over the API. Both are stored in a
- * table of the engine's store, so they survive a restart with --data. It is called for each new engine. In a cluster, the changes of other
- * servers are applied as well. */
+/* settings.c - applies the engine's settings and limits: those of --set, and those that were changed over the API. Both
+ * are stored in a table of the engine's store, so they survive a restart with --data. It is called for each new engine.
+ * In a cluster, the changes of other servers are applied as well. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
-/* api_ports.c - serves each API of the template at the root of a port of its own. The same daemon handles these requests, as if they were
- * for /_aws/execute-api/API/STAGE. project/ opens and closes the ports, and the main loop accepts their connections. */
+/* api_ports.c - serves each API of the template at the root of a port of its own. The same daemon handles these
+ * requests, as if they were for /_aws/execute-api/API/STAGE. project/ opens and closes the ports, and the main loop
+ * accepts their connections. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

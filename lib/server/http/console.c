@@ -1,5 +1,5 @@
-/* console.c - serves the web console at /. It is one HTML document that the build embeds from ../console, and it gets all its data from the
- * API. request.c calls this file before it hands a request to the API. */
+/* console.c - serves the web console at /. It is one HTML document that the build embeds from ../console, and it gets
+ * all its data from the API. request.c calls this file before it hands a request to the API. */
 #include <string.h>
 #include <strings.h>
 
@@ -12,7 +12,8 @@ static const char policy[] = "default-src 'self'; script-src " CONSOLE_SCRIPT ";
 static const char tag[] = "\"" CONSOLE_TAG "\"";
 static const char closed[] = "lambdainvoked serves the Lambda API at this address. Start it with --admin to enable the web console.\n";
 
-/* Other names are function URLs and API endpoints, whose path is / as well; and who comes by a foreign name gets nothing (REL-78). */
+/* Other names are function URLs and API endpoints, whose path is / as well; and who comes by a foreign name gets
+ * nothing (REL-78). */
 static int is_own_name(const char *name)
 {
     return !name || strncmp(name, "[::1]", 5) == 0 || (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.:") == strlen(name)) ||

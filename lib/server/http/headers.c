@@ -1,5 +1,5 @@
-/* headers.c - converts the request line and headers into an li_api_request, for request.c. It refuses requests that are malformed or too
- * long, and during a shutdown those that cannot come from a running handler. */
+/* headers.c - converts the request line and headers into an li_api_request, for request.c. It refuses requests that are
+ * malformed or too long, and during a shutdown those that cannot come from a running handler. */
 #include <string.h>
 #include <strings.h>
 
@@ -53,9 +53,9 @@ static int has_host(const request *r)
     return i < r->n_headers;
 }
 
-/* libmicrohttpd before 0.9.77 takes a bare LF for the end of a line, joins folded lines, ends a value at a NUL and lets a name end in
- * a blank (REL-74). It reads a head in place, though: lines that came as they should stand one behind the other, with the two bytes
- * of CR and LF between them. */
+/* libmicrohttpd before 0.9.77 takes a bare LF for the end of a line, joins folded lines, ends a value at a NUL and lets
+ * a name end in a blank (REL-74). It reads a head in place, though: lines that came as they should stand one behind the
+ * other, with the two bytes of CR and LF between them. */
 static int is_well_formed(const request *r, const char *method, const char *version)
 {
     const char *next = version + strlen(version) + 2;
@@ -101,8 +101,9 @@ static int contains(li_slice text, const char *part)
     return memmem(text.ptr, text.len, part, strlen(part)) != NULL;
 }
 
-/* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. An attached runtime or a
- * function with the user's own credentials may do neither, so every SDK call from this machine could be one of theirs. */
+/* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. An attached
+ * runtime or a function with the user's own credentials may do neither, so every SDK call from this machine could be
+ * one of theirs. */
 static int is_served_in_shutdown(const http_server *h, const li_api_request *given)
 {
     li_slice signature = header_of(given, "Authorization");

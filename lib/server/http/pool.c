@@ -1,9 +1,10 @@
-/* pool.c - the threads that call the API in a cluster, where a request may wait for the database. The daemon's thread never does, so it
- * goes on serving the other requests and the health check. A single server uses them only for requests that download code from S3.
+/* pool.c - the threads that call the API in a cluster, where a request may wait for the database. The daemon's thread
+ * never does, so it goes on serving the other requests and the health check. A single server uses them only for
+ * requests that download code from S3.
  *
- * Invocations, calls of other services and configuration calls have separate threads, so that those which wait cannot hold up the other
- * kinds. Threads start when they are needed. A request's connection stays suspended until the API has returned, because the daemon owns the
- * strings of its headers. */
+ * Invocations, calls of other services and configuration calls have separate threads, so that those which wait cannot
+ * hold up the other kinds. Threads start when they are needed. A request's connection stays suspended until the API has
+ * returned, because the daemon owns the strings of its headers. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,7 +70,8 @@ static int kind_of(const request *r)
 {
     const char *type;
 
-    if (starts_with(r->target, "/_lambdainvoke/metrics"))        /* they need no database, and are wanted most when it is down */
+    /* they need no database, and are wanted most when it is down */
+    if (starts_with(r->target, "/_lambdainvoke/metrics"))
         return POOL_INVOCATIONS;
     if (starts_with(r->target, "/20") || starts_with(r->target, "/_lambdainvoke/"))
         return strstr(r->target, "invocations") || strstr(r->target, "/invoke-async") ? POOL_INVOCATIONS

@@ -1,5 +1,6 @@
-/* refusals.c - logs refused requests without flooding the log. The first refusal with a status is logged at once, and further ones are
- * counted and summarized every ten seconds. Any thread counts them, and the main loop writes the summaries. */
+/* refusals.c - logs refused requests without flooding the log. The first refusal with a status is logged at once, and
+ * further ones are counted and summarized every ten seconds. Any thread counts them, and the main loop writes the
+ * summaries. */
 #include <string.h>
 
 #include "server/http/http.h"
@@ -9,7 +10,8 @@ enum { AGAIN_SECONDS = 10 };
 /* What whoever runs the server can do something about. An error of the client's own is none of these. */
 static const int statuses[N_REFUSALS] = { 403, 408, 413, 429, 431, 503 };
 
-/* How much of a target is told: not what may be a secret, a query or the token of an awaited answer, and no bytes that are no text. */
+/* How much of a target is told: not what may be a secret, a query or the token of an awaited answer, and no bytes that
+ * are no text. */
 static int shown(const char *target)
 {
     static const char token[] = "/responses/";

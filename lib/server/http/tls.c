@@ -1,6 +1,6 @@
-/* tls.c - implements --tls-cert and --tls-key. libmicrohttpd does not say why it rejects a certificate, so http.c has the files checked
- * here first, with GnuTLS. This file also responds to clients that send plain HTTP, and finds the TLS version and cipher suite that
- * functions are told. */
+/* tls.c - implements --tls-cert and --tls-key. libmicrohttpd does not say why it rejects a certificate, so http.c has
+ * the files checked here first, with GnuTLS. This file also responds to clients that send plain HTTP, and finds the TLS
+ * version and cipher suite that functions are told. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -163,8 +163,8 @@ void tls_begin(struct MHD_Connection *connection, peer *p)
 
 /* ---- what functions are told */
 
-/* OpenSSL's name for a suite, which is what AWS shows: of TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 it is ECDHE-RSA-AES128-GCM-SHA256.
- * Those of TLS 1.3 have one name. */
+/* OpenSSL's name for a suite, which is what AWS shows: of TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 it is
+ * ECDHE-RSA-AES128-GCM-SHA256. Those of TLS 1.3 have one name. */
 static void write_suite(const char *name, int is_13, char *out, size_t size)
 {
     const char *between = "";

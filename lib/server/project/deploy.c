@@ -1,9 +1,9 @@
-/* deploy.c - applies the project to an engine with li_project_apply, and provides its callbacks. record.c stores the result.
- * generation.c and reload.c call it.
+/* deploy.c - applies the project to an engine with li_project_apply, and provides its callbacks. record.c stores the
+ * result. generation.c and reload.c call it.
  *
- * The API requires a package for each function, so a folder gets a small zip that only names it, and the hash of that zip leads back to the
- * folder. This lets the server run the template's code without --allow-code. In a cluster the package has the folder's files instead
- * (pack.c), because other servers may have to run it. */
+ * The API requires a package for each function, so a folder gets a small zip that only names it, and the hash of that
+ * zip leads back to the folder. This lets the server run the template's code without --allow-code. In a cluster the
+ * package has the folder's files instead (pack.c), because other servers may have to run it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,8 +43,8 @@ static void write_version(deployment *d, int turn)
              turn ? " " : "", (unsigned long long)code->modified_ns / 1000000000, (unsigned long long)code->modified_ns % 1000000000);
 }
 
-/* A saved file must restart the function's processes, but a folder's package only names the folder. The function therefore alternates
- * between two versions, whose packages have different hashes. */
+/* A saved file must restart the function's processes, but a folder's package only names the folder. The function
+ * therefore alternates between two versions, whose packages have different hashes. */
 static void choose_version(deployment *d, const char *previous)
 {
     int turn;
@@ -97,7 +97,8 @@ static li_status allow_key(const deployment *d, const char *key)
     return local_code_add(d->proj->runtimes, key, &code) == 0 ? LI_OK : LI_E_NOMEM;
 }
 
-/* Servers of release 0.2 deploy packages that only name the folder, and durable executions stay on the versions that have them. */
+/* Servers of release 0.2 deploy packages that only name the folder, and durable executions stay on the versions that
+ * have them. */
 static li_status allow_placeholders(deployment *d)
 {
     char hash[PACKAGE_HASH_SIZE];

@@ -1,8 +1,8 @@
-/* emulator.c - stays in touch with the emulator beside the server, on the main loop. It turns uploads to the template's buckets into events,
- * and applies the templates again when an emulator that was down or has lost its state is back.
+/* emulator.c - stays in touch with the emulator beside the server, on the main loop. It turns uploads to the template's
+ * buckets into events, and applies the templates again when an emulator that was down or has lost its state is back.
  *
- * Each bucket notifies one queue in the emulator, which is polled here. A notification is deleted only after its events are stored. If that
- * queue is gone, the emulator has restarted. */
+ * Each bucket notifies one queue in the emulator, which is polled here. A notification is deleted only after its events
+ * are stored. If that queue is gone, the emulator has restarted. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -171,7 +171,8 @@ static void take_result(void *user, const li_trigger_answer *answer)
     close_one(p->emulator);
 }
 
-/* moto reports a multipart upload as a Put, and then as CompleteMultipartUpload. Only such an upload has a hyphen in its ETag. */
+/* moto reports a multipart upload as a Put, and then as CompleteMultipartUpload. Only such an upload has a hyphen in
+ * its ETag. */
 static int is_spurious(const char *body)
 {
     cJSON *notification = cJSON_Parse(body);

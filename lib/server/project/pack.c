@@ -1,6 +1,6 @@
-/* pack.c - packs the folder of a template's function or layer into a zip file, for deploy.c. A cluster stores that package, so that every server
- * can run the code. The package depends only on the files' names, contents and execute bits, so equal checkouts on different machines give the
- * same CodeSha256. Symbolic links are followed. */
+/* pack.c - packs the folder of a template's function or layer into a zip file, for deploy.c. A cluster stores that
+ * package, so that every server can run the code. The package depends only on the files' names, contents and execute
+ * bits, so equal checkouts on different machines give the same CodeSha256. Symbolic links are followed. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -110,7 +110,8 @@ static li_status add_path(packer *p, int depth)
     return add_folder(p, depth);
 }
 
-/* The zip's comment names the folder relative to the project, so that two folders with equal files have different packages. */
+/* The zip's comment names the folder relative to the project, so that two folders with equal files have different
+ * packages. */
 static const char *name_in_project(const project *proj, const char *path)
 {
     const char *root = li_project_get_folder(proj->templates);

@@ -1,7 +1,9 @@
-/* project.h - runs a SAM or CloudFormation project: reads its templates, creates their resources in an engine, and applies changes when
- * a file is saved. This folder uses websocket/ and the folders below it. Only the main loop calls it.
+/* project.h - runs a SAM or CloudFormation project: reads its templates, creates their resources in an engine, and
+ * applies changes when a file is saved. This folder uses websocket/ and the folders below it. Only the main loop calls
+ * it.
  *
- * liblambdainvoke-template reads the project and creates its resources. This folder adds hot reload, ports, other servers and the output. */
+ * liblambdainvoke-template reads the project and creates its resources. This folder adds hot reload, ports, other
+ * servers and the output. */
 #ifndef SERVER_PROJECT_H
 #define SERVER_PROJECT_H
 
@@ -30,7 +32,8 @@ int template_print(const server_options *o);     /* --dry-run; returns the exit 
 int template_load(project *proj);                /* replaces proj->templates without freeing them; -1: they are unchanged */
 int template_try(project *proj);                 /* applies the templates to a temporary engine; 0 or -1 */
 li_status template_apply(project *proj, generation *g, li_error *err);
-void project_print_summary(const project *proj, int is_reload);  /* after a reload, only the functions that have changed */
+/* after a reload, only the functions that have changed */
+void project_print_summary(const project *proj, int is_reload);
 
 /* ---- watch.c, reload.c */
 int watch_start(project *proj);                  /* returns a descriptor to poll, or -1 */
@@ -48,7 +51,8 @@ void emulator_work(project *proj);
 int template_open_ports(project *proj, const li_project *templates);     /* 0 or -1 */
 
 /* ---- record.c: what the template has created, in template.json with --data, or in the database of a cluster */
-li_status record_load(const project *proj, generation *g, li_error *err);        /* creates g->stack, or brings it up to date */
+/* creates g->stack, or brings it up to date */
+li_status record_load(const project *proj, generation *g, li_error *err);
 void record_save(const project *proj, const generation *g);
 
 /* ---- pack.c: for a cluster, whose other servers may not have the same files */
@@ -75,8 +79,8 @@ void reload_recreate(project *proj);             /* applies the templates, and c
 #define WATCH_BUILD "build"
 int watch_is_ignored(const char *name);          /* a change of a file or folder with this name is not a change of code */
 void watch_renew(project *proj);                 /* watches the current templates and code, including new folders */
-/* An object whose keys say what has changed: the path of some code, "" for a file that was read with the templates, or WATCH_BUILD for the output of
- * `sam build`. The caller deletes it. */
+/* An object whose keys say what has changed: the path of some code, "" for a file that was read with the templates, or
+ * WATCH_BUILD for the output of `sam build`. The caller deletes it. */
 cJSON *watch_take_changes(project *proj);
 
 #endif

@@ -1,5 +1,6 @@
-/* record.c - stores what the template has created (li_stack_save), so that the next apply changes only what differs. With --data the record is the
- * file template.json. In a cluster it is a row of the database, which deploy.c reads and writes while it holds the cluster's lock. */
+/* record.c - stores what the template has created (li_stack_save), so that the next apply changes only what differs.
+ * With --data the record is the file template.json. In a cluster it is a row of the database, which deploy.c reads and
+ * writes while it holds the cluster's lock. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* reload.c - implements hot reload, on the main loop. Changes to the code or the templates take effect about 100 ms after a save, which
- * watch.c notices. A template with errors changes nothing. */
+/* reload.c - implements hot reload, on the main loop. Changes to the code or the templates take effect about 100 ms
+ * after a save, which watch.c notices. A template with errors changes nothing. */
 #include <stdio.h>
 
 #include "server/project/project.h"

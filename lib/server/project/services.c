@@ -1,5 +1,5 @@
-/* services.c - calls an operation of another AWS service at its endpoint, in that service's protocol, and waits for it. deploy.c uses it to
- * create a template's resources there. */
+/* services.c - calls an operation of another AWS service at its endpoint, in that service's protocol, and waits for it.
+ * deploy.c uses it to create a template's resources there. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -82,7 +82,8 @@ li_status services_call(project *proj, const char *service, const char *operatio
         log_line(LI_LOG_INFO, "%s is not sent to %s, which is real AWS: the resource must exist already, unless you pass --create-in-aws", operation, url);
         return LI_E_CONFLICT;
     }
-    if (strcmp(operation, "SendMessage") == 0)   /* a forwarding function of release 0.2, which does not run on the main loop */
+    /* a forwarding function of release 0.2, which does not run on the main loop */
+    if (strcmp(operation, "SendMessage") == 0)
         return call_json(o, service, operation, input, output, err);
     if (emulator_is_down(proj, url))
         return LI_E_IO;

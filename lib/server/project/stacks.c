@@ -1,5 +1,5 @@
-/* stacks.c - reads the project with li_project_read, and prints its problems. It also opens the ports of its APIs and implements --dry-run.
- * main.c calls it at the start, and reload.c after a save. */
+/* stacks.c - reads the project with li_project_read, and prints its problems. It also opens the ports of its APIs and
+ * implements --dry-run. main.c calls it at the start, and reload.c after a save. */
 #include <stdio.h>
 #include <string.h>
 

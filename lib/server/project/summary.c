@@ -1,5 +1,5 @@
-/* summary.c - prints the summary of a project, at the start and after a template is saved. It lists each function with its code, its
- * triggers and a command that invokes it, and then the outputs. */
+/* summary.c - prints the summary of a project, at the start and after a template is saved. It lists each function with
+ * its code, its triggers and a command that invokes it, and then the outputs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,7 +90,8 @@ static void print_next(const project *proj, const char *id, const char *expressi
 
 /* What is told by a word of its options, and how to make it happen by hand. */
 static const struct caller {
-    const char *kind, *says, *member, *sample;   /* sample: what the occurrence has beside that member; NULL: none is printed */
+    /* sample: what the occurrence has beside that member; NULL: none is printed */
+    const char *kind, *says, *member, *sample;
 } callers[] = {
     { "s3", "S3 bucket", "bucket", "\"key\":\"a.txt\"" },
     { "sns", "SNS topic", "topic", "\"message\":\"hello\"" },
@@ -207,7 +208,8 @@ static void print_function(const project *proj, const char *address, const cJSON
     cJSON_ArrayForEach(invoker, cJSON_GetObjectItemCaseSensitive(item, "Invokers"))
         print_invoker(proj, address, invoker);
     if (li_function_describe(proj->context->current->engine, name, LI_Z, NULL, 0, &info, NULL) == LI_OK && info.flags & LI_FUNCTION_DURABLE)
-        printf("    curl -d '{}' '%s/2015-03-31/functions/%s:$LATEST/invocations'\n", address, name);      /* without a qualifier it is refused (DUR-5) */
+        /* without a qualifier it is refused (DUR-5) */
+        printf("    curl -d '{}' '%s/2015-03-31/functions/%s:$LATEST/invocations'\n", address, name);
     else
         printf("    curl -d '{}' %s/2015-03-31/functions/%s/invocations\n", address, name);
 }

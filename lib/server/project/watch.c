@@ -1,8 +1,9 @@
 /* watch.c - finds out with inotify which code and which templates of a project have changed, for reload.c.
  *
- * Each path is followed from the root of the file system, and every folder on the way is watched. A folder that is deleted and created
- * again, or a link that gets another target, is therefore noticed in its parent. Events are read by the main loop, and by the thread of the
- * runtimes just before a function's response is passed on. A file that a function writes is thus always seen while that function runs. */
+ * Each path is followed from the root of the file system, and every folder on the way is watched. A folder that is
+ * deleted and created again, or a link that gets another target, is therefore noticed in its parent. Events are read by
+ * the main loop, and by the thread of the runtimes just before a function's response is passed on. A file that a
+ * function writes is thus always seen while that function runs. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -117,7 +118,8 @@ int watch_is_ignored(const char *name)
            strncmp(name, ".#", 2) == 0;
 }
 
-/* Watch the way to an absolute path, through its links, and put the real path into `real`. Returns 0 if it does not exist. */
+/* Watch the way to an absolute path, through its links, and put the real path into `real`. Returns 0 if it does not
+ * exist. */
 static int watch_way(watch *w, const subject *s, const char *path, char real[PATH_MAX], int n_links)
 {
     char next[2 * PATH_MAX], *slash;
@@ -303,7 +305,8 @@ static const char *find_running(watch *w, const subject *s)
     return each ? each->valuestring : NULL;
 }
 
-/* inotify does not say who wrote a file. Any file but a program is taken for the work of a function that is running from that code. */
+/* inotify does not say who wrote a file. Any file but a program is taken for the work of a function that is running
+ * from that code. */
 static int is_written_by_function(watch *w, const subject *s, const char *path)
 {
     const char *function = is_program(strrchr(path, '/') + 1) ? NULL : find_running(w, s);
@@ -363,7 +366,8 @@ static void note_event(watch *w, const struct inotify_event *event)
         note_path(w, path, event->name);
 }
 
-/* li_engine_external would be cheaper, but a quick function can write its file before the engine has counted it there. */
+/* li_engine_external would be cheaper, but a quick function can write its file before the engine has counted it
+ * there. */
 static int is_any_running(const watch *w)
 {
     generation *g = generation_take(w->context);

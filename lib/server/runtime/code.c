@@ -1,5 +1,5 @@
-/* code.c - finds the code and the layers of a function: in a folder that a template names, or in a package that the API has unpacked.
- * process.c and replay.c call it before they start a process. */
+/* code.c - finds the code and the layers of a function: in a folder that a template names, or in a package that the API
+ * has unpacked. process.c and replay.c call it before they start a process. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +32,8 @@ int local_code_add(runtimes *all, const char *key, const local_code *code)
     c->missing = append(&room, code->missing);
     c->path = append(&room, code->path);
     pthread_mutex_lock(&all->process_lock);
-    known = lii_table_get(&all->local_codes, key, strlen(key));          /* a package names its folder, so equal keys have equal folders */
+    /* a package names its folder, so equal keys have equal folders */
+    known = lii_table_get(&all->local_codes, key, strlen(key));
     (known ? known : c)->epoch = all->code_epoch;
     (known ? known : c)->has_outside_link = -1;
     if (known || (status = lii_table_put(&all->local_codes, key, strlen(key), c, NULL)) != LI_OK)
@@ -156,7 +157,8 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
     return open_layers(all, code, of, log, err) == LI_OK ? NULL : err->text;
 }
 
-/* `sam build` follows links and installs packages into the function's folder, but the server runs the source folder as it is. */
+/* `sam build` follows links and installs packages into the function's folder, but the server runs the source folder as
+ * it is. */
 static int needs_surroundings(runtimes *all, const process_spec *of)
 {
     local_code *named = (local_code *)(uintptr_t)local_code_find(all, member_text(of->attributes, "CodeSha256"));
@@ -219,7 +221,8 @@ static int is_placeholder(const char *folder)
     return strcmp(text, PLACEHOLDER_TEXT) == 0;
 }
 
-/* A container image or a package without its executable would fail on every server, so this one takes the events and lets them fail. */
+/* A container image or a package without its executable would fail on every server, so this one takes the events and
+ * lets them fail. */
 int32_t process_can_run(void *user, const li_function_info *function, const char *json, size_t len, li_error *why)
 {
     cJSON *attributes = cJSON_ParseWithLength(json, len);

@@ -1,5 +1,6 @@
-/* command.c - builds the command that starts a function's runtime or one of its extensions: an interpreter with a runtime client, a
- * bootstrap file, or the command of --runtime, behind the function's wrapper script. process.c and replay.c call it. */
+/* command.c - builds the command that starts a function's runtime or one of its extensions: an interpreter with a
+ * runtime client, a bootstrap file, or the command of --runtime, behind the function's wrapper script. process.c and
+ * replay.c call it. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,8 +79,8 @@ int command_is_in_package(const char *runtime)
     return 0;
 }
 
-/* As on AWS, the wrapper gets the runtime's command as its arguments, and OS-only runtimes have none. A shell starts it, because that exits
- * with status 127 if the file is missing, and 126 if it is not executable. */
+/* As on AWS, the wrapper gets the runtime's command as its arguments, and OS-only runtimes have none. A shell starts
+ * it, because that exits with status 127 if the file is missing, and 126 if it is not executable. */
 static char **add_wrapper(const process_spec *of, char **arguments)
 {
     const char *wrapper = variables_given(of, "AWS_LAMBDA_EXEC_WRAPPER");

@@ -1,5 +1,5 @@
-/* command_java.c - the command of a Java function, for command.c. AWS's runtime client comes from the function's own code or layers, or from
- * the local Maven repository. */
+/* command_java.c - the command of a Java function, for command.c. AWS's runtime client comes from the function's own
+ * code or layers, or from the local Maven repository. */
 #include <dirent.h>
 #include <glob.h>
 #include <stdio.h>
@@ -34,7 +34,8 @@ static int java_version(const char *java)
     return version;
 }
 
-/* The JVM of JAVA_HOME, of PATH or in /usr/lib/jvm that has the wanted version; or else the first of them. Returns its version, or -1. */
+/* The JVM of JAVA_HOME, of PATH or in /usr/lib/jvm that has the wanted version; or else the first of them. Returns its
+ * version, or -1. */
 static int find_java(int wanted, char out[PATH_TEXT])
 {
     const char *home = getenv("JAVA_HOME");
@@ -69,7 +70,8 @@ static void note_client(void *user, const char *name)
     *(int *)user |= strstr(name, JAVA_CLIENT) != NULL;
 }
 
-/* As a jar in lib/, or unpacked from a shaded jar. The layers of a function are not merged yet when a cluster asks whether it can run. */
+/* As a jar in lib/, or unpacked from a shaded jar. The layers of a function are not merged yet when a cluster asks
+ * whether it can run. */
 static int brings_client(const process_spec *of)
 {
     char path[PATH_TEXT + 100];

@@ -1,5 +1,5 @@
-/* command_node.c - the command of a Node.js function, for command.c. It runs aws-lambda-ric if that is installed, and otherwise
- * scripts/client.cjs. Both get scripts/preload.cjs first. */
+/* command_node.c - the command of a Node.js function, for command.c. It runs aws-lambda-ric if that is installed, and
+ * otherwise scripts/client.cjs. Both get scripts/preload.cjs first. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,7 +34,8 @@ static int is_client_in(const char *folder, size_t len, const char *more, char o
     return 1;
 }
 
-/* Append the client's executable to its folder. Only "bin" of its package.json says where that is: it has moved between versions. */
+/* Append the client's executable to its folder. Only "bin" of its package.json says where that is: it has moved between
+ * versions. */
 static int add_client_script(char path[PATH_TEXT])
 {
     cJSON *package = read_package(path);

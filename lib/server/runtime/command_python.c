@@ -1,5 +1,6 @@
-/* command_python.c - chooses the interpreter of a Python function, for command.c. It runs scripts/bootstrap.py, which chooses the runtime
- * client. The interpreter's path is not resolved, because Python finds its virtual environment beside the path that it was called by. */
+/* command_python.c - chooses the interpreter of a Python function, for command.c. It runs scripts/bootstrap.py, which
+ * chooses the runtime client. The interpreter's path is not resolved, because Python finds its virtual environment
+ * beside the path that it was called by. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,8 +13,8 @@ static int is_program_at(char out[PATH_TEXT], const char *folder, size_t len, co
     return snprintf(out, PATH_TEXT, "%.*s%s/%s", (int)len, folder, below, name) < PATH_TEXT && access(out, X_OK) == 0;
 }
 
-/* A .venv in the function's folder or above it, up to the project's folder; or else in that folder, or in the server's working directory
- * if the template is below that, as in cdk.out. */
+/* A .venv in the function's folder or above it, up to the project's folder; or else in that folder, or in the server's
+ * working directory if the template is below that, as in cdk.out. */
 static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
 {
     const char *template = of->context->options.template;
@@ -33,7 +34,8 @@ static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
     return 0;
 }
 
-/* An activated virtual or conda environment has the user's packages, so it is not passed over for a better version further down on PATH. */
+/* An activated virtual or conda environment has the user's packages, so it is not passed over for a better version
+ * further down on PATH. */
 static int is_activated(const char *folder, size_t len)
 {
     const char *conda = getenv("CONDA_PREFIX"), *name = getenv("CONDA_DEFAULT_ENV");

@@ -1,5 +1,5 @@
-/* connection.c - serves the HTTP connections of the Runtime API. The thread of ports.c reads the requests and passes them to the library as
- * they arrive. Responses are written by the thread that produces them. */
+/* connection.c - serves the HTTP connections of the Runtime API. The thread of ports.c reads the requests and passes
+ * them to the library as they arrive. Responses are written by the thread that produces them. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -122,7 +122,8 @@ void connections_free(runtimes *all)
         connection_free(all->connections);
 }
 
-/* ---- responses, on any thread. They are written at once, and whatever the socket does not take is left to the thread of ports.c. */
+/* ---- responses, on any thread. They are written at once, and whatever the socket does not take is left to the thread
+ * of ports.c. */
 
 /* With the lock: the thread looks at it soon. */
 static void look_again_locked(runtime_connection *c)
@@ -178,7 +179,8 @@ static char *put_number(char *out, size_t number)
     return mempcpy(out, digits + sizeof digits - n, n);
 }
 
-/* The lines of an answer before its body; out has room for them. By hand: with snprintf they are a tenth of what an event costs. */
+/* The lines of an answer before its body; out has room for them. By hand: with snprintf they are a tenth of what an
+ * event costs. */
 static size_t write_head(const runtime_connection *c, const li_api_response *given, char *out)
 {
     const li_api_header *h, *end = given->headers + given->n_headers;

@@ -1,5 +1,5 @@
-/* extensions.c - finds the external extensions of a function in its layers, and a port for the application behind the Lambda Web Adapter.
- * process.c starts them. */
+/* extensions.c - finds the external extensions of a function in its layers, and a port for the application behind the
+ * Lambda Web Adapter. process.c starts them. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,10 +45,12 @@ const char *extensions_list(const process_spec *of, char ***names, char *why, si
     return "Extension.LaunchError";
 }
 
-/* ---- On AWS each environment has a network of its own, so every copy of a web application listens on the same port. Here they share the
- * machine's. The first one gets the configured port, and the others get a free one in PORT and AWS_LWA_PORT. */
+/* ---- On AWS each environment has a network of its own, so every copy of a web application listens on the same port.
+ * Here they share the machine's. The first one gets the configured port, and the others get a free one in PORT and
+ * AWS_LWA_PORT. */
 
-static _Atomic unsigned char is_reserved[UINT16_MAX + 1];        /* an application binds its port only some time after it has started */
+/* an application binds its port only some time after it has started */
+static _Atomic unsigned char is_reserved[UINT16_MAX + 1];
 
 static int reserve(uint16_t *port)
 {

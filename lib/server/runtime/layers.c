@@ -1,7 +1,8 @@
-/* layers.c - merges the layers of a function into one tree, in which the file of the later layer wins, as in /opt on AWS. code.c asks for it.
+/* layers.c - merges the layers of a function into one tree, in which the file of the later layer wins, as in /opt on
+ * AWS. code.c asks for it.
  *
- * Files are hard links where possible, and copies otherwise. A layer version never changes, so all environments with the same layers share a
- * tree, and a few trees are kept while no environment uses them. */
+ * Files are hard links where possible, and copies otherwise. A layer version never changes, so all environments with
+ * the same layers share a tree, and a few trees are kept while no environment uses them. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -81,8 +82,8 @@ static int copy_file(const merge *m, const struct stat *info)
     return (int)n;
 }
 
-/* A link stays a link if it is relative and leads to something in the layer, or to nothing on this machine. Others are followed, as
- * `sam build` does. Returns its length, or 0. */
+/* A link stays a link if it is relative and leads to something in the layer, or to nothing on this machine. Others are
+ * followed, as `sam build` does. Returns its length, or 0. */
 static size_t read_kept_link(const merge *m, char target[PATH_TEXT])
 {
     char real[PATH_TEXT];

@@ -1,4 +1,5 @@
-/* machine.c - finds and probes the programs of this machine, such as interpreters and bubblewrap, for the files that build commands. */
+/* machine.c - finds and probes the programs of this machine, such as interpreters and bubblewrap, for the files that
+ * build commands. */
 #include <elf.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -76,7 +77,8 @@ int machine_run(char *const *arguments, char *out, size_t size)
     return status == 0 ? 0 : -1;
 }
 
-/* Copy what is remembered under a key into out, which may be NULL. Otherwise remember value, if it is given. Returns whether it was known. */
+/* Copy what is remembered under a key into out, which may be NULL. Otherwise remember value, if it is given. Returns
+ * whether it was known. */
 static int remember(runtimes *all, const char *key, const char *value, char *out)
 {
     const cJSON *known;
@@ -93,8 +95,9 @@ static int remember(runtimes *all, const char *key, const char *value, char *out
     return known != NULL;
 }
 
-/* pyenv, asdf and mise have a shim for each installed version, but only the selected ones work. A shim also looks for .python-version above
- * the working directory, and takes longer than Python itself, so it is asked once, in the server's directory. */
+/* pyenv, asdf and mise have a shim for each installed version, but only the selected ones work. A shim also looks for
+ * .python-version above the working directory, and takes longer than Python itself, so it is asked once, in the
+ * server's directory. */
 int machine_resolve_python(runtimes *all, char path[PATH_TEXT])
 {
     char shim[PATH_TEXT], option[] = "-c", program[] = "import sys; print(sys.executable)";
@@ -135,7 +138,8 @@ static size_t read_start(const char *path, char *out, size_t size)
 static int has_emulator(void)
 {
     glob_t found;
-    int has = glob("/proc/sys/fs/binfmt_misc/*", 0, NULL, &found) == 0 && found.gl_pathc > 2;    /* register and status are always there */
+    /* register and status are always there */
+    int has = glob("/proc/sys/fs/binfmt_misc/*", 0, NULL, &found) == 0 && found.gl_pathc > 2;
 
     globfree(&found);
     return has;

@@ -1,9 +1,11 @@
-/* mounts.c - puts bubblewrap in front of a command, so that the process has AWS's paths: its code read-only at /var/task, its layers at /opt,
- * and a /tmp of its own. command.c calls it. This is for fidelity, and is no sandbox: the rest of the machine stays as it is.
+/* mounts.c - puts bubblewrap in front of a command, so that the process has AWS's paths: its code read-only at
+ * /var/task, its layers at /opt, and a /tmp of its own. command.c calls it. This is for fidelity, and is no sandbox:
+ * the rest of the machine stays as it is.
  *
- * /var/task cannot be created in the machine's /var, so the process gets a new root, into which the machine's other folders are mounted. The
- * new /opt and /tmp hide those of the machine. Their folders that the command, its search paths or the project refer to are mounted again.
- * Below /tmp they are read-only, because functions clear their /tmp. */
+ * /var/task cannot be created in the machine's /var, so the process gets a new root, into which the machine's other
+ * folders are mounted. The new /opt and /tmp hide those of the machine. Their folders that the command, its search
+ * paths or the project refer to are mounted again. Below /tmp they are read-only, because functions clear their
+ * /tmp. */
 #include <dirent.h>
 #include <glob.h>
 #include <stdio.h>
@@ -19,7 +21,8 @@ static char **add_pair(char **arguments, const char *option, const char *from, c
     return list_add(list_add(list_add(arguments, "%s", option), "%s", from), "%s", to);
 }
 
-/* Mount the entries of a folder of the machine, except those in `others`, which has a slash before and after each name. */
+/* Mount the entries of a folder of the machine, except those in `others`, which has a slash before and after each
+ * name. */
 static char **add_entries(char **arguments, const char *parent, const char *others)
 {
     DIR *folder = opendir(parent[0] ? parent : "/");
@@ -179,7 +182,8 @@ static int leads_to_visible(char *const *visible_paths, const char *path)
     return *visible_paths != NULL;
 }
 
-/* Mount the entries of a folder of the layers. A folder on the way to a visible path is taken apart, so that it can have a mount point. */
+/* Mount the entries of a folder of the layers. A folder on the way to a visible path is taken apart, so that it can
+ * have a mount point. */
 static char **add_layer_entries(const process_spec *of, char **arguments, char *const *visible_paths, const char *below)
 {
     char from[2 * PATH_TEXT], to[PATH_TEXT];
@@ -200,7 +204,8 @@ static char **add_layer_entries(const process_spec *of, char **arguments, char *
     return arguments;
 }
 
-/* Usually the merged layers are /opt. If folders of the machine's /opt stay visible, the two are put together in a tmpfs. */
+/* Usually the merged layers are /opt. If folders of the machine's /opt stay visible, the two are put together in a
+ * tmpfs. */
 static char **add_opt(const process_spec *of, char **arguments, char *const *visible_paths)
 {
     if (of->merged[0] && !leads_to_visible(visible_paths, "/opt"))
@@ -287,8 +292,8 @@ void mounts_wrap(const process_spec *of, process_command *c)
 
 /* ---- code that works only in its own place */
 
-/* Packages have no links that lead out of them, except at the top of node_modules, where workspaces are linked. So only `depth` levels of
- * that folder are looked at. */
+/* Packages have no links that lead out of them, except at the top of node_modules, where workspaces are linked. So only
+ * `depth` levels of that folder are looked at. */
 static int has_outside_link(const char *root, char path[PATH_TEXT], int depth, unsigned *budget)
 {
     size_t len = strlen(path), root_len = strlen(root);

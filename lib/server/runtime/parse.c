@@ -1,4 +1,5 @@
-/* parse.c - parses the HTTP requests of runtimes in place, for connection.c: the request line and headers, chunk sizes, and trailers. */
+/* parse.c - parses the HTTP requests of runtimes in place, for connection.c: the request line and headers, chunk sizes,
+ * and trailers. */
 #include <string.h>
 #include <strings.h>
 

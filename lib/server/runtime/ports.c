@@ -1,5 +1,5 @@
-/* ports.c - opens one loopback port for each runtime, and runs the thread that serves them all. The library calls it through
- * li_runtimes_options to start and stop runtimes. It also opens the ports of --attach. */
+/* ports.c - opens one loopback port for each runtime, and runs the thread that serves them all. The library calls it
+ * through li_runtimes_options to start and stop runtimes. It also opens the ports of --attach. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -18,8 +18,10 @@
 enum { N_PORTS = 65536 };
 enum { DAEMON = N_PORTS + 1, NO_ADDRESS }; /* for epoll, beside ports */
 
-enum { CONNECTIONS = 4,          /* of a runtime: most have one, Node has another for a stream */
-       BACKLOG = 64 };           /* beyond it a client waits a second for its connection */
+enum {
+    CONNECTIONS = 4,          /* of a runtime: most have one, Node has another for a stream */
+    BACKLOG = 64,           /* beyond it a client waits a second for its connection */
+};
 
 /* ---- ports */
 
@@ -56,7 +58,8 @@ static int open_port(uint16_t *number)
 static runtime_port *port_new(runtimes *all, li_runtime *runtime, uint16_t number)
 {
     runtime_port *port = calloc(1, sizeof *port);
-    struct epoll_event event = { .events = EPOLLIN | EPOLLET };      /* once: without descriptors nobody can come in, and we rest */
+    /* once: without descriptors nobody can come in, and we rest */
+    struct epoll_event event = { .events = EPOLLIN | EPOLLET };
 
     if (!port)
         return NULL;
@@ -85,7 +88,8 @@ static void port_free(runtime_port *port)
     pthread_mutex_lock(&all->lock);
     all->ports[port->number] = NULL;
     all->n_ports--;
-    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, port->fd, NULL); /* a child that has not come to its process yet keeps it open */
+    /* a child that has not come to its process yet keeps it open */
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, port->fd, NULL);
     close(port->fd);
     pthread_mutex_unlock(&all->lock);
     li_runtime_release(port->runtime);
@@ -94,7 +98,8 @@ static void port_free(runtime_port *port)
 
 /* ---- the thread */
 
-/* Take in one that has come to a port. 0: there is none. With the lock the port stays open, and no other file has its descriptor. */
+/* Take in one that has come to a port. 0: there is none. With the lock the port stays open, and no other file has its
+ * descriptor. */
 static int take_in(runtimes *all, uint32_t number)
 {
     li_runtime *runtime = NULL;

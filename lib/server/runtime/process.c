@@ -1,7 +1,9 @@
-/* process.c - starts and stops the processes of an execution environment, and passes on their output and exit status. ports.c calls it.
+/* process.c - starts and stops the processes of an execution environment, and passes on their output and exit status.
+ * ports.c calls it.
  *
- * External extensions start first, and the runtime starts once they have registered. The end goes the other way (INV-334): the runtime
- * exits, the last telemetry is delivered, and then the extensions get their SHUTDOWN event and have two seconds to exit. */
+ * External extensions start first, and the runtime starts once they have registered. The end goes the other way
+ * (INV-334): the runtime exits, the last telemetry is delivered, and then the extensions get their SHUTDOWN event and
+ * have two seconds to exit. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +38,8 @@ typedef struct environment {
     li_process_options options;
     char folder[PATH_TEXT];
 
-    pthread_mutex_t lock;        /* guards the following, and is held while a process is started. The library is not called under it */
+    /* guards the following, and is held while a process is started. The library is not called under it */
+    pthread_mutex_t lock;
     int is_ending;               /* the runtime must not be started any more */
     int is_lingering;            /* it counts in runtimes.n_lingering */
     int is_closed;               /* the handles of the processes are freed */
@@ -157,7 +160,8 @@ void processes_close(runtimes *all)
 
 /* ---- what the processes do */
 
-/* The scripts of scripts/ begin their output with lines that are meant for the server's own log. Returns their length. */
+/* The scripts of scripts/ begin their output with lines that are meant for the server's own log. Returns their
+ * length. */
 static size_t take_notices(environment *e, const char *text, size_t len)
 {
     static const char mark[] = "\x1elambdainvoke ";
@@ -173,7 +177,8 @@ static size_t take_notices(environment *e, const char *text, size_t len)
     return (size_t)(at - text);
 }
 
-/* AWS's clients send texts of several lines with carriage returns between them, which are ends of lines in the service's log. */
+/* AWS's clients send texts of several lines with carriage returns between them, which are ends of lines in the
+ * service's log. */
 static void log_output(environment *e, const char *text, size_t len)
 {
     char *lines = memchr(text, '\r', len) ? malloc(len) : NULL;
@@ -330,7 +335,8 @@ static li_status on_subscribe(void *user, const char *name, int32_t api, const c
 {
     environment *e = user;
 
-    pthread_mutex_lock(&e->lock);                /* the subscriber's thread may be the last user, even of an internal extension's environment */
+    /* the subscriber's thread may be the last user, even of an internal extension's environment */
+    pthread_mutex_lock(&e->lock);
     if (!e->is_closed && !e->is_lingering) {
         e->is_lingering = 1;
         e->all->n_lingering++;

@@ -1,6 +1,6 @@
-/* replay.c - replays the history of a durable execution against a Python or Node function, for `lambdainvoke durable replay`. It runs
- * one of the replay scripts of scripts/ in a process outside the engine. The script reads the history from the file on its standard input,
- * and overwrites the file with the operations that the function called. */
+/* replay.c - replays the history of a durable execution against a Python or Node function, for `lambdainvoke durable
+ * replay`. It runs one of the replay scripts of scripts/ in a process outside the engine. The script reads the history
+ * from the file on its standard input, and overwrites the file with the operations that the function called. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,15 +1,17 @@
 /* runtime.h - runs functions in processes, and serves the Lambda Runtime API to them. This folder uses only common/.
  *
- * An execution environment is the runtime's process (process.c) and those of its extensions. Before they start, code.c finds the function's
- * code, layers.c merges its layers, command.c builds the command line, and mounts.c puts bubblewrap in front of it.
+ * An execution environment is the runtime's process (process.c) and those of its extensions. Before they start, code.c
+ * finds the function's code, layers.c merges its layers, command.c builds the command line, and mounts.c puts
+ * bubblewrap in front of it.
  *
- * Each runtime gets a loopback port of its own, because runtime clients drop any path from AWS_LAMBDA_RUNTIME_API. One thread serves all
- * of these ports. Where possible it also runs the HTTP daemon, so that a runtime's response reaches the caller without waking another
- * thread. That is not possible with C handlers, which run on the daemon's thread and may wait for a runtime.
+ * Each runtime gets a loopback port of its own, because runtime clients drop any path from AWS_LAMBDA_RUNTIME_API. One
+ * thread serves all of these ports. Where possible it also runs the HTTP daemon, so that a runtime's response reaches
+ * the caller without waking another thread. That is not possible with C handlers, which run on the daemon's thread and
+ * may wait for a runtime.
  *
- * The Runtime API has a small HTTP server of its own. With libmicrohttpd, a runtime that had received an event took 287 KB instead of a
- * few hundred bytes, and a disconnect was missed when it came with the last bytes. Headers may also be very long here, because runtime
- * clients put stack traces in them. */
+ * The Runtime API has a small HTTP server of its own. With libmicrohttpd, a runtime that had received an event took 287
+ * KB instead of a few hundred bytes, and a disconnect was missed when it came with the last bytes. Headers may also be
+ * very long here, because runtime clients put stack traces in them. */
 #ifndef SERVER_RUNTIME_H
 #define SERVER_RUNTIME_H
 
@@ -32,7 +34,8 @@ enum { MAX_LAYERS = 5, PATH_TEXT = 4096 };
 typedef struct runtimes {
     server_context *context;
     const char *_Atomic ca_bundle;               /* a file of certificates that functions trust; NULL: those of the system */
-    void (*_Atomic before_response)(void *user); /* called while the invocation of a process still counts as running; may be NULL */
+    /* called while the invocation of a process still counts as running; may be NULL */
+    void (*_Atomic before_response)(void *user);
     void *before_response_user;
 
     pthread_t thread;
@@ -57,7 +60,8 @@ typedef struct runtimes {
     pthread_mutex_t process_lock;                /* guards the following */
     li_processes *processes;                     /* NULL: no process has been started yet */
     lii_table local_codes;                       /* by key; they are never freed */
-    _Atomic unsigned code_epoch;                 /* raised when folders may have changed: a local_code of an older one runs from its package */
+    /* raised when folders may have changed: a local_code of an older one runs from its package */
+    _Atomic unsigned code_epoch;
     char code_folder[PATH_TEXT];                 /* the folder of unpacked code that is removed when the server exits */
     char scratch_folder[PATH_TEXT];              /* see scratch.c; "": it does not exist yet */
     struct temp_folder *spare_folders;           /* the /tmp folders of failed environments, newest first */
@@ -78,11 +82,13 @@ typedef struct runtimes {
 int runtimes_start(runtimes *all);               /* 0, or -1 after logging the error */
 void runtimes_stop(runtimes *all);               /* after all engines are freed */
 li_status runtimes_open(runtimes *all, generation *g, li_error *err);
-li_status runtimes_attach(runtimes *all, generation *g, li_error *err);  /* --attach; call it after the template is applied */
+/* --attach; call it after the template is applied */
+li_status runtimes_attach(runtimes *all, generation *g, li_error *err);
 /* From now on the thread calls run(daemon) when fd is readable, and again for as long as that returns 1. */
 void runtimes_join(runtimes *all, int fd, int (*run)(void *daemon), void *daemon);
 void runtimes_serve_daemon(runtimes *all);       /* makes the thread call it soon */
-/* Call these around slow work on the thread, so that a deputy serves the runtimes meanwhile. Skip runtimes_come_back if the result is 0. */
+/* Call these around slow work on the thread, so that a deputy serves the runtimes meanwhile. Skip runtimes_come_back if
+ * the result is 0. */
 int runtimes_step_aside(runtimes *all);
 void runtimes_come_back(runtimes *all);
 
@@ -99,7 +105,8 @@ void mounts_probe(runtimes *all);                /* finds out whether bubblewrap
 void mounts_print_summary(const runtimes *all);
 
 /* ---- layers.c */
-const char *layer_given(const server_options *o, const char *arn);       /* the path that --layer gives for a layer, or NULL */
+/* the path that --layer gives for a layer, or NULL */
+const char *layer_given(const server_options *o, const char *arn);
 
 /* ---- command.c: the command that --runtime gives for a runtime, or NULL */
 const char *command_given(const server_options *o, const char *runtime);
@@ -137,7 +144,8 @@ typedef struct runtime_headers {
 
 size_t runtime_headers_size(const char *text, size_t len);                            /* including the empty line; 0: incomplete */
 int runtime_headers_read(const char *text, size_t size, runtime_headers *head);       /* -1: malformed */
-size_t runtime_trailers_read(const char *text, size_t size, li_api_header *headers);  /* their number; SIZE_MAX: malformed */
+/* their number; SIZE_MAX: malformed */
+size_t runtime_trailers_read(const char *text, size_t size, li_api_header *headers);
 /* Returns the length of the line before a chunk, including CR LF; 0: incomplete; SIZE_MAX: malformed. */
 size_t runtime_chunk_read(const char *text, size_t len, uint64_t *size);
 
@@ -193,16 +201,17 @@ void list_free(char **list);
 /* ---- code.c */
 #define PLACEHOLDER_TEXT "This is run from "            /* how the README in the package of a template's folder begins */
 int32_t process_can_run(void *all, const li_function_info *function, const char *attributes, size_t len, li_error *why);
-/* Find the code by the function's attributes, merge its layers and create its /tmp. Returns NULL, or why the function cannot run. Missing
- * layers are logged to `log`, if given. */
+/* Find the code by the function's attributes, merge its layers and create its /tmp. Returns NULL, or why the function
+ * cannot run. Missing layers are logged to `log`, if given. */
 const char *process_open_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err);
 void process_close_code(runtimes *all, process_code *code);
 
 /* ---- process.c */
-/* Start the processes of an environment, which will connect to address ("127.0.0.1:PORT"), without waiting for them. Their output and their
- * exit are reported to `runtime`. Returns LI_DONE, or LI_FAILED after li_init_fail. */
+/* Start the processes of an environment, which will connect to address ("127.0.0.1:PORT"), without waiting for them.
+ * Their output and their exit are reported to `runtime`. Returns LI_DONE, or LI_FAILED after li_init_fail. */
 int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const char *address, void **process);
-/* Stop them with all their children, without waiting. reason is LI_RETIRE_*. close_port(port) is called once they no longer need the port. */
+/* Stop them with all their children, without waiting. reason is LI_RETIRE_*. close_port(port) is called once they no
+ * longer need the port. */
 void process_stop(void *process, int32_t reason, void (*close_port)(void *port), void *port);
 void process_drain(void *process);                       /* passes on the output so far */
 /* The result borrows command. The caller adds the callbacks. */
@@ -211,12 +220,14 @@ li_process_options process_options(const process_spec *of, const process_command
 /* ---- scratch.c */
 typedef struct temp_folder temp_folder;
 li_processes *processes_get(runtimes *all, li_error *err);       /* starts the supervisor on first use; NULL: see err */
-const char *scratch_get(runtimes *all, li_error *err);           /* the server's temporary folder, created on first use; NULL: see err */
+/* the server's temporary folder, created on first use; NULL: see err */
+const char *scratch_get(runtimes *all, li_error *err);
 void scratch_free(runtimes *all);
 void scratch_remove(const char *path);                           /* a folder with all that is in it */
 temp_folder *temp_folder_take(runtimes *all, const process_spec *of, li_error *err);     /* NULL: see err */
 const char *temp_folder_path(const temp_folder *folder);
-void temp_folder_keep(runtimes *all, temp_folder *folder);       /* for the function's next environment, since this one has failed */
+/* for the function's next environment, since this one has failed */
+void temp_folder_keep(runtimes *all, temp_folder *folder);
 void temp_folder_release(runtimes *all, temp_folder *folder);    /* NULL is allowed */
 
 /* ---- layers.c */
@@ -240,7 +251,8 @@ void machine_notice(runtimes *all, int level, const char *text); /* logs it, unl
 int command_is_in_package(const char *runtime);          /* the function brings its own executable */
 /* Returns 0, or -1 with the reason in why. The caller frees *arguments in both cases. */
 int command_make_arguments(const process_spec *of, char ***arguments, char *why, size_t size);
-/* The whole command of the runtime, or that of an extension if its file name is given. The caller frees it in both cases. */
+/* The whole command of the runtime, or that of an extension if its file name is given. The caller frees it in both
+ * cases. */
 int command_make(const process_spec *of, const char *extension, process_command *command, char *why, size_t size);
 void command_free(process_command *command);
 /* Advice on an error that a runtime client prints without explaining it; NULL: the output has no such error. */
@@ -250,7 +262,8 @@ const char *command_advice(const char *output, size_t len);
 int command_python(const process_spec *of, char ***arguments, char *why, size_t size);
 int command_node(const process_spec *of, char ***arguments, char *why, size_t size);
 int command_java(const process_spec *of, char ***arguments, char *why, size_t size);
-/* The folder of globally installed Node.js packages, or "". The AWS SDK can be installed there, as it is a part of AWS's runtime. */
+/* The folder of globally installed Node.js packages, or "". The AWS SDK can be installed there, as it is a part of
+ * AWS's runtime. */
 void command_node_packages(const process_spec *of, char out[PATH_TEXT]);
 
 /* ---- mounts.c */
@@ -260,12 +273,14 @@ int mounts_needs_parent_packages(const char *folder);    /* Node.js finds packag
 
 /* ---- variables.c */
 char **variables_make(const process_spec *of, int is_extension);
-const char *variables_given(const process_spec *of, const char *name);   /* the value of one of the function's own; "": none */
+/* the value of one of the function's own; "": none */
+const char *variables_given(const process_spec *of, const char *name);
 
 /* ---- extensions.c */
 /* List the files in /opt/extensions, in order. Returns NULL, or the error type with its message in why. */
 const char *extensions_list(const process_spec *of, char ***names, char *why, size_t size);
-/* Reserve the port of the Web Adapter's application, or another if it is taken. Returns 0 if the function has no Web Adapter. */
+/* Reserve the port of the Web Adapter's application, or another if it is taken. Returns 0 if the function has no Web
+ * Adapter. */
 uint16_t extensions_reserve_web_port(process_spec *of, char *const *names);
 void extensions_release_web_port(uint16_t port);
 
@@ -291,7 +306,8 @@ void telemetry_fini(telemetry *t);               /* after `flushed`, or if nobod
 li_status telemetry_subscribe(telemetry *t, const char *name, int32_t api, const char *json, size_t len, li_error *err);
 void telemetry_add_platform(telemetry *t, const char *type, const char *record, size_t len);
 void telemetry_add_output(telemetry *t, int kind, const char *text, size_t len);
-void telemetry_close(telemetry *t, void (*flushed)(void *user), void *user);     /* delivers what is left, without waiting; call it once */
+/* delivers what is left, without waiting; call it once */
+void telemetry_close(telemetry *t, void (*flushed)(void *user), void *user);
 
 /* ---- telemetry_send.c */
 
@@ -303,7 +319,8 @@ typedef struct telemetry_destination {
 } telemetry_destination;
 
 const char *telemetry_read_destination(const cJSON *given, telemetry_destination *to);   /* NULL, or what is wrong */
-int telemetry_send(telemetry_destination *to, char *lines, size_t len);  /* one JSON object on each line; 0: not delivered */
+/* one JSON object on each line; 0: not delivered */
+int telemetry_send(telemetry_destination *to, char *lines, size_t len);
 void telemetry_disconnect(telemetry_destination *to);
 
 #endif

@@ -1,5 +1,5 @@
-/* scratch.c - the server's temporary folder, which is removed when the server exits in any way. It has the files of scripts/ in runtime/, the
- * merged layers (layers.c), and the folders that execution environments see as /tmp. */
+/* scratch.c - the server's temporary folder, which is removed when the server exits in any way. It has the files of
+ * scripts/ in runtime/, the merged layers (layers.c), and the folders that execution environments see as /tmp. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -87,7 +87,8 @@ static int write_hosts(const char *folder)
     return result;
 }
 
-/* Returns 0, or -1 with errno. The lock keeps systemd-tmpfiles from cleaning the folder of a server that runs for weeks. */
+/* Returns 0, or -1 with errno. The lock keeps systemd-tmpfiles from cleaning the folder of a server that runs for
+ * weeks. */
 static int fill_folder(const char *folder)
 {
     char path[PATH_TEXT + 40];
@@ -148,8 +149,8 @@ void scratch_free(runtimes *all)
         scratch_remove(all->scratch_folder);
 }
 
-/* ---- /tmp. After a timeout or a crash, AWS restarts the runtime in the same environment, and its files are still there (INV-332). The engine
- * creates a new environment instead, which takes over the folder. */
+/* ---- /tmp. After a timeout or a crash, AWS restarts the runtime in the same environment, and its files are still
+ * there (INV-332). The engine creates a new environment instead, which takes over the folder. */
 
 static temp_folder *take_spare(runtimes *all, const char *key)
 {

@@ -1,7 +1,9 @@
-/* telemetry.c - buffers the platform events and the output of an execution environment for the extensions that subscribe to the Telemetry API
- * or the Logs API (INV-440, INV-441). process.c feeds it. Each subscriber has a thread, which hands batches to telemetry_send.c.
+/* telemetry.c - buffers the platform events and the output of an execution environment for the extensions that
+ * subscribe to the Telemetry API or the Logs API (INV-440, INV-441). process.c feeds it. Each subscriber has a thread,
+ * which hands batches to telemetry_send.c.
  *
- * A buffer has one JSON object on each line. A subscriber that falls behind loses the newest events, which platform.logsDropped reports. */
+ * A buffer has one JSON object on each line. A subscriber that falls behind loses the newest events, which
+ * platform.logsDropped reports. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
-/* telemetry_send.c - sends one batch of telemetry events to an extension's listener, over HTTP or TCP, and waits until it is taken. The
- * threads of telemetry.c call it. As on AWS, the listener must be inside the execution environment, which here means on loopback. */
+/* telemetry_send.c - sends one batch of telemetry events to an extension's listener, over HTTP or TCP, and waits until
+ * it is taken. The threads of telemetry.c call it. As on AWS, the listener must be inside the execution environment,
+ * which here means on loopback. */
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,7 +75,8 @@ static int connect_to(telemetry_destination *to)
 
 static int send_all(int fd, const char *data, size_t len, int flags)
 {
-    return send(fd, data, len, MSG_NOSIGNAL | flags) == (ssize_t)len;    /* a blocking send is short only after its timeout */
+    /* a blocking send is short only after its timeout */
+    return send(fd, data, len, MSG_NOSIGNAL | flags) == (ssize_t)len;
 }
 
 /* The lines become the elements of an array. */
@@ -89,7 +91,8 @@ static int post(const telemetry_destination *to, char *lines, size_t len)
         *end = end + 1 < lines + len ? ',' : ']';
     is_taken = send_all(to->fd, head, (size_t)n, MSG_MORE) && send_all(to->fd, lines, len, 0) &&
                recv(to->fd, status, sizeof status, MSG_WAITALL) == sizeof status && status[9] == '2';
-    for (n = 0; is_taken && n < 16 && recv(to->fd, head, sizeof head, 0) > 0; n++)       /* closing first would reset the connection */
+    /* closing first would reset the connection */
+    for (n = 0; is_taken && n < 16 && recv(to->fd, head, sizeof head, 0) > 0; n++)
         continue;
     return is_taken;
 }

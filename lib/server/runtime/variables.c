@@ -1,4 +1,5 @@
-/* variables.c - builds the environment variables of a function's process, as AWS Lambda sets them. process.c and replay.c call it. */
+/* variables.c - builds the environment variables of a function's process, as AWS Lambda sets them. process.c and
+ * replay.c call it. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -96,7 +97,8 @@ static char **set_paths(const process_spec *of, char **variables)
     add_folder(&path, is_python ? opt : "", versioned);
     add_folder(&path, opt, "/python");
     if (is_python && !command_given(&of->context->options, of->runtime))
-        variables = set_path(variables, "_LAMBDAINVOKE_SITE_DIRS", &path);       /* scripts/bootstrap.py reads their .pth files */
+        /* scripts/bootstrap.py reads their .pth files */
+        variables = set_path(variables, "_LAMBDAINVOKE_SITE_DIRS", &path);
     add_folder(&path, getenv("PYTHONPATH"), "");
     variables = set_path(variables, "PYTHONPATH", &path);
 
@@ -152,7 +154,8 @@ static char **set_defaults(const process_spec *of, char **variables)
     variables = set_paths(of, variables);
     if (of->is_of_template) {
         variables = set(variables, "AWS_SAM_LOCAL", "true");
-        variables = set(variables, "PYTHONDONTWRITEBYTECODE", "1");      /* two changes within a second look alike in its cache */
+        /* two changes within a second look alike in its cache */
+        variables = set(variables, "PYTHONDONTWRITEBYTECODE", "1");
     }
     if (of->ca_bundle) {
         variables = set(variables, "AWS_CA_BUNDLE", of->ca_bundle);
@@ -165,7 +168,8 @@ static char **set_defaults(const process_spec *of, char **variables)
     return set(variables, "AWS_ENDPOINT_URL", of->context->url);  /* and nothing of AWS by accident */
 }
 
-/* Folders that a function names itself come before ours and do not replace them: what it has in /opt on AWS is in ours. */
+/* Folders that a function names itself come before ours and do not replace them: what it has in /opt on AWS is in
+ * ours. */
 static char **set_own_folders(char **variables, const char *name, const char *own)
 {
     const char *ours = variables ? variables[find(variables, name)] : NULL;

@@ -1,5 +1,6 @@
-/* workers.c - implements --handlers-in-processes. generation.c has it replace each C handler of a module with a proxy. The proxy starts
- * lambdainvoked again with --worker for each execution environment, so that a crash fails only the invocation. */
+/* workers.c - implements --handlers-in-processes. generation.c has it replace each C handler of a module with a proxy.
+ * The proxy starts lambdainvoked again with --worker for each execution environment, so that a crash fails only the
+ * invocation. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* events.c - turns connects, messages and disconnects into events for the routes of a WebSocket API, and sends the function's response back
- * to the client. handshake.c and frames.c call it. */
+/* events.c - turns connects, messages and disconnects into events for the routes of a WebSocket API, and sends the
+ * function's response back to the client. handshake.c and frames.c call it. */
 #include <nettle/base64.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,7 +115,8 @@ li_status event_connect(websocket *w, const li_api_request *given, li_trigger_an
 
 /* ---- messages, and the end */
 
-/* $request.body.a.b, also in braces: the text at that place of the message. $default: there is none, or the message is no JSON. */
+/* $request.body.a.b, also in braces: the text at that place of the message. $default: there is none, or the message is
+ * no JSON. */
 static void choose_route(const websocket *w, const char *text, size_t len, char out[ROUTE_MAX + 1])
 {
     const api_port *port = api_ports_find(w->all->http, w->api);

@@ -1,5 +1,6 @@
-/* handshake.c - handles the WebSocket handshake, which http/ passes here through upgrade_ops. It invokes the $connect route, and then
- * upgrades or refuses the request. It also looks up connections by ID for the API's /@connections routes. */
+/* handshake.c - handles the WebSocket handshake, which http/ passes here through upgrade_ops. It invokes the $connect
+ * route, and then upgrades or refuses the request. It also looks up connections by ID for the API's /@connections
+ * routes. */
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <nettle/base64.h>
@@ -177,7 +178,8 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
     r->generation = NULL;
     peer_does(r->peer, PEER_WAITS);
     fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
-    setsockopt(r->peer->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);   /* which is not fd with TLS: there an answer took 40 ms */
+    /* which is not fd with TLS: there an answer took 40 ms */
+    setsockopt(r->peer->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     pthread_mutex_lock(&w->all->lock);
     w->asked = NULL;
     w->fd = fd;

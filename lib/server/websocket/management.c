@@ -1,6 +1,6 @@
-/* management.c - serves the API Gateway Management API (/@connections/ID) over HTTPS on loopback. Functions build an https:// URL from the
- * domainName and stage of their event, so this second daemon has a self-signed certificate that their processes trust. project/ starts it
- * when a template has a WebSocket API. */
+/* management.c - serves the API Gateway Management API (/@connections/ID) over HTTPS on loopback. Functions build an
+ * https:// URL from the domainName and stage of their event, so this second daemon has a self-signed certificate that
+ * their processes trust. project/ starts it when a template has a WebSocket API. */
 #include <gnutls/x509.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +10,8 @@
 
 #include "server/websocket/websocket.h"
 
-enum { CLIENTS = 256, SILENT_S = 60, BODY_MAX = MESSAGE_MAX + 1, YEARS = 10 };       /* one byte more is kept: the API then says so */
+/* one byte more is kept: the API then says so */
+enum { CLIENTS = 256, SILENT_S = 60, BODY_MAX = MESSAGE_MAX + 1, YEARS = 10 };
 
 /* ---- the certificate */
 

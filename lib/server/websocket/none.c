@@ -1,4 +1,5 @@
-/* none.c - replaces the other files of this folder in a build without libwslay, nettle or GnuTLS. WebSocket APIs are then not served. */
+/* none.c - replaces the other files of this folder in a build without libwslay, nettle or GnuTLS. WebSocket APIs are
+ * then not served. */
 #include "server/websocket/websocket.h"
 
 const char *websocket_missing(void)

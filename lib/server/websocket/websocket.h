@@ -1,7 +1,9 @@
-/* websocket.h - serves the clients of API Gateway WebSocket APIs (TRG-103..105). This folder uses http/ and the folders below it.
+/* websocket.h - serves the clients of API Gateway WebSocket APIs (TRG-103..105). This folder uses http/ and the folders
+ * below it.
  *
- * A client has a slot from its handshake on. The daemon's thread creates it, and only the main loop reads from it and frees it. Responses
- * of functions write to it from any thread. websockets.lock guards what they share, and no other folder is called back under it. */
+ * A client has a slot from its handshake on. The daemon's thread creates it, and only the main loop reads from it and
+ * frees it. Responses of functions write to it from any thread. websockets.lock guards what they share, and no other
+ * folder is called back under it. */
 #ifndef SERVER_WEBSOCKET_H
 #define SERVER_WEBSOCKET_H
 
@@ -45,10 +47,12 @@ enum {
 };
 enum { ACCEPT = 28 };            /* SHA-1 in base64 */
 
-enum { SOCKET_ASKS,              /* $connect has not responded, or its response is being sent */
-       SOCKET_OPEN,
-       SOCKET_ENDS,              /* nothing more is sent, and input is discarded until the client closes */
-       SOCKET_OVER };            /* the main loop will free it */
+enum {
+    SOCKET_ASKS,              /* $connect has not responded, or its response is being sent */
+    SOCKET_OPEN,
+    SOCKET_ENDS,              /* nothing more is sent, and input is discarded until the client closes */
+    SOCKET_OVER,            /* the main loop will free it */
+};
 
 typedef struct websocket {
     websockets *all;

@@ -1,4 +1,5 @@
-/* convert.c - converts the values of mapping templates from JSON, and to JSON or to the text that Java's toString() gives. */
+/* convert.c - converts the values of mapping templates from JSON, and to JSON or to the text that Java's toString()
+ * gives. */
 #include "service/vtl/state.h"
 
 #include <math.h>

@@ -1,7 +1,8 @@
 /* parse.c - parses a mapping template into a syntax tree, and refuses what the engine cannot render.
  *
- * White space follows Velocity 1.7. A directive swallows the blanks and the line break that follow it, if nothing else is on the rest of
- * the line. #set also swallows the blanks before it, if they are the only text since the last reference, directive or comment. */
+ * White space follows Velocity 1.7. A directive swallows the blanks and the line break that follow it, if nothing else
+ * is on the rest of the line. #set also swallows the blanks before it, if they are the only text since the last
+ * reference, directive or comment. */
 #include "base/os.h"
 #include "service/vtl/state.h"
 
@@ -174,7 +175,8 @@ static node *read_step(parser *p)
     return step;
 }
 
-/* $name, $!name, ${name} or $!{name}, and the steps after the name. Returns NULL, and reads nothing, if there is no reference. */
+/* $name, $!name, ${name} or $!{name}, and the steps after the name. Returns NULL, and reads nothing, if there is no
+ * reference. */
 static node *read_reference(parser *p)
 {
     const char *begin = p->c;
@@ -499,7 +501,8 @@ static int skip_past(parser *p, const char *token)
     return found != NULL;
 }
 
-/* Backslashes are ordinary text, except before a reference or a directive. There each pair gives one, and an odd one escapes it. */
+/* Backslashes are ordinary text, except before a reference or a directive. There each pair gives one, and an odd one
+ * escapes it. */
 static node *read_escapes(parser *p)
 {
     const char *begin = p->c;

@@ -1,5 +1,5 @@
-/* path.c - the JSONPath expressions of $input.path() and $input.json(): .name, ['name'], [1], [1:3], the wildcard * and the descent "..".
- * Filters, unions and functions are refused. */
+/* path.c - the JSONPath expressions of $input.path() and $input.json(): .name, ['name'], [1], [1:3], the wildcard * and
+ * the descent "..". Filters, unions and functions are refused. */
 #include "service/vtl/state.h"
 
 #include "base/error.h"

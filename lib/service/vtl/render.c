@@ -1,6 +1,7 @@
 /* render.c - walks the syntax tree of a mapping template by the rules of Velocity 1.7.
  *
- * API Gateway differs from Velocity's defaults in that a null reference renders as an empty string, and that #foreach has a quota. */
+ * API Gateway differs from Velocity's defaults in that a null reference renders as an empty string, and that #foreach
+ * has a quota. */
 #include "service/vtl/state.h"
 
 #include "service/number.h"
@@ -92,7 +93,8 @@ static int compare_numbers(lii_vtl *v, lii_vtl_value a, lii_vtl_value b)
     return (lii_vtl_double(v, a) > lii_vtl_double(v, b)) - (lii_vtl_double(v, a) < lii_vtl_double(v, b));
 }
 
-/* Unlike in Velocity, null equals an empty string, because templates for API Gateway test for a missing value with != "". */
+/* Unlike in Velocity, null equals an empty string, because templates for API Gateway test for a missing value with !=
+ * "". */
 static int are_equal(lii_vtl *v, lii_vtl_value a, lii_vtl_value b)
 {
     if (lii_vtl_is_number(a) && lii_vtl_is_number(b))
@@ -218,7 +220,8 @@ static lii_vtl_value evaluate(lii_vtl *v, const lii_vtl_node *node)
     }
 }
 
-/* Each pair of backslashes gives one. An odd one escapes the reference, and is dropped only if the reference has a value. */
+/* Each pair of backslashes gives one. An odd one escapes the reference, and is dropped only if the reference has a
+ * value. */
 static void run_print(lii_vtl *v, const lii_vtl_node *node)
 {
     lii_vtl_value x = evaluate(v, node->a);

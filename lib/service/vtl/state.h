@@ -1,7 +1,8 @@
 /* state.h - what the files of the VTL engine share: values, the syntax tree, and the state of one check or rendering.
  *
- * parse.c builds the tree and render.c walks it. The methods that templates call are in string.c, collection.c and gateway.c.
- * All memory is in one arena. An error or an exceeded limit jumps back to vtl.c, so no function here returns a status. */
+ * parse.c builds the tree and render.c walks it. The methods that templates call are in string.c, collection.c and
+ * gateway.c. All memory is in one arena. An error or an exceeded limit jumps back to vtl.c, so no function here returns
+ * a status. */
 #ifndef LII_SERVICE_VTL_STATE_H
 #define LII_SERVICE_VTL_STATE_H
 
@@ -155,7 +156,8 @@ lii_vtl_value lii_vtl_new(lii_vtl *v, lii_vtl_type type);
 void lii_vtl_append(lii_vtl *v, lii_vtl_value list, lii_vtl_value x);
 lii_vtl_value *lii_vtl_find(lii_vtl *v, lii_vtl_value map, lii_vtl_value key); /* the value, or NULL */
 lii_vtl_value lii_vtl_get(lii_vtl *v, lii_vtl_value map, lii_vtl_value key);   /* null also if map is not a map */
-lii_vtl_value lii_vtl_put(lii_vtl *v, lii_vtl_value map, lii_vtl_value key, lii_vtl_value x); /* returns the previous value */
+/* returns the previous value */
+lii_vtl_value lii_vtl_put(lii_vtl *v, lii_vtl_value map, lii_vtl_value key, lii_vtl_value x);
 void lii_vtl_remove(lii_vtl *v, lii_vtl_value container, size_t at, size_t n);
 int lii_vtl_equals(lii_vtl *v, lii_vtl_value a, lii_vtl_value b, unsigned depth); /* Java's equals() */
 
@@ -169,8 +171,9 @@ lii_vtl_value lii_vtl_read_json(lii_vtl *v, li_slice text, const char *what);
 lii_vtl_node *lii_vtl_parse(lii_vtl *v);
 void lii_vtl_run(lii_vtl *v, const lii_vtl_node *block);
 
-/* A method of Java or API Gateway. Its signature has one letter for the object and one for each argument: s a string, i an integer,
- * n a number, l a list, m a map, e an entry, f $foreach, I $input, U $util, and * anything. x[0] is the object. */
+/* A method of Java or API Gateway. Its signature has one letter for the object and one for each argument: s a string, i
+ * an integer, n a number, l a list, m a map, e an entry, f $foreach, I $input, U $util, and * anything. x[0] is the
+ * object. */
 typedef struct lii_vtl_method {
     const char *name, *signature;
     lii_vtl_value (*call)(lii_vtl *v, const lii_vtl_value *x, int variant);

@@ -1,4 +1,5 @@
-/* string.c - the methods of Java's String and Number. Strings are stored as UTF-8, but lengths and indexes count UTF-16 units, as in Java. */
+/* string.c - the methods of Java's String and Number. Strings are stored as UTF-8, but lengths and indexes count UTF-16
+ * units, as in Java. */
 #include "service/vtl/state.h"
 
 #include "base/error.h"

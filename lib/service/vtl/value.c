@@ -52,8 +52,8 @@ void lii_vtl_append(lii_vtl *v, lii_vtl_value list, lii_vtl_value x)
     items->at[items->n++] = x;
 }
 
-/* The slot of the index that has this key, or the empty slot where it belongs. Each probe is charged, so colliding keys cannot take
- * unbounded time. */
+/* The slot of the index that has this key, or the empty slot where it belongs. Each probe is charged, so colliding keys
+ * cannot take unbounded time. */
 static uint32_t *slot_of(lii_vtl *v, const lii_vtl_items *map, lii_vtl_value key)
 {
     uint64_t hash = key.type == LII_VTL_STRING    ? lii_fnv(LII_FNV_START, lii_vtl_slice(key))

@@ -166,8 +166,8 @@ static li_status add_outcomes(lii_pg *q, lii_pg_batch *b)
     return end_call(q, b, OF_RESOLVE, 4);
 }
 
-/* Whether a change moves meta.changed, for li_postgres_is_changed and for hosts of release 0.2. What a host sets while it starts is in its code,
- * and so in theirs. */
+/* Whether a change moves meta.changed, for li_postgres_is_changed and for hosts of release 0.2. What a host sets while
+ * it starts is in its code, and so in theirs. */
 static int is_shared(lii_pg *q, li_slice table)
 {
     static const char *const tables[] = { "function", "version", "alias", "event-config", "provisioned", "trigger", "policy", "mapping" };

@@ -1,8 +1,9 @@
-/* commit.c - whatever waits becomes one transaction: puts, outcomes and settings, whose callers are answered, and ends and delays.
+/* commit.c - whatever waits becomes one transaction: puts, outcomes and settings, whose callers are answered, and ends
+ * and delays.
  *
- * One commit is under way at a time, and what comes meanwhile gathers for the next. Each has a number, which it writes into a row of
- * ours. When no answer comes, that row tells whether the commit is there; it is sent again only if it is not. Ends and delays name
- * their lease, so that writing them twice does nothing. */
+ * One commit is under way at a time, and what comes meanwhile gathers for the next. Each has a number, which it writes
+ * into a row of ours. When no answer comes, that row tells whether the commit is there; it is sent again only if it is
+ * not. Ends and delays name their lease, so that writing them twice does nothing. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -236,7 +237,8 @@ int lii_pg_pause(lii_pg *q, unsigned ms)
     return !is_stopping;
 }
 
-/* Whoever waits learns of a failure in time; the first that fails has patience, since servers fail over, those after it have none. */
+/* Whoever waits learns of a failure in time; the first that fails has patience, since servers fail over, those after it
+ * have none. */
 static li_status write_batch(lii_pg *q, lii_pg_batch *b)
 {
     li_status status;

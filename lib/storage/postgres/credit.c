@@ -1,8 +1,8 @@
 /* credit.c - reserved concurrency is one number for all hosts: its credits are rows, which a host borrows for a moment.
  *
- * Whoever has none left asks for one, then for two, four and so on. A moment later it gives back what no handler uses; and, when
- * others wait, what its handlers use, as they end. A host that has given no sign of life for half a TTL has no credits: its own end
- * with their last handler, before anybody else gets them. */
+ * Whoever has none left asks for one, then for two, four and so on. A moment later it gives back what no handler uses;
+ * and, when others wait, what its handlers use, as they end. A host that has given no sign of life for half a TTL has
+ * no credits: its own end with their last handler, before anybody else gets them. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,9 @@
-/* follow.c - the methods changes, lock and unlock of the store, and the conditions of its writes. tables.c has the log of changes and the lock.
+/* follow.c - the methods changes, lock and unlock of the store, and the conditions of its writes. tables.c has the log
+ * of changes and the lock.
  *
- * A host reads the rows that others have changed after its cursor. If the log no longer has the cursor, because the host was away for long or the
- * database was restored, it reads all settings instead. It then finds the removed rows by comparing with the keys that the engine has seen. */
+ * A host reads the rows that others have changed after its cursor. If the log no longer has the cursor, because the
+ * host was away for long or the database was restored, it reads all settings instead. It then finds the removed rows by
+ * comparing with the keys that the engine has seen. */
 #include <string.h>
 
 #include "base/random.h"
@@ -117,7 +119,8 @@ li_status lii_pg_guard_write(lii_pg *q, const li_store_change *changes, size_t n
     return status;
 }
 
-/* The engine does not have the change, but the database may. With a new name, the host takes its earlier changes for those of another one. */
+/* The engine does not have the change, but the database may. With a new name, the host takes its earlier changes for
+ * those of another one. */
 void lii_pg_doubt_write(lii_pg *q)
 {
     pthread_mutex_lock(&q->following.lock);
@@ -125,7 +128,8 @@ void lii_pg_doubt_write(lii_pg *q)
     pthread_mutex_unlock(&q->following.lock);
 }
 
-/* ---- statements. None of them waits for the disk: a lock that is lost in a crash only fails its holder's next write. */
+/* ---- statements. None of them waits for the disk: a lock that is lost in a crash only fails its holder's next
+ * write. */
 
 /* All may be repeated, which helps if the connection was closed while it was idle. */
 static li_status ask_follow(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err)
@@ -222,7 +226,8 @@ static void renew_lock(lii_pg *q)
 
 /* ---- changes */
 
-/* Adds a li_store_change for each row of the result, and after a reload, a removal for each known key that has no row. */
+/* Adds a li_store_change for each row of the result, and after a reload, a removal for each known key that has no
+ * row. */
 static li_status list_changes_locked(lii_pg *q, const PGresult *result, int is_reload, lii_buf *list)
 {
     const lii_table_slot *slot;

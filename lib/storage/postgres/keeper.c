@@ -1,7 +1,9 @@
-/* keeper.c - what a host does beside its events: it gives a sign of life, learns who is gone, and finds what others put.
+/* keeper.c - what a host does beside its events: it gives a sign of life, learns who is gone, and finds what others
+ * put.
  *
- * A host counts up in its row. Only who saw a counter stand still for a whole TTL, on a connection without a gap, calls its host gone:
- * after a restart of the database everybody looks dead. Who finds itself gone takes nothing before it has a new number. */
+ * A host counts up in its row. Only who saw a counter stand still for a whole TTL, on a connection without a gap, calls
+ * its host gone: after a restart of the database everybody looks dead. Who finds itself gone takes nothing before it
+ * has a new number. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -74,7 +76,8 @@ static li_status inherit(lii_pg *q, li_error *err)
     return status;
 }
 
-/* Clocks of hosts may differ: a difference that matters is kept out of the rows. One of more than a day is a simulation's own time. */
+/* Clocks of hosts may differ: a difference that matters is kept out of the rows. One of more than a day is a
+ * simulation's own time. */
 static void compare_clocks(lii_pg *q, uint64_t database_ms)
 {
     enum { LEAST_MS = 1000, MOST_MS = 86400000 };
@@ -317,7 +320,8 @@ static void give_sign(lii_pg *q)
         lii_pg_add_bytes(&call, "{}", 2);
     lii_pg_add_number(&call, (uint64_t)atomic_load(&q->is_leaving));
     status = lii_pg_ask_keep(q, &call, &result, &err);
-    if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / BEATS)      /* the connection was closed while it was idle */
+    /* the connection was closed while it was idle */
+    if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / BEATS)
         status = lii_pg_ask_keep(q, &call, &result, &err);
     is_gone = status == LI_OK && PQntuples(result) == 0;
     pthread_mutex_lock(&q->lock);
@@ -334,7 +338,8 @@ static void give_sign(lii_pg *q)
                     "this server missed its heartbeats and was considered dead, so the events it was running may run twice");
 }
 
-/* The heartbeat is a write, so it also finds a database that only reads. One that hangs is reported before the TTL is over. */
+/* The heartbeat is a write, so it also finds a database that only reads. One that hangs is reported before the TTL is
+ * over. */
 li_status lii_pg_check(void *self, li_error *err)
 {
     lii_pg *q = self;
@@ -351,7 +356,8 @@ li_status lii_pg_check(void *self, li_error *err)
     return status;
 }
 
-/* Autovacuum looks once a minute, when a million rows may have ended. This is sent, and looked after in the next rounds. */
+/* Autovacuum looks once a minute, when a million rows may have ended. This is sent, and looked after in the next
+ * rounds. */
 static void vacuum(lii_pg *q)
 {
     uint64_t moves;

@@ -132,7 +132,8 @@ uint64_t lii_pg_silent_ms(lii_pg *q)
     return since_ms && atomic_load(&q->is_threaded) ? lii_pg_clock_ms() - since_ms : 0;
 }
 
-/* After a TTL without an answer, only the keeper goes on trying. The other links fail at once, so that no worker or request waits for them. */
+/* After a TTL without an answer, only the keeper goes on trying. The other links fail at once, so that no worker or
+ * request waits for them. */
 static int is_cut_off(lii_pg *q, const lii_pg_link *link)
 {
     enum { LEAST_MS = 3000 };
@@ -250,8 +251,8 @@ static int wait_for(lii_pg *q, lii_pg_link *link, int wants_write, uint64_t unti
     return 0;
 }
 
-/* Results up to the end of the transaction, without the first, which is that of send_transaction's own statement. n_unread transactions come
- * before it, which nobody waited for. -1: the connection is over. */
+/* Results up to the end of the transaction, without the first, which is that of send_transaction's own statement.
+ * n_unread transactions come before it, which nobody waited for. -1: the connection is over. */
 static int collect(lii_pg *q, lii_pg_link *link, size_t n, PGresult **results, uint64_t until_ms)
 {
     size_t at = 0;
@@ -290,8 +291,8 @@ static int collect(lii_pg *q, lii_pg_link *link, size_t n, PGresult **results, u
     }
 }
 
-/* The server reads and plans a statement once for each connection, in a transaction of its own, whose result nobody waits for: if that
- * fails, so does what follows. */
+/* The server reads and plans a statement once for each connection, in a transaction of its own, whose result nobody
+ * waits for: if that fails, so does what follows. */
 static int prepare(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
 {
     size_t i;
@@ -326,7 +327,8 @@ static int begin(lii_pg_link *link)
     return PQpipelineStatus(link->conn) != PQ_PIPELINE_OFF || (PQsetnonblocking(link->conn, 1) == 0 && PQenterPipelineMode(link->conn));
 }
 
-/* The statements rely on read committed. A setting of the session would not hold behind a pooler, so each transaction sets it. */
+/* The statements rely on read committed. A setting of the session would not hold behind a pooler, so each transaction
+ * sets it. */
 static int send_transaction(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
 {
     int ok = begin(link) && prepare(q, link, calls, n) &&

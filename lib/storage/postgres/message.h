@@ -1,9 +1,11 @@
-/* message.h - implements base/cluster.h: local queues whose messages are rows that all servers share, and the leases of mappings.
+/* message.h - implements base/cluster.h: local queues whose messages are rows that all servers share, and the leases of
+ * mappings.
  *
  *   message_tables.c, message_sql.c   the tables and SQL functions, and the statements
  *   message_commit.c    sends, deletions and changes of visibility, which join the server's commits
  *   message_receive.c   receiving, peeking, purging and moving
- *   message_watch.c     the watcher thread: it wakes consumers, counts and expires messages, and cleans up after servers that are gone
+ *   message_watch.c     the watcher thread: it wakes consumers, counts and expires messages, and cleans up after
+ *                       servers that are gone
  *   message_rows.c      converts messages from and to the rows of a store that is not shared
  *   reader.c            the leases of mappings
  *
@@ -68,7 +70,8 @@ static inline uint64_t lii_pg_message_now(const lii_pg *q)
     return lii_pg_to_db(q, q->store_host->now_ms(q->store_host->engine));
 }
 
-/* A message without a delay is dated back, so that a server whose clock is behind sees it at once. The result is never 0. */
+/* A message without a delay is dated back, so that a server whose clock is behind sees it at once. The result is never
+ * 0. */
 static inline uint64_t lii_pg_visible_at(uint64_t now_ms, uint64_t delay_ms)
 {
     if (delay_ms == 0)

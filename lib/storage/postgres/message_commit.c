@@ -1,5 +1,6 @@
-/* message_commit.c - sends, deletions and changes of visibility are requests of commit.c. All that wait become up to three statements of the
- * server's next transaction, so they share its retries, and are not repeated when the database's response is lost. */
+/* message_commit.c - sends, deletions and changes of visibility are requests of commit.c. All that wait become up to
+ * three statements of the server's next transaction, so they share its retries, and are not repeated when the
+ * database's response is lost. */
 #include "storage/postgres/message.h"
 
 /* Where the arguments of each statement begin in batch.arrays. */
@@ -144,8 +145,8 @@ static void add_settle(lii_buf *a, const message_request *m)
     }
 }
 
-/* The first statement that needs a FIFO queue's lock takes those of the whole transaction, in their order. These statements come last, so that
- * little remains to be sent while the locks are held. */
+/* The first statement that needs a FIFO queue's lock takes those of the whole transaction, in their order. These
+ * statements come last, so that little remains to be sent while the locks are held. */
 li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
 {
     message_request *m = message_from(b->requests);
@@ -183,7 +184,8 @@ li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
 
 /* ---- the results */
 
-/* The result has a row for each send, or is NULL if it is not known. A row of a repeated call is NULL if the send had no deduplication ID. */
+/* The result has a row for each send, or is NULL if it is not known. A row of a repeated call is NULL if the send had
+ * no deduplication ID. */
 static void note_sends(const lii_pg_batch *b, int is_fifo, const PGresult *result)
 {
     message_request *m;

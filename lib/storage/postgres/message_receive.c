@@ -1,4 +1,5 @@
-/* message_receive.c - receives, shows, purges and moves the messages of shared local queues. The caller's thread runs the statements. */
+/* message_receive.c - receives, shows, purges and moves the messages of shared local queues. The caller's thread runs
+ * the statements. */
 #include <unistd.h>
 
 #include "storage/postgres/message.h"
@@ -30,8 +31,9 @@ static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg
     return status;
 }
 
-/* A connection that was idle during a restart of the database fails once. All statements here can be repeated. A repeated receive leaves the
- * messages of the first in flight until their visibility timeout. A statement that timed out is not repeated. */
+/* A connection that was idle during a restart of the database fails once. All statements here can be repeated. A
+ * repeated receive leaves the messages of the first in flight until their visibility timeout. A statement that timed
+ * out is not repeated. */
 static li_status ask_twice(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *calls, size_t n, PGresult **result)
 {
     uint64_t began_ms = lii_pg_clock_ms();
@@ -82,7 +84,8 @@ static li_status show_all(lii_pg *q, const lii_cluster_queue *queue, const PGres
     return status;
 }
 
-/* If the dead-letter queue is full, messages stay and are received again. A FIFO queue that has none deletes them, to unblock their group. */
+/* If the dead-letter queue is full, messages stay and are received again. A FIFO queue that has none deletes them, to
+ * unblock their group. */
 static void add_redrive(lii_pg *q, lii_pg_call *call, const lii_cluster_queue *queue, const lii_cluster_receive *how)
 {
     lii_pg_local *dead = how->dead_letter && how->max_receive_count > 0 ? lii_pg_local_use(q, how->dead_letter) : NULL;
@@ -107,8 +110,8 @@ static uint64_t search_from(lii_pg_messages *all, lii_pg_local *local)
     return from_ms;
 }
 
-/* While a standard queue has a backlog, the next search begins where this one found its first message. The time when that was sent is not after
- * the time when it became ready, apart from the allowance for other clocks. */
+/* While a standard queue has a backlog, the next search begins where this one found its first message. The time when
+ * that was sent is not after the time when it became ready, apart from the allowance for other clocks. */
 static void note_received(lii_pg_messages *all, lii_pg_local *local, const PGresult *result, int has_backlog)
 {
     pthread_mutex_lock(&all->lock);
@@ -134,8 +137,8 @@ static li_status read_received(lii_pg *q, const lii_cluster_queue *queue, PGresu
     return status;
 }
 
-/* A receive from a standard queue does not wait for the disk: if a failover loses it, the messages are only delivered again. In a FIFO queue
- * they would also overtake each other. */
+/* A receive from a standard queue does not wait for the disk: if a failover loses it, the messages are only delivered
+ * again. In a FIFO queue they would also overtake each other. */
 li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how, lii_cluster_each each, void *user)
 {
     lii_pg *q = self;
@@ -149,7 +152,8 @@ li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, con
 
     if (!local || max == 0)
         return local ? LI_OK : LI_E_NOMEM;
-    if (how->is_held && host == 0)       /* it was considered dead and has no new number yet, so its death would not release the messages */
+    /* it was considered dead and has no new number yet, so its death would not release the messages */
+    if (how->is_held && host == 0)
         return LI_OK;
     lii_pg_call_init(&call, queue->is_fifo ? LII_PG_RECEIVE_FIFO : LII_PG_RECEIVE);
     lii_pg_add_name(&call, queue->name);

@@ -1,9 +1,10 @@
-/* message_rows.c - converts between shared messages and the rows of the table "message", in which a single server stores its local queues
- * (backend/queue/local_message.c). A cluster has such rows from servers of release 0.2 and from `queue import`, and adopts them once their
- * owner is gone. `queue export` writes shared messages in that format, and the engine reads every message in it.
+/* message_rows.c - converts between shared messages and the rows of the table "message", in which a single server
+ * stores its local queues (backend/queue/local_message.c). A cluster has such rows from servers of release 0.2 and from
+ * `queue import`, and adopts them once their owner is gone. `queue export` writes shared messages in that format, and
+ * the engine reads every message in it.
  *
- * A row is an ID, the time when it was sent, the body, and three texts for each attribute. A number has eight bytes, little-endian. A text is its
- * length, its bytes and a NUL. */
+ * A row is an ID, the time when it was sent, the body, and three texts for each attribute. A number has eight bytes,
+ * little-endian. A text is its length, its bytes and a NUL. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -68,7 +69,8 @@ static void add_system_attribute(lii_buf *out, const char *name, li_slice value)
     }
 }
 
-/* A redrive or a move changes only columns, so those take precedence over the data. A FIFO dead letter has its ID as its deduplication ID. */
+/* A redrive or a move changes only columns, so those take precedence over the data. A FIFO dead letter has its ID as
+ * its deduplication ID. */
 void lii_pg_message_row(const lii_pg *q, const PGresult *result, int row, int column, int is_fifo, lii_buf *out)
 {
     li_slice source = lii_pg_bytes(result, row, column + 2), data = lii_pg_bytes(result, row, column + 3), texts[3];
@@ -96,7 +98,8 @@ void lii_pg_message_row(const lii_pg *q, const PGresult *result, int row, int co
 
 /* ---- adopting */
 
-/* A row of LII_PG_OWNED. Its key is QUEUE:SEQUENCE, followed by "." for a message's state or by "#" for a deduplication ID. */
+/* A row of LII_PG_OWNED. Its key is QUEUE:SEQUENCE, followed by "." for a message's state or by "#" for a deduplication
+ * ID. */
 typedef struct owned_row {
     li_slice key, value, state;
     li_slice queue, group, source;
@@ -140,8 +143,8 @@ static void add_pair(lii_pg_call *call, int sql, li_slice first, li_slice second
     lii_pg_add_bytes(call, second.ptr, second.len);
 }
 
-/* A state has the receive count, the time of the first receive, the time of writing, the end of the delay or the visibility timeout, and
- * optionally the receives from other queues. */
+/* A state has the receive count, the time of the first receive, the time of writing, the end of the delay or the
+ * visibility timeout, and optionally the receives from other queues. */
 static void add_message(lii_pg *q, lii_pg_call *call, const owned_row *r, uint64_t now_ms)
 {
     uint64_t visible_ms = lii_pg_to_db(q, number_at(r->state, 3 * NUMBER_SIZE)), first_ms = number_at(r->state, NUMBER_SIZE);

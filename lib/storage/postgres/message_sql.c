@@ -1,5 +1,5 @@
-/* message_sql.c - the statements of shared local queues and of the leases of mappings. schema.c prepares them with its own.
- * In these texts, @ stands for the schema. message_tables.c explains the columns. */
+/* message_sql.c - the statements of shared local queues and of the leases of mappings. schema.c prepares them with its
+ * own. In these texts, @ stands for the schema. message_tables.c explains the columns. */
 #include "storage/postgres/message.h"
 
 /* What lii_pg_message_row needs, and what a receive returns. */
@@ -29,7 +29,8 @@ const char *const lii_pg_message_sql[LII_PG_N_SQL] = {
                          "$5::bytea[], $6::bytea[], $7::bytea[], $9::bigint, $10::bigint <> 0)",
     [LII_PG_SETTLE] = "SELECT @.message_settle($1::bytea[], $2::bytea[], $3::bigint[], $4::bigint[])",
     [LII_PG_RECEIVE] = "SELECT receipt, " SHOWN_COLUMNS " FROM @.message_receive" RECEIVE_VALUES " ORDER BY key",
-    /* The bodies are read in a second transaction. Otherwise a frozen server that does not read a large result would keep the queue's lock. */
+    /* The bodies are read in a second transaction. Otherwise a frozen server that does not read a large result would
+     * keep the queue's lock. */
     [LII_PG_RECEIVE_FIFO] = "SELECT array_agg(receipt), array_agg(grp), array_agg(key) FROM @.message_receive_fifo" RECEIVE_VALUES " HAVING count(*) > 0",
     [LII_PG_RECEIVED] = "SELECT r.receipt, m.* FROM unnest($2::bytea[], $3::bytea[], $4::bigint[]) AS r (receipt, grp, key), LATERAL (SELECT "
                         SHOWN_COLUMNS " FROM @.message WHERE queue = $1::bytea AND grp = r.grp AND key = r.key OFFSET 0) AS m",
@@ -53,7 +54,8 @@ const char *const lii_pg_message_sql[LII_PG_N_SQL] = {
     [LII_PG_RELEASE] = "SELECT @.message_settle('{}', array_agg(receipt), array_agg($2::bigint), array_agg(0::bigint)) FROM @.message m "
                        "WHERE receipt IS NOT NULL AND host <> 0 AND visible > $1::bigint AND NOT " IS_RUNNING("m.host"),
     [LII_PG_VACUUM_MESSAGES] = "VACUUM (SKIP_LOCKED, TRUNCATE false) @.message",
-    /* The rows of the table "message" that belong to this server ($3) or to one that is gone, each with its state row. */
+    /* The rows of the table "message" that belong to this server ($3) or to one that is gone, each with its state
+     * row. */
     [LII_PG_OWNED] = "SELECT key, owner::bigint, value, (SELECT value FROM @.setting t WHERE t.tab = 'message' AND t.key = s.key || '.'::bytea "
                      "AND t.owner = s.owner) FROM @.setting s WHERE tab = 'message' AND (key, owner) > ($1::bytea, $2::bigint) AND value IS NOT NULL "
                      "AND (owner = $3::bigint OR owner IN (SELECT b.id FROM @.batch b JOIN @.host h ON h.id = b.host WHERE h.is_gone)) "

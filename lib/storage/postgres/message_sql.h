@@ -1,5 +1,6 @@
-/* message_sql.h - what the other files of this folder need from shared local queues and the leases of mappings: the names of their
- * statements, their tables, and the functions that connect them. postgres.h includes it; message.h has the rest. */
+/* message_sql.h - what the other files of this folder need from shared local queues and the leases of mappings: the
+ * names of their statements, their tables, and the functions that connect them. postgres.h includes it; message.h has
+ * the rest. */
 #ifndef LII_STORAGE_POSTGRES_MESSAGE_SQL_H
 #define LII_STORAGE_POSTGRES_MESSAGE_SQL_H
 
@@ -23,7 +24,8 @@ extern const char lii_pg_message_tables[], lii_pg_message_writing[], lii_pg_mess
 
 /* ---- message_commit.c; called with the turn */
 li_status lii_pg_messages_add(struct lii_pg *q, struct lii_pg_batch *b);
-void lii_pg_messages_committed(struct lii_pg *q, const struct lii_pg_batch *b, PGresult **results);      /* results is NULL if they were lost */
+/* results is NULL if they were lost */
+void lii_pg_messages_committed(struct lii_pg *q, const struct lii_pg_batch *b, PGresult **results);
 
 /* ---- message_watch.c */
 /* Implements LII_CLUSTER_TABLE. */

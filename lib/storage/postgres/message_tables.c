@@ -1,17 +1,18 @@
-/* message_tables.c - the tables and SQL functions of shared local queues and of the leases of mappings. tables.c creates them.
- * In these texts, @ stands for the schema.
+/* message_tables.c - the tables and SQL functions of shared local queues and of the leases of mappings. tables.c
+ * creates them. In these texts, @ stands for the schema.
  *
- * `visible` is the time at which a message becomes visible. `ready` is the time from which a receive can begin with it. In a standard queue
- * the two are equal. In a FIFO queue only the first message of each group has `ready`, which is also after the visibility timeouts of the
- * group's messages in flight. So a receive never looks at a blocked group.
+ * `visible` is the time at which a message becomes visible. `ready` is the time from which a receive can begin with it.
+ * In a standard queue the two are equal. In a FIFO queue only the first message of each group has `ready`, which is
+ * also after the visibility timeouts of the group's messages in flight. So a receive never looks at a blocked group.
  *
- * Every transaction that changes a FIFO queue holds its advisory lock. Keys therefore increase in the order of commits. In a standard
- * queue, rows are claimed with SKIP LOCKED. Rows are changed by their ctid, or found through a partial index that no other statement can
- * use, because the planner's statistics of a queue are always wrong. */
+ * Every transaction that changes a FIFO queue holds its advisory lock. Keys therefore increase in the order of commits.
+ * In a standard queue, rows are claimed with SKIP LOCKED. Rows are changed by their ctid, or found through a partial
+ * index that no other statement can use, because the planner's statistics of a queue are always wrong. */
 #include "storage/postgres/message.h"
 
-/* The key is the SequenceNumber, and starts above those that a single server derives from its clock. A receipt is 16 bytes followed by the
- * queue's name. `host` is the server whose mapping has received the message. `earlier` counts its receives from other queues. */
+/* The key is the SequenceNumber, and starts above those that a single server derives from its clock. A receipt is 16
+ * bytes followed by the queue's name. `host` is the server whose mapping has received the message. `earlier` counts its
+ * receives from other queues. */
 const char lii_pg_message_tables[] =
     "CREATE TABLE IF NOT EXISTS @.message (key bigint GENERATED ALWAYS AS IDENTITY (START WITH 10000000000000000), sent bigint NOT NULL,\n"
     "    visible bigint NOT NULL, ready bigint, first_received bigint NOT NULL DEFAULT 0, id uuid NOT NULL,\n"
@@ -33,7 +34,8 @@ const char lii_pg_message_tables[] =
     "        PERFORM pg_advisory_xact_lock(1279347018, hashtext('@' || encode(q, 'escape')));\n"
     "    END LOOP;\n"
     "END $$;\n"
-    /* Sets `ready` of a group's first message. The messages that have been received are always at the start of their group. */
+    /* Sets `ready` of a group's first message. The messages that have been received are always at the start of their
+     * group. */
     "CREATE OR REPLACE FUNCTION @.message_head(q bytea, g bytea) RETURNS void LANGUAGE plpgsql AS $$\n"
     "DECLARE\n"
     "    head record;\n"
@@ -55,8 +57,9 @@ const char lii_pg_message_tables[] =
     "        UPDATE @.message SET ready = at_ms WHERE ctid = head.ctid;\n"
     "    END IF;\n"
     "END $$;\n"
-    /* Deletes locked rows, and returns their number. Unless `target` is NULL, they are added to that queue: as dead letters of the queue whose
-     * ARN is `origin`, or as new messages if that is empty. A dead letter of a standard queue keeps the time when it was sent. */
+    /* Deletes locked rows, and returns their number. Unless `target` is NULL, they are added to that queue: as dead
+     * letters of the queue whose ARN is `origin`, or as new messages if that is empty. A dead letter of a standard
+     * queue keeps the time when it was sent. */
     "CREATE OR REPLACE FUNCTION @.message_remove(q bytea, tids tid[], target bytea, origin bytea, now_ms bigint, shown_ms bigint)\n"
     "    RETURNS bigint LANGUAGE plpgsql AS $$\n"
     "DECLARE\n"
@@ -75,8 +78,9 @@ const char lii_pg_message_tables[] =
     "END $$;\n";
 
 const char lii_pg_message_writing[] =
-    /* Returns the key and the ID of each message, or those of the first message if it is a duplicate. If the transaction was committed and its
-     * results were lost, it is called again with `is_repeated`, and only looks the deduplication IDs up. */
+    /* Returns the key and the ID of each message, or those of the first message if it is a duplicate. If the
+     * transaction was committed and its results were lost, it is called again with `is_repeated`, and only looks the
+     * deduplication IDs up. */
     "CREATE OR REPLACE FUNCTION @.message_send(locks bytea[], queues bytea[], ids uuid[], sents bigint[], visibles bigint[], datas bytea[],\n"
     "    groups bytea[], names bytea[], interval_ms bigint, is_repeated boolean, OUT first_key bigint, OUT first_id uuid)\n"
     "    RETURNS SETOF record LANGUAGE plpgsql AS $$\n"
@@ -98,7 +102,8 @@ const char lii_pg_message_writing[] =
     "        RETURN NEXT;\n"
     "    END LOOP;\n"
     "END $$;\n"
-    /* Hides messages until `times`, or uncounts their last receive where that is 0, and then deletes others. Returns the valid receipts. */
+    /* Hides messages until `times`, or uncounts their last receive where that is 0, and then deletes others. Returns
+     * the valid receipts. */
     "CREATE OR REPLACE FUNCTION @.message_settle(deleted bytea[], hidden bytea[], times bigint[], hosts bigint[]) RETURNS SETOF bytea\n"
     "    LANGUAGE plpgsql AS $$\n"
     "DECLARE\n"
@@ -129,8 +134,8 @@ const char lii_pg_message_writing[] =
     "    END LOOP;\n"
     "END $$;\n";
 
-/* A message is due for redrive if it has been received `most_receives` times. Both functions go on until they have a message to return,
- * but give up after 100 rounds of expired messages and dead letters. */
+/* A message is due for redrive if it has been received `most_receives` times. Both functions go on until they have a
+ * message to return, but give up after 100 rounds of expired messages and dead letters. */
 #define RECEIVE_ARGUMENTS "(q bytea, most bigint, now_ms bigint, until_ms bigint, shown_ms bigint, by_host bigint,\n" \
                           "    expired_ms bigint, most_receives bigint, dead bytea, arn bytea, from_ms bigint) RETURNS SETOF @.message LANGUAGE plpgsql AS $$\n"
 #define SET_RECEIVED "SET visible = until_ms, ready = CASE WHEN ready IS NOT NULL THEN until_ms END, receives = receives + 1,\n" \

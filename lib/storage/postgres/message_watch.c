@@ -1,6 +1,7 @@
-/* message_watch.c - opens the shared local queues for an engine, and runs their watcher thread. Every 50 ms the watcher asks, in one statement,
- * which of the queues that have a waiting consumer have a message. It also counts and expires the messages of the queues in use, and takes over
- * the messages of servers that are gone. Without threads, whoever uses a queue does that work. */
+/* message_watch.c - opens the shared local queues for an engine, and runs their watcher thread. Every 50 ms the watcher
+ * asks, in one statement, which of the queues that have a waiting consumer have a message. It also counts and expires
+ * the messages of the queues in use, and takes over the messages of servers that are gone. Without threads, whoever
+ * uses a queue does that work. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -203,7 +204,8 @@ static void wake_consumers(lii_pg *q, const lii_pg_local *local)
     lii_buf_fini(&names);
 }
 
-/* Each message leaves two dead rows, which searches must skip, and autovacuum looks only once a minute. The watcher does not wait for this. */
+/* Each message leaves two dead rows, which searches must skip, and autovacuum looks only once a minute. The watcher
+ * does not wait for this. */
 static void vacuum_messages(lii_pg *q, const lii_pg_local *local)
 {
     lii_pg_messages *all = q->messages;

@@ -210,7 +210,8 @@ static li_status name_place(lii_pg *q, li_error *err)
             service = o->val;
     }
     snprintf(q->place, sizeof q->place, "postgresql://%.60s/%.40s", host ? host : service ? service : "", database ? database : "");
-    li_uri_redact(q->place, sizeof q->place, q->uri, LI_Z);    /* libpq takes the rest of a password with @ or / for the host or the database */
+    /* libpq takes the rest of a password with @ or / for the host or the database */
+    li_uri_redact(q->place, sizeof q->place, q->uri, LI_Z);
     PQconninfoFree(all);
     return LI_OK;
 }
@@ -228,8 +229,8 @@ static li_status name_host(lii_pg *q, li_error *err)
     return q->name ? LI_OK : lii_no_memory(err, "a queue");
 }
 
-/* Before a setting is read: which change was the last, who we are, and whether a pooler is between us and the server: it has a process id
- * of its own. */
+/* Before a setting is read: which change was the last, who we are, and whether a pooler is between us and the server:
+ * it has a process id of its own. */
 static li_status begin(lii_pg *q, li_error *err)
 {
     PGresult *results[4];

@@ -1,4 +1,5 @@
-/* postgres.h - the queue and the store in a PostgreSQL database, which any number of hosts share: what its files have in common.
+/* postgres.h - the queue and the store in a PostgreSQL database, which any number of hosts share: what its files have
+ * in common.
  *
  * What is true stands in rows. A host owns nothing but its leases; whatever else it has in memory is a copy or a count.
  *
@@ -15,10 +16,11 @@
  *   message*.c, reader.c   shared local queues, and the leases of mappings (message.h)
  *   queue.c, store.c, part.c   the tables of functions, and how a URI becomes them
  *
- * A lease is a number: the host's in the upper bits, one of its own in the lower ones. Every later write must match it. It ends by
- * the event's end, or when its host is known to be gone: no clock ends it.
+ * A lease is a number: the host's in the upper bits, one of its own in the lower ones. Every later write must match it.
+ * It ends by the event's end, or when its host is known to be gone: no clock ends it.
  *
- * Lock order: a link's lock, then lock. Nothing asks the database under lock, and callbacks are called without either. */
+ * Lock order: a link's lock, then lock. Nothing asks the database under lock, and callbacks are called without
+ * either. */
 #ifndef LII_STORAGE_POSTGRES_POSTGRES_H
 #define LII_STORAGE_POSTGRES_POSTGRES_H
 
@@ -64,8 +66,8 @@ enum {
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
-/* The tables of settings that all hosts keep a copy of, as a list in SQL. So do all tables whose name begins with "shared-". A change of this
- * list needs a new version of the schema, because the triggers of tables.c contain it. */
+/* The tables of settings that all hosts keep a copy of, as a list in SQL. So do all tables whose name begins with
+ * "shared-". A change of this list needs a new version of the schema, because the triggers of tables.c contain it. */
 #define LII_PG_FOLLOWED "'function', 'version', 'alias', 'event-config', 'provisioned', 'trigger', 'policy', 'mapping', 'topic', 'local-queue', 'config'"
 #define LII_PG_IS_FOLLOWED(tab) "(" tab " IN (" LII_PG_FOLLOWED ") OR (" tab " >= 'shared-' AND " tab " < 'shared.'))"
 
@@ -108,13 +110,15 @@ void lii_pg_array_add_number(lii_buf *array, uint64_t value);
 uint64_t lii_pg_number(const PGresult *result, int row, int column);
 li_slice lii_pg_bytes(const PGresult *result, int row, int column);  /* ptr is never NULL */
 
-/* Run n statements as one transaction; all of this with link->lock. results has n places, of which each gets a result or NULL;
- * lii_pg_clear ends them. LI_E_UNKNOWN: no answer came, and the link is closed. Any other error: nothing has changed. */
+/* Run n statements as one transaction; all of this with link->lock. results has n places, of which each gets a result
+ * or NULL; lii_pg_clear ends them. LI_E_UNKNOWN: no answer came, and the link is closed. Any other error: nothing has
+ * changed. */
 li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results, li_error *err);
 void lii_pg_clear(PGresult **results, size_t n);
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err);
 void lii_pg_disconnect(lii_pg_link *link);
-void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n);     /* one transaction, and do not wait for it */
+/* one transaction, and do not wait for it */
+void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n);
 int lii_pg_is_error(const PGresult *result, const char *sqlstate);
 uint64_t lii_pg_silent_ms(lii_pg *q);                                        /* for how long the keeper has had no answer */
 uint64_t lii_pg_clock_ms(void);                                              /* monotonic */
@@ -170,7 +174,8 @@ typedef struct lii_pg_lane {
 
 enum { LII_PG_A_PUT = 1, LII_PG_A_RESOLVE = 2, LII_PG_A_WRITE = 3 };
 
-/* A row of the table `change`. The stamp tells it from one with the same number that was written after a failover or a restore. */
+/* A row of the table `change`. The stamp tells it from one with the same number that was written after a failover or a
+ * restore. */
 typedef struct lii_pg_cursor {
     uint64_t revision;
     uint64_t stamp;
@@ -197,7 +202,8 @@ typedef struct lii_pg_request {
     size_t n;                    /* events or changes */
     li_queue_event *events;      /* PUT: behind, with their bytes */
     const li_store_change *changes; /* WRITE: the caller's until the answer */
-    size_t first;                /* WRITE: the change whose row must be new, or another host was first and nothing is written; n: none */
+    /* WRITE: the change whose row must be new, or another host was first and nothing is written; n: none */
+    size_t first;
     lii_pg_guard guard;          /* WRITE: one with conditions has a transaction of its own */
     const char *record;          /* RESOLVE: behind */
     size_t record_len;
@@ -227,15 +233,18 @@ struct lii_pg {
     char *schema;
     char *name;                  /* of this host */
     char *sql[LII_PG_N_SQL];
-    char names[LII_PG_N_SQL][24]; /* of prepared statements: by their text, since sessions behind a pooler may have those of another version */
+    /* of prepared statements: by their text, since sessions behind a pooler may have those of another version */
+    char names[LII_PG_N_SQL][24];
     lii_crc_words crc;
     char place[128];             /* for messages: server and database */
     uint64_t ttl_ms;
     atomic_uint refs;            /* queue, store */
     atomic_int is_threaded;
-    atomic_ullong unanswered_ms; /* monotonic: since when the keeper has been trying to reach the database; 0: it has reached it */
+    /* monotonic: since when the keeper has been trying to reach the database; 0: it has reached it */
+    atomic_ullong unanswered_ms;
     atomic_int is_leaving;       /* its process ends soon */
-    atomic_int is_direct;        /* a connection is one session of the server's: no pooler gives us another for each transaction */
+    /* a connection is one session of the server's: no pooler gives us another for each transaction */
+    atomic_int is_direct;
     struct {                     /* for metrics */
         atomic_ullong commits;
         atomic_ullong commit_ms;
@@ -370,7 +379,8 @@ int lii_pg_sql_make(lii_pg *q);                                  /* all statemen
 
 /* ---- tables.c */
 li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err);
-li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err); /* look whether the tables are ours; make them, or what they lack */
+/* look whether the tables are ours; make them, or what they lack */
+li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err);
 
 /* ---- batch.c */
 
@@ -411,7 +421,8 @@ uint64_t lii_pg_next_due(void *self, uint32_t number);
 void lii_pg_each(void *self, uint32_t number, int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased),
                  void *user);
 void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e);       /* its slot is free; it is on no list */
-li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result);     /* with take.lock; the two arguments below go last */
+/* with take.lock; the two arguments below go last */
+li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result);
 uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number);                          /* in the database; 0: none */
 /* Two arguments more: leases and hosts whose events are free, beside those that nobody took. */
 void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2]);

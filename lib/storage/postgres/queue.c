@@ -1,4 +1,5 @@
-/* queue.c - the queue's table of functions: what it is asked becomes a request or a change for commit.c, or a question of take.c. */
+/* queue.c - the queue's table of functions: what it is asked becomes a request or a change for commit.c, or a question
+ * of take.c. */
 #include <stdio.h>
 #include <string.h>
 
@@ -242,8 +243,8 @@ static li_status queue_extend(void *self, uint64_t token, uint64_t lease_until_m
     return e ? LI_OK : LI_E_NOT_FOUND;
 }
 
-/* Sent before the handler is entered, on a connection of its own: it arrives even if the process dies in the handler. It need not wait
- * for the disk either: the event's end would wait for it. */
+/* Sent before the handler is entered, on a connection of its own: it arrives even if the process dies in the handler.
+ * It need not wait for the disk either: the event's end would wait for it. */
 static void queue_start(void *self, uint64_t token, uint32_t starts)
 {
     lii_pg *q = self;

@@ -34,7 +34,8 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* It waits for a commit that is under way; and when it is safe itself, so is what was there before. */
     [LII_PG_LOOK_UP] = "UPDATE @.batch SET looked_up = looked_up + 1 WHERE id = $1::bigint RETURNING number",
     [LII_PG_NEW_BATCH] = "INSERT INTO @.batch DEFAULT VALUES RETURNING id::bigint",
-    /* Unnested in FROM, the arrays would be copied row by row first. Those of an event that was never tried, and of tails, may be NULL. */
+    /* Unnested in FROM, the arrays would be copied row by row first. Those of an event that was never tried, and of
+     * tails, may be NULL. */
     [LII_PG_PUT] = "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
                    "SELECT lane, id, accepted, due, coalesce(starts, 0), coalesce(failures, 0), coalesce(throttles, 0), sum, payload, tail "
                    "FROM (SELECT unnest($1::bigint[]) AS lane, unnest($2::uuid[]) AS id, unnest($3::bigint[]) AS accepted, unnest($4::bigint[]) AS due, "
@@ -49,7 +50,8 @@ static const char *const texts[LII_PG_N_SQL] = {
                          "WHERE i.accepted < $12::bigint RETURNING id) "
                          "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
                          "SELECT lane, id, accepted, due, starts, failures, throttles, sum, payload, tail FROM e WHERE id IN (SELECT id FROM k)",
-    /* Those of its keys that another host was first to put. A statement of its own: it sees what the one before waited for. */
+    /* Those of its keys that another host was first to put. A statement of its own: it sees what the one before waited
+     * for. */
     [LII_PG_KNOWN_KEYS] = "SELECT e.lane, e.key, e.id, i.id, i.accepted FROM unnest($1::bigint[], $2::uuid[], $3::bytea[]) AS e (lane, id, key), "
                           "LATERAL (SELECT id, accepted FROM @.idempotency WHERE lane = e.lane AND key = e.key OFFSET 0) AS i WHERE i.id <> e.id",
     [LII_PG_RESOLVE] = "UPDATE @.event e SET outcome = r.outcome, record = r.record "
@@ -62,7 +64,8 @@ static const char *const texts[LII_PG_N_SQL] = {
                      "WHERE e.key = ANY($1::bigint[]) AND e.key = d.key AND e.lease = d.lease",
     [LII_PG_ASIDE] = "WITH e AS (DELETE FROM @.event WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[]) RETURNING *) "
                      "INSERT INTO @.aside (" ALL_COLUMNS ") SELECT " ALL_COLUMNS " FROM e",
-    /* The last change of a row counts. $4 has 1 where other hosts need not know, $5 who owns the row; $6 is who asks. */
+    /* The last change of a row counts. $4 has 1 where other hosts need not know, $5 who owns the row; $6 is who
+     * asks. */
     [LII_PG_SETTINGS] = "WITH c AS MATERIALIZED (SELECT DISTINCT ON (tab, key) * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], "
                         "$5::bigint[]) WITH ORDINALITY AS c (tab, key, value, is_quiet, owner, n) ORDER BY tab, key, n DESC), "
                         "m AS (UPDATE @.meta SET changed = changed + 1 WHERE EXISTS (SELECT FROM c WHERE is_quiet = 0) RETURNING changed), "
@@ -72,8 +75,8 @@ static const char *const texts[LII_PG_N_SQL] = {
                         "CASE is_quiet WHEN 1 THEN 0 ELSE (SELECT changed FROM m) END, $6::bigint FROM c WHERE value IS NOT NULL OR is_quiet = 0 "
                         "ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value, changed = excluded.changed, "
                         "changed_by = excluded.changed_by WHERE s.value IS DISTINCT FROM excluded.value",
-    /* Histories of durable executions: of two hosts that have the same next row the first goes on, and of the other's request ($4) nothing
-     * is written. $5 has 1 for the row that decides. All hosts take those first, in one order. */
+    /* Histories of durable executions: of two hosts that have the same next row the first goes on, and of the other's
+     * request ($4) nothing is written. $5 has 1 for the row that decides. All hosts take those first, in one order. */
     [LII_PG_APPEND] = "WITH c AS MATERIALIZED (SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
                       "AS c (tab, key, value, request, is_first)), "
                       "w AS (INSERT INTO @.setting (tab, key, value, changed_by) SELECT tab, key, value, $6::bigint FROM c WHERE is_first = 1 "
@@ -136,8 +139,9 @@ static const char *const texts[LII_PG_N_SQL] = {
                             "e AS (UPDATE @.event SET lease = 0 WHERE EXISTS (SELECT FROM old) AND lease >> 40 IN (SELECT id FROM old)) "
                             "DELETE FROM @.host WHERE id IN (SELECT id FROM old) AND NOT EXISTS (SELECT FROM @.setting s JOIN @.batch b ON b.id = s.owner "
                             "WHERE s.owner > 0 AND b.host IN (SELECT id FROM old))",
-    /* A row for each unit of a function's reserved concurrency. host 0: it is free; so is one whose host has been gone for as long as
-     * a handler may run. $1 function, $2 how many there are, $3 who asks, $4 its longest time-out, $5 for how many. */
+    /* A row for each unit of a function's reserved concurrency. host 0: it is free; so is one whose host has been gone
+     * for as long as a handler may run. $1 function, $2 how many there are, $3 who asks, $4 its longest time-out, $5
+     * for how many. */
     [LII_PG_CREDITS] = "INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n ON CONFLICT DO NOTHING",
     [LII_PG_BORROW] = "UPDATE @.credit SET host = $3::bigint, timeout_ms = $4::bigint WHERE function = $1::bytea AND number = ANY(ARRAY("
                       "SELECT number FROM @.credit c WHERE function = $1::bytea AND number <= $2::bigint AND (host = 0 OR EXISTS ("
@@ -165,8 +169,8 @@ static const char *const texts[LII_PG_N_SQL] = {
                       "away, and every host gets slower', o.pid, o.application_name, o.usename), '[^ -~]|[\"\\\\]', '?', 'g'), 'UTF8') "
                       "FROM (SELECT) AS one LEFT JOIN (SELECT pid, application_name, usename, xact_start " OLDEST_SNAPSHOT ") AS o ON true",
     [LII_PG_LAST_CHANGE] = LAST_CHANGE,
-    /* The last change, and the rows that writers other than $3 have changed after the change $1 with the stamp $2. Without such rows, tab is
-     * NULL. The result is empty if the log does not have that change any more. */
+    /* The last change, and the rows that writers other than $3 have changed after the change $1 with the stamp $2.
+     * Without such rows, tab is NULL. The result is empty if the log does not have that change any more. */
     [LII_PG_NEW_CHANGES] = "SELECT l.revision, l.stamp, c.tab, c.key, (SELECT value FROM @.setting WHERE tab = c.tab AND key = c.key AND owner = 0) "
                            "FROM (" LAST_CHANGE ") AS l LEFT JOIN (SELECT DISTINCT tab, key FROM @.change WHERE revision > $1::bigint "
                            "AND writer <> $3::bigint) AS c ON true WHERE EXISTS (SELECT FROM @.change WHERE revision = $1::bigint AND stamp = $2::bigint)",

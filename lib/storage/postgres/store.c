@@ -155,7 +155,8 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
         return LI_OK;
     if (w.status == LI_E_UNKNOWN && guard.writer)
         lii_pg_doubt_write(q);
-    if (w.status == LI_E_CONFLICT && guard.holder)       /* callers take LI_E_CONFLICT for "it exists already", and would not try again */
+    /* callers take LI_E_CONFLICT for "it exists already", and would not try again */
+    if (w.status == LI_E_CONFLICT && guard.holder)
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "another server changed the settings during this change; try again");
     if (w.status == LI_E_CONFLICT)
         return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "another server changed this setting first");

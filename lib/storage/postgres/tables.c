@@ -1,12 +1,14 @@
-/* tables.c - the tables: made, brought up to date, or refused because they are not ours. In all of these texts @ stands for the schema. */
+/* tables.c - the tables: made, brought up to date, or refused because they are not ours. In all of these texts @ stands
+ * for the schema. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
 
-/* event_due is a partial index, although no lane is NULL, so that only statements which name a lane can use it. After the table was
- * vacuumed while empty, the planner takes both indexes for equally cheap, and would scan all of event_due for each key that it looks up.
- * Tables of release 0.2 have a whole index, which this replaces. Hosts of 0.2 use either form, so the version stays the same. */
+/* event_due is a partial index, although no lane is NULL, so that only statements which name a lane can use it. After
+ * the table was vacuumed while empty, the planner takes both indexes for equally cheap, and would scan all of event_due
+ * for each key that it looks up. Tables of release 0.2 have a whole index, which this replaces. Hosts of 0.2 use either
+ * form, so the version stays the same. */
 static const char partial_index[] =
     "DO $$ BEGIN\n"
     "    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('@.event_due') AND indpred IS NULL) THEN\n"
@@ -15,10 +17,12 @@ static const char partial_index[] =
     "    END IF;\n"
     "END $$;\n";
 
-/* The log of changes to settings, which follow.c reads. Triggers write it, so it also has the changes of release 0.2 and of an import. Hosts of 0.2
- * look at meta.changed instead, and replace their engine when it moves; what a host writes while it starts leaves that alone.
+/* The log of changes to settings, which follow.c reads. Triggers write it, so it also has the changes of release 0.2
+ * and of an import. Hosts of 0.2 look at meta.changed instead, and replace their engine when it moves; what a host
+ * writes while it starts leaves that alone.
  *
- * All writers lock the row of meta first, so revisions are committed in order. The log keeps the last 10,000 of them. */
+ * All writers lock the row of meta first, so revisions are committed in order. The log keeps the last 10,000 of
+ * them. */
 static const char change_log[] =
     "CREATE TABLE IF NOT EXISTS @.change (revision bigint PRIMARY KEY, tab bytea, key bytea, writer bigint NOT NULL DEFAULT 0,\n"
     "    stamp bigint NOT NULL DEFAULT extract(epoch FROM clock_timestamp()) * 1000000);\n"
@@ -45,8 +49,9 @@ static const char change_log[] =
     "    END IF;\n"
     "END $$;\n";
 
-/* The lock for changes is a lease, which passes to the waiters in their order. Hosts are named by their row in batch. guard_change() runs before a
- * write of settings in the same transaction. Its arguments are those of lii_pg_guard, and link.c knows its error code. */
+/* The lock for changes is a lease, which passes to the waiters in their order. Hosts are named by their row in batch.
+ * guard_change() runs before a write of settings in the same transaction. Its arguments are those of lii_pg_guard, and
+ * link.c knows its error code. */
 static const char change_lock[] =
     "CREATE TABLE IF NOT EXISTS @.change_lock (id integer PRIMARY KEY, holder bigint NOT NULL DEFAULT 0,\n"
     "    expires timestamptz NOT NULL DEFAULT now(), waiters bigint[] NOT NULL DEFAULT '{}');\n"
@@ -68,8 +73,9 @@ static const char change_lock[] =
     "    PERFORM set_config('lambdainvoke.writer', own_writer::text, true);\n"
     "END $$;\n";
 
-/* Each host says which version it has; those of release 0.2 get the default. meta.oldest rises when the last older host has gone. A library reads
- * it when it opens the database, and the trigger stops one that has read it just before, or that returns after it was considered dead. */
+/* Each host says which version it has; those of release 0.2 get the default. meta.oldest rises when the last older host
+ * has gone. A library reads it when it opens the database, and the trigger stops one that has read it just before, or
+ * that returns after it was considered dead. */
 static const char host_versions[] =
     "ALTER TABLE @.host ADD COLUMN IF NOT EXISTS version integer NOT NULL DEFAULT 2;\n"
     "CREATE OR REPLACE FUNCTION @.admit_host() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN\n"
@@ -88,15 +94,15 @@ static const char host_versions[] =
     "    RETURN (SELECT oldest FROM @.meta);\n"
     "END $$;\n";
 
-/* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a default, nothing is
- * taken away, and a later version locks one table alone, or it could wait for a host that waits for it. An administrator may run all of
- * it again.
+/* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a
+ * default, nothing is taken away, and a later version locks one table alone, or it could wait for a host that waits for
+ * it. An administrator may run all of it again.
  *
- * No index names what a lease changes: taking an event leaves the indexes alone (HOT), as long as its page has room for each row a
- * second time.
- * event.sum is over what was accepted; NULL: the event was made by submit(). A setting that was removed stays as a row without a
- * value, so that other hosts learn of it. Messages of local queues, and what is remembered of ended events, have an owner: the host
- * (by its row in batch) in whose memory they are. */
+ * No index names what a lease changes: taking an event leaves the indexes alone (HOT), as long as its page has room for
+ * each row a second time.
+ * event.sum is over what was accepted; NULL: the event was made by submit(). A setting that was removed stays as a row
+ * without a value, so that other hosts learn of it. Messages of local queues, and what is remembered of ended events,
+ * have an owner: the host (by its row in batch) in whose memory they are. */
 static const struct {
     int version;
     const char *sql;
@@ -263,7 +269,8 @@ static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
     return status;
 }
 
-/* The tables work with either index. A role that does not own them leaves this to the administrator, and a busy table to the next start. */
+/* The tables work with either index. A role that does not own them leaves this to the administrator, and a busy table
+ * to the next start. */
 static void replace_index(lii_pg *q)
 {
     if (run(q, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '2s'", NULL) == LI_OK)
@@ -287,7 +294,8 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
         status = bring_up_to(q, ++version, err);
     if (may_make && version == LII_PG_SCHEMA && status == LI_OK)
         replace_index(q);
-    return status == LI_OK && version >= LII_PG_SCHEMA ? try_statements(q, err) : status;      /* an export also reads older tables */
+    /* an export also reads older tables */
+    return status == LI_OK && version >= LII_PG_SCHEMA ? try_statements(q, err) : status;
 }
 
 li_status li_postgres_schema(const char *schema, size_t schema_len, li_status (*write)(void *user, const char *text, size_t text_len),

@@ -279,7 +279,8 @@ li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t unt
 
 /* ---- one of them, and what waits */
 
-/* Ask one thing, with the rows that are free as its last arguments. The connection is the caller's until he unlocks it. */
+/* Ask one thing, with the rows that are free as its last arguments. The connection is the caller's until he unlocks
+ * it. */
 li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result)
 {
     lii_pg_call calls[2];

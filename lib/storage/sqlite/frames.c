@@ -1,5 +1,6 @@
-/* frames.c - a commit's part of the log in one write. SQLite writes each page of it by two calls, behind one another, and then flushes
- * them: here they are put together until then. Nobody reads them before, as SQLite tells other connections of a commit after its flush.
+/* frames.c - a commit's part of the log in one write. SQLite writes each page of it by two calls, behind one another,
+ * and then flushes them: here they are put together until then. Nobody reads them before, as SQLite tells other
+ * connections of a commit after its flush.
  *
  * This is between SQLite and the file of the log that the writing connection has open, whatever VFS that is of. */
 #include <string.h>

@@ -1,5 +1,5 @@
-/* outside.c - a file and what lies beside it, before SQLite reads them. SQLite plays any log that has the right name: here is
- * decided whether it is the file's. */
+/* outside.c - a file and what lies beside it, before SQLite reads them. SQLite plays any log that has the right name:
+ * here is decided whether it is the file's. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,8 @@ static char *text_of(const lii_sq *q, li_slice folder, li_slice name)
     return text;
 }
 
-/* Links are followed, as SQLite follows them: all that is beside the file has one name then, whichever the file is called by. */
+/* Links are followed, as SQLite follows them: all that is beside the file has one name then, whichever the file is
+ * called by. */
 li_status lii_sq_paths(lii_sq *q, li_slice path)
 {
     enum { LINKS = 40 };
@@ -94,8 +95,8 @@ static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, 
     return n;
 }
 
-/* If a process of ours may have the file, the caller has its lock: a descriptor that closes here would end the locks of a
- * connection of this process. */
+/* If a process of ours may have the file, the caller has its lock: a descriptor that closes here would end the locks of
+ * a connection of this process. */
 li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
 {
     unsigned char h[100] = { 0 };

@@ -1,17 +1,19 @@
-/* tie.c - FILE and its log bear numbers that fit, so that no other log is played over FILE, and one that is lost is missed.
+/* tie.c - FILE and its log bear numbers that fit, so that no other log is played over FILE, and one that is lost is
+ * missed.
  *
- * The number is SQLite's count of changes of the schema: it stands in the first page, and any value will do. It is written by
- * transactions, as all else, so that other programs may read, copy and recover the file. Each number follows the one before, and a
- * log is FILE's if it has the number of FILE, or begins with the next. The last byte says what FILE is alone:
+ * The number is SQLite's count of changes of the schema: it stands in the first page, and any value will do. It is
+ * written by transactions, as all else, so that other programs may read, copy and recover the file. Each number follows
+ * the one before, and a log is FILE's if it has the number of FILE, or begins with the next. The last byte says what
+ * FILE is alone:
  *
  *   LACKING   the rest is in a log
  *   FILLING   a log is being put into it
  *   WHOLE     it needs none: it was closed, or another program has put the log into it
  *
- * The first transaction of a log makes FILE with that log WHOLE. Before the log goes into FILE, FILE is FILLING; when all of it is
- * there FILE is LACKING, and only then does the next log begin. So whatever a copy of FILE caught, alone or with a log, is seen.
- * Programs that change the schema, and SQLite's ways to copy a file, add 1 or begin at 1, and need no log. Files of 0.1 have no
- * number (it is below 256), nor have their logs: SQLite plays them as ever. */
+ * The first transaction of a log makes FILE with that log WHOLE. Before the log goes into FILE, FILE is FILLING; when
+ * all of it is there FILE is LACKING, and only then does the next log begin. So whatever a copy of FILE caught, alone
+ * or with a log, is seen. Programs that change the schema, and SQLite's ways to copy a file, add 1 or begin at 1, and
+ * need no log. Files of 0.1 have no number (it is below 256), nor have their logs: SQLite plays them as ever. */
 #include <stdio.h>
 
 #include "base/random.h"

@@ -1,5 +1,6 @@
-/* apply.c - li_template_apply: compares the calls of templates with the entries of a stack, and creates, updates or deletes only the
- * resources that differ. A first start, a restart with a persistent store and hot reload all take this path. */
+/* apply.c - li_template_apply: compares the calls of templates with the entries of a stack, and creates, updates or
+ * deletes only the resources that differ. A first start, a restart with a persistent store and hot reload all take this
+ * path. */
 #include "base/error.h"
 #include "base/options.h"
 #include "template/apply/apply.h"
@@ -149,9 +150,9 @@ static char *make_key(const lii_apply *a, const cJSON *input)
     return out;
 }
 
-/* An API's route is identified by its method and path alone, so that a change replaces its trigger in one step. Otherwise a request could
- * miss the route and its authorizer meanwhile. The usual key remains for a route that release 0.2 has stored, and for a duplicate, which
- * the engine then refuses. Takes key. */
+/* An API's route is identified by its method and path alone, so that a change replaces its trigger in one step.
+ * Otherwise a request could miss the route and its authorizer meanwhile. The usual key remains for a route that release
+ * 0.2 has stored, and for a duplicate, which the engine then refuses. Takes key. */
 static char *choose_key(lii_apply *a, const cJSON *input, char *key)
 {
     static const char *const members[] = { "apiId", "routeKey", "method", "path" };
@@ -201,7 +202,8 @@ static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
         return lii_apply_code(a, entry, input);
     if (!a->op->create && a->op->keys)           /* also at each start, because the template's attributes take precedence */
         return lii_apply_source(a, entry, input, lii_apply_remote(a, key, entry, input));
-    if (strcmp(a->op->name, "AddFeed") == 0 && a->is_first && lii_member(before, "FunctionName"))        /* release 0.2 has stored it */
+    /* release 0.2 has stored it */
+    if (strcmp(a->op->name, "AddFeed") == 0 && a->is_first && lii_member(before, "FunctionName"))
         return lii_apply_trigger(a, key, entry, input);
     lii_apply_destinations(a, input);
     if (before && cJSON_Compare(before, input, 1) &&
@@ -220,7 +222,8 @@ static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
     if (before)
         lii_apply_add_defaults(before, sent);
     result = lii_apply_request(a, before && a->op->update ? a->op->update : a->op->create, sent, lii_member_text(entry, "Id"), &r);
-    if (r.status == 409 && a->op->update && !before)     /* a previous run created it, and ended before it saved the stack */
+    /* a previous run created it, and ended before it saved the stack */
+    if (r.status == 409 && a->op->update && !before)
         result = strcmp(a->op->name, "CreateEventSourceMapping") == 0 ? 0 : (cJSON_Delete(r.body), lii_apply_request(a, a->op->update, sent, "", &r));
     if (result == 0 && strcmp(a->op->name, "PublishVersion") == 0) {
         lii_json_map_remove(a->updated, lii_member_text(input, "FunctionName"));
@@ -231,7 +234,8 @@ static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
         if (lii_member_text(r.body, "UUID")[0] || lii_member_text(r.body, "Version")[0])
             lii_entry_set(entry, "Id", lii_member_text(r.body, lii_member_text(r.body, "UUID")[0] ? "UUID" : "Version"));
         if (strstr(lii_member_text(r.body, "FunctionUrl"), "/_aws/"))
-            lii_entry_set(entry, "Url", strstr(lii_member_text(r.body, "FunctionUrl"), "/_aws/"));     /* the rest can be another one after a restart */
+            /* the rest can be another one after a restart */
+            lii_entry_set(entry, "Url", strstr(lii_member_text(r.body, "FunctionUrl"), "/_aws/"));
     }
     cJSON_Delete(r.body);
     cJSON_Delete(sent);
@@ -248,7 +252,8 @@ static int needs_missing(const lii_apply *a, const cJSON *input)
     return lii_json_map_get(a->failed, name) != NULL;
 }
 
-/* A source outside the template, or an IoT rule with unsupported SQL, is right on AWS. Its failure is only a warning. */
+/* A source outside the template, or an IoT rule with unsupported SQL, is right on AWS. Its failure is only a
+ * warning. */
 static int is_for_aws(const lii_apply *a, const cJSON *input)
 {
     const char *arn = lii_member_text(input, "EventSourceArn"), *name = strrchr(arn, strstr(arn, ":sqs:") ? ':' : '/');
@@ -365,7 +370,8 @@ static void apply_all(lii_apply *a)
     if (a->is_first)
         lii_feeds_upgrade(a);
     a->is_second_pass = 1;
-    if (a->n_errors == 0 && a->stack->urls->object->child)       /* an environment variable may hold a function URL that is known only now */
+    /* an environment variable may hold a function URL that is known only now */
+    if (a->n_errors == 0 && a->stack->urls->object->child)
         for_each(a, NULL, apply_call);
     if (a->n_errors == 0 && !a->stack->is_pending)
         remove_unwanted(a, NULL);

@@ -1,7 +1,8 @@
-/* apply.h - creates the resources of templates in an engine (lambdainvoke/stack.h). It uses the template reader only through its public
- * list of calls.
+/* apply.h - creates the resources of templates in an engine (lambdainvoke/stack.h). It uses the template reader only
+ * through its public list of calls.
  *
- * A stack has one *entry* for each resource. apply.c compares each call with its entry, and makes only the calls that differ. */
+ * A stack has one *entry* for each resource. apply.c compares each call with its entry, and makes only the calls that
+ * differ. */
 #ifndef LII_TEMPLATE_APPLY_H
 #define LII_TEMPLATE_APPLY_H
 
@@ -24,7 +25,8 @@ typedef struct lii_json_map {
 lii_json_map *lii_json_map_new(cJSON *object);           /* takes object, which may be NULL; NULL: out of memory */
 void lii_json_map_free(lii_json_map *map);
 cJSON *lii_json_map_get(const lii_json_map *map, const char *key);
-cJSON *lii_json_map_add(lii_json_map *map, const char *key);     /* the member, which is a new empty object if there was none */
+/* the member, which is a new empty object if there was none */
+cJSON *lii_json_map_add(lii_json_map *map, const char *key);
 void lii_json_map_remove(lii_json_map *map, const char *key);
 
 static inline cJSON *lii_member(const cJSON *object, const char *name)
@@ -50,7 +52,8 @@ struct li_stack {
     li_engine *engine;
     li_api *api;
     li_apply_options options;    /* of the last apply */
-    lii_json_map *entries;       /* by the name of the call and the members that identify the resource; li_stack_save writes these */
+    /* by the name of the call and the members that identify the resource; li_stack_save writes these */
+    lii_json_map *entries;
     lii_json_map *urls;          /* the paths of function URLs, by their logical IDs in lower case */
     lii_json_map *changed;       /* the functions that the last apply changed */
     lii_json_map *reported;      /* warnings */
@@ -63,8 +66,8 @@ struct li_stack {
     int is_pending;
 };
 
-/* How a call is carried out. In a path, {Member} is a member of the input or the Id of the entry, and {?Qualifier} is a query with that
- * member, if the input has it. */
+/* How a call is carried out. In a path, {Member} is a member of the input or the Id of the entry, and {?Qualifier} is a
+ * query with that member, if the input has it. */
 typedef struct lii_apply_operation {
     const char *name;
     const char *keys;            /* the members that identify the resource; NULL: all of them */
@@ -73,11 +76,14 @@ typedef struct lii_apply_operation {
 
 /* What li_project_apply adds to its caller's options. */
 typedef struct lii_apply_project {
-    li_status (*code)(void *user, const li_template_call *call, const char *input, li_stack_code *code, li_error *err);  /* unless they have one */
-    void (*report)(void *user, int32_t level, size_t index, const li_template_call *call, const char *text);     /* besides theirs */
+    /* unless they have one */
+    li_status (*code)(void *user, const li_template_call *call, const char *input, li_stack_code *code, li_error *err);
+    /* besides theirs */
+    void (*report)(void *user, int32_t level, size_t index, const li_template_call *call, const char *text);
     void *user;
     const cJSON *variables;      /* theirs take precedence */
-    int is_embedded;             /* reports name no options of lambdainvoked, and the reader has not warned about dynamic references */
+    /* reports name no options of lambdainvoked, and the reader has not warned about dynamic references */
+    int is_embedded;
 } lii_apply_project;
 
 /* li_template_apply, for a project. */
@@ -96,7 +102,8 @@ typedef struct lii_apply {
     const lii_apply_operation *op;
     cJSON *variables;            /* options->variables; NULL: none */
     lii_json_map *apis;          /* the stage of each API, by its ID */
-    lii_json_map *wanted;        /* the keys of all resources in the templates; NULL: the stack was empty, so nothing is removed */
+    /* the keys of all resources in the templates; NULL: the stack was empty, so nothing is removed */
+    lii_json_map *wanted;
     lii_json_map *routes;        /* the keys of the routes that this pass has seen */
     lii_json_map *updated;       /* functions whose code or configuration has changed since their last version */
     lii_json_map *failed;        /* functions that could not be created */
@@ -112,13 +119,15 @@ typedef struct lii_apply {
 
 /* ---- entry.c
  *
- * An entry has the members Call, LogicalId and Input, and may have Id, Code, CodeSha256, Older, Url, Description and Pending. The Input
- * of a function is stored as text to save memory, so lii_entry_input may parse it into *own, which the caller deletes. */
+ * An entry has the members Call, LogicalId and Input, and may have Id, Code, CodeSha256, Older, Url, Description and
+ * Pending. The Input of a function is stored as text to save memory, so lii_entry_input may parse it into *own, which
+ * the caller deletes. */
 const cJSON *lii_entry_input(const cJSON *entry, cJSON **own);
 void lii_entry_set(cJSON *entry, const char *name, const char *text);    /* name is not copied */
 void lii_entry_keep_input(cJSON *entry, cJSON *input);                   /* takes input */
 li_stack_resource lii_entry_describe(const cJSON *entry, const char *input);
-void lii_entry_note_url(li_stack *stack, const cJSON *entry, int exists);        /* for references to the entry's function URL */
+/* for references to the entry's function URL */
+void lii_entry_note_url(li_stack *stack, const cJSON *entry, int exists);
 const char *lii_entry_find_url(const li_stack *stack, const char *id, size_t len);       /* its path, or "" */
 void lii_apply_note_changed(lii_apply *a, const cJSON *input);           /* the function that the input names is_changed */
 /* Report about the current call, or about a removed resource if a->call is NULL. */
@@ -136,12 +145,14 @@ typedef struct lii_apply_response {
 
 int lii_apply_request(lii_apply *a, const char *route, const cJSON *input, const char *id, lii_apply_response *response);
 int lii_apply_request_hash(lii_apply *a, const char *route, const cJSON *input, char hash[LII_HASH_SIZE], int32_t *status);
-/* An update leaves the members alone that it does not name, so this adds the defaults of those that the template has dropped. */
+/* An update leaves the members alone that it does not name, so this adds the defaults of those that the template has
+ * dropped. */
 void lii_apply_add_defaults(const cJSON *before, cJSON *input);
 
 /* ---- These create or update the resource of an entry. They return 0, or -1 with the reason in a->why. */
 int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input);                            /* function.c: a function or a layer */
-int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remote);     /* local.c: a queue, topic, bus or stream */
+/* local.c: a queue, topic, bus or stream */
+int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remote);
 int lii_apply_trigger(lii_apply *a, const char *key, cJSON *entry, const cJSON *input);  /* local.c */
 /* local.c: lets a bucket be the destination in this input although S3 has no endpoint, and warns about it. */
 void lii_apply_destinations(lii_apply *a, const cJSON *input);
@@ -157,10 +168,12 @@ int lii_apply_remote(lii_apply *a, const char *key, cJSON *entry, const cJSON *i
 int lii_stack_has_remote(const li_stack *stack, const char *key);
 /* Whether a mapping must wait for its source, because the service of that source is down. */
 int lii_apply_is_postponed(const lii_apply *a, const cJSON *input);
-/* One call of options->service. *output is the parsed response or NULL, for the caller to delete. The reason for a failure is in a->why. */
+/* One call of options->service. *output is the parsed response or NULL, for the caller to delete. The reason for a
+ * failure is in a->why. */
 li_status lii_apply_call_service(lii_apply *a, const char *service, const char *operation, const cJSON *input, cJSON **output);
 
-/* ---- resolve.c: the input of the current call as this stack needs it, for the caller to delete; NULL: out of memory */
+/* ---- resolve.c: the input of the current call as this stack needs it, for the caller to delete; NULL: out of
+ * memory */
 cJSON *lii_apply_resolve(lii_apply *a);
 
 /* ---- reference.c: replaces within all strings of a value; 0: out of memory */

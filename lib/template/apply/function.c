@@ -1,9 +1,9 @@
-/* function.c - creates and updates the functions and layers of a template, for apply.c. It calls the API only if the code or the
- * configuration has changed. */
+/* function.c - creates and updates the functions and layers of a template, for apply.c. It calls the API only if the
+ * code or the configuration has changed. */
 #include "template/apply/apply.h"
 
-/* The hash of the previous function's package, if it has the same code, or "". It is used only in the first apply, when no client can delete
- * that function meanwhile. */
+/* The hash of the previous function's package, if it has the same code, or "". It is used only in the first apply, when
+ * no client can delete that function meanwhile. */
 static const char *find_sent(const lii_apply *a, const char *text)
 {
     return a->is_first && strcmp(lii_member_text(a->sent, "Code"), text) == 0 ? lii_member_text(a->sent, "CodeSha256") : "";
@@ -80,7 +80,8 @@ static int send_layer(lii_apply *a, cJSON *entry, cJSON *input, const char *pack
     return result;
 }
 
-/* The package of the template's inline code, or NULL. The file is named after the handler: index.handler of Python is in index.py. */
+/* The package of the template's inline code, or NULL. The file is named after the handler: index.handler of Python is
+ * in index.py. */
 static char *pack_inline(const lii_apply *a, const cJSON *input)
 {
     cJSON *code = cJSON_Parse(a->call->code ? a->call->code : "{}");

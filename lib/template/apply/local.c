@@ -1,4 +1,5 @@
-/* local.c - creates the queues, topics, event buses, streams and triggers of a template directly in the engine, for apply.c. */
+/* local.c - creates the queues, topics, event buses, streams and triggers of a template directly in the engine, for
+ * apply.c. */
 #include <strings.h>
 
 #include "base/error.h"
@@ -252,8 +253,9 @@ static void match_route(void *user, const li_trigger_info *info)
     memcpy(search->id, info->id, TRIGGER_ID_SIZE);
 }
 
-/* The ID is a hash of the key, so the trigger is the same one after a restart. Release 0.2 chose other IDs for routes. Where no saved stack
- * names them, as in a shared database, such a route is found by its method and path, and keeps its ID. */
+/* The ID is a hash of the key, so the trigger is the same one after a restart. Release 0.2 chose other IDs for routes.
+ * Where no saved stack names them, as in a shared database, such a route is found by its method and path, and keeps its
+ * ID. */
 int lii_apply_trigger(lii_apply *a, const char *key, cJSON *entry, const cJSON *input)
 {
     char *options = write_options(a, input), id[TRIGGER_ID_SIZE];

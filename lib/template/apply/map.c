@@ -1,5 +1,5 @@
-/* map.c - a JSON object with a hash index. cJSON searches an object linearly, which is too slow for the thousands of resources that a
- * template may have. A stack keeps its state in these maps. */
+/* map.c - a JSON object with a hash index. cJSON searches an object linearly, which is too slow for the thousands of
+ * resources that a template may have. A stack keeps its state in these maps. */
 #include "template/apply/apply.h"
 
 lii_json_map *lii_json_map_new(cJSON *object)

@@ -1,5 +1,6 @@
-/* reference.c - replaces dynamic references, such as {{resolve:ssm:NAME}}, with their values from SSM and Secrets Manager, and the ARN of a
- * template's secret with the one that Secrets Manager gave it. resolve.c calls it for each call. */
+/* reference.c - replaces dynamic references, such as {{resolve:ssm:NAME}}, with their values from SSM and Secrets
+ * Manager, and the ARN of a template's secret with the one that Secrets Manager gave it. resolve.c calls it for each
+ * call. */
 #include "template/apply/apply.h"
 
 #define REFERENCE "{{resolve:"
@@ -16,7 +17,8 @@ static const char *take_field(char **fields, int n_colons_inside)
     return field;
 }
 
-/* The ARN that a template knows for its secret lacks the random suffix, and may have another account. Returns "" for any other ARN. */
+/* The ARN that a template knows for its secret lacks the random suffix, and may have another account. Returns "" for
+ * any other ARN. */
 static const char *find_secret(const lii_apply *a, const char *name, size_t len)
 {
     char key[600];
@@ -72,7 +74,8 @@ static li_status look_up_secret(lii_apply *a, char *fields, cJSON *known)
     return status;
 }
 
-/* The value of the reference between "{{resolve:" and "}}", or NULL. Values are remembered, so that a saved file needs no request. */
+/* The value of the reference between "{{resolve:" and "}}", or NULL. Values are remembered, so that a saved file needs
+ * no request. */
 static const char *look_up(lii_apply *a, const char *reference, size_t len)
 {
     char key[2200], copy[sizeof key], *fields = copy;

@@ -1,4 +1,5 @@
-/* remote.c - creates a template's resources in the services that have an endpoint, unless they exist there. apply.c calls it. */
+/* remote.c - creates a template's resources in the services that have an endpoint, unless they exist there. apply.c
+ * calls it. */
 #include "template/apply/apply.h"
 
 static li_status collect(void *self, const char *data, size_t len)
@@ -105,7 +106,8 @@ static li_status create_bucket(lii_apply *a, cJSON *entry, const cJSON *input)
     return status;
 }
 
-/* A value that exists in the service is overwritten only when the template changes it. Dynamic references are then looked up again. */
+/* A value that exists in the service is overwritten only when the template changes it. Dynamic references are then
+ * looked up again. */
 static int is_new_value(lii_apply *a, const cJSON *entry, const cJSON *input)
 {
     lii_json_map *resolved = a->stack->resolved;

@@ -1,4 +1,5 @@
-/* request.c - sends the requests to the Lambda API that create, update and delete Lambda's own resources, for apply.c and function.c. */
+/* request.c - sends the requests to the Lambda API that create, update and delete Lambda's own resources, for apply.c
+ * and function.c. */
 #include "json/scan.h"
 #include "template/apply/apply.h"
 
@@ -81,7 +82,8 @@ int lii_apply_request_hash(lii_apply *a, const char *route, const cJSON *input, 
     return result;
 }
 
-/* An update of a mapping must not name the broker's virtual host. A changed host is still sent, so that the API refuses it. */
+/* An update of a mapping must not name the broker's virtual host. A changed host is still sent, so that the API refuses
+ * it. */
 static void leave_virtual_host(const cJSON *before, cJSON *input)
 {
     static const char member[] = "SourceAccessConfigurations";

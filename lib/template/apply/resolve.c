@@ -1,5 +1,6 @@
-/* resolve.c - completes the input of a template's call with what only the stack knows: the local URLs of APIs and functions, the current
- * versions of layers and functions, and overrides of environment variables. apply.c calls it for each call. */
+/* resolve.c - completes the input of a template's call with what only the stack knows: the local URLs of APIs and
+ * functions, the current versions of layers and functions, and overrides of environment variables. apply.c calls it for
+ * each call. */
 #include <ctype.h>
 
 #include "template/apply/apply.h"

@@ -1,6 +1,6 @@
-/* upgrade.c - opens the store of release 0.2. That release delivered to a queue or a topic through a function of its own, named to-TARGET.
- * Such a function is deleted, unless events still wait for it. Then it gets its handler again, and is deleted at a later start.
- * apply.c calls it before the first apply. */
+/* upgrade.c - opens the store of release 0.2. That release delivered to a queue or a topic through a function of its
+ * own, named to-TARGET. Such a function is deleted, unless events still wait for it. Then it gets its handler again,
+ * and is deleted at a later start. apply.c calls it before the first apply. */
 #include "base/error.h"
 #include "base/os.h"
 #include "template/apply/apply.h"

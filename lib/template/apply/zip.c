@@ -1,4 +1,5 @@
-/* zip.c - builds an uncompressed zip archive with one file, which function.c uses as the package of inline code or of a folder. */
+/* zip.c - builds an uncompressed zip archive with one file, which function.c uses as the package of inline code or of a
+ * folder. */
 #include "base/base64.h"
 #include "base/zip.h"
 #include "template/apply/apply.h"

@@ -1,5 +1,5 @@
-/* code.c - locates the code of a project's functions and layers: in the folder that the template names, in the output of `sam build`, or
- * among the assets that CDK and the Serverless Framework leave beside the template. */
+/* code.c - locates the code of a project's functions and layers: in the folder that the template names, in the output
+ * of `sam build`, or among the assets that CDK and the Serverless Framework leave beside the template. */
 #include "base/error.h"
 #include "template/project/project.h"
 
@@ -84,14 +84,15 @@ static int has_packages(lii_code_source *s, char runtime)
     return s->has_packages;
 }
 
-/* Python and Node run from their source folder, so that an edit takes effect, and get their dependencies from a build. Compiled code runs
- * from the build. */
+/* Python and Node run from their source folder, so that an edit takes effect, and get their dependencies from a build.
+ * Compiled code runs from the build. */
 static void choose_folder(const code_search *search)
 {
     li_project *p = search->project;
     lii_code_location *location = &p->location;
     const char *method = lii_member_text(search->code, "BuildMethod"), *uri = lii_member_text(lii_json_map_get(p->builds, search->id), "CodeUri");
-    int is_compiled = !is_script(search->runtime) || (method[0] && !is_script(method));  /* a runtime as the method only installs packages */
+    /* a runtime as the method only installs packages */
+    int is_compiled = !is_script(search->runtime) || (method[0] && !is_script(method));
     char build[2 * LII_PATH_SIZE], bootstrap[LII_PATH_SIZE + 20];
     const char *shown;
     int has_build;

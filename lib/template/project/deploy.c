@@ -1,5 +1,5 @@
-/* deploy.c - li_project_apply: applies the templates of a project to a stack, with the project's code and environment variables, and turns
- * what the apply reports into problems. */
+/* deploy.c - li_project_apply: applies the templates of a project to a stack, with the project's code and environment
+ * variables, and turns what the apply reports into problems. */
 #include "base/error.h"
 #include "template/project/project.h"
 

@@ -1,5 +1,5 @@
-/* describe.c - li_project_describe: writes the resources, outputs and problems of a project as JSON, for bindings. The calls of the templates
- * say which resources there are, and the stack's entries say what became of them. */
+/* describe.c - li_project_describe: writes the resources, outputs and problems of a project as JSON, for bindings. The
+ * calls of the templates say which resources there are, and the stack's entries say what became of them. */
 #include <lambdainvoke/sources.h>
 
 #include "template/project/project.h"

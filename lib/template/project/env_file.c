@@ -1,5 +1,5 @@
-/* env_file.c - reads a file of environment variables. Like the SAM CLI, it accepts JSON, and the .env format of python-dotenv, whose
- * variables go to every function. project.c calls it. */
+/* env_file.c - reads a file of environment variables. Like the SAM CLI, it accepts JSON, and the .env format of
+ * python-dotenv, whose variables go to every function. project.c calls it. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,8 @@
 
 enum { VARIABLES_MAX = 2000, VALUE_MAX = 65536 };
 
-/* ${NAME} or ${NAME:-DEFAULT} stands for an earlier variable of the file, or else for one of the process. Returns the text after it. */
+/* ${NAME} or ${NAME:-DEFAULT} stands for an earlier variable of the file, or else for one of the process. Returns the
+ * text after it. */
 static const char *add_reference(lii_buf *out, const char *c, const cJSON *variables)
 {
     size_t len = strcspn(c + 2, ":}\n"), whole = strcspn(c + 2, "}\n");

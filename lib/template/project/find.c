@@ -1,5 +1,5 @@
-/* find.c - finds the templates of a project: one file, or the stacks in the output folder of CDK or the Serverless Framework. project.c
- * calls it. */
+/* find.c - finds the templates of a project: one file, or the stacks in the output folder of CDK or the Serverless
+ * Framework. project.c calls it. */
 #include "template/project/project.h"
 
 enum { STACKS_MAX = 500 };
@@ -49,8 +49,8 @@ static int compare_paths(const void *a, const void *b)
     return strcmp(*(void *const *)a, *(void *const *)b);
 }
 
-/* cdk.out has a template for each stack. .serverless has one for the deployment bucket, and one for everything. Returns 0 if the folder is
- * neither. */
+/* cdk.out has a template for each stack. .serverless has one for the deployment bucket, and one for everything. Returns
+ * 0 if the folder is neither. */
 static int add_output(li_project *p, const char *folder)
 {
     folder_search search = { p, folder };

@@ -152,7 +152,8 @@ static li_status fail_with_first_error(const li_project *p, li_error *err)
 
     while (!(problem = p->problems.items[i])->is_error)
         i++;
-    name = lii_os_last_separator(problem->file) ? lii_os_last_separator(problem->file) + 1 : problem->file;        /* err has little space */
+    /* err has little space */
+    name = lii_os_last_separator(problem->file) ? lii_os_last_separator(problem->file) + 1 : problem->file;
     if (problem->line > 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s:%u: %s", name, problem->line, problem->text);
     return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "%s%s%s", name, name[0] ? ": " : "", problem->text);

@@ -1,7 +1,8 @@
-/* project.h - reads a project from its files, and applies it (lambdainvoke/project.h). This is the only folder of the template library that
- * uses the file system, and it does so through base/file.h.
+/* project.h - reads a project from its files, and applies it (lambdainvoke/project.h). This is the only folder of the
+ * template library that uses the file system, and it does so through base/file.h.
  *
- * No step stops at an error or returns one. It adds a problem to the project, so that the user sees all errors at once. */
+ * No step stops at an error or returns one. It adds a problem to the project, so that the user sees all errors at
+ * once. */
 #ifndef LII_TEMPLATE_PROJECT_H
 #define LII_TEMPLATE_PROJECT_H
 

@@ -1,5 +1,5 @@
-/* read.c - reads the templates of a project with the files that they include, passes exports from one stack to another, and checks the
- * names of the parameters. project.c calls it. */
+/* read.c - reads the templates of a project with the files that they include, passes exports from one stack to another,
+ * and checks the names of the parameters. project.c calls it. */
 #include "base/error.h"
 #include "template/project/project.h"
 #include "template/reader.h"

@@ -1,5 +1,5 @@
-/* samconfig.c - reads samconfig.toml or samconfig.yaml as the SAM CLI does: the parameter overrides, the stack's name, the region and the
- * file of environment variables. project.c calls it. */
+/* samconfig.c - reads samconfig.toml or samconfig.yaml as the SAM CLI does: the parameter overrides, the stack's name,
+ * the region and the file of environment variables. project.c calls it. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,7 +109,8 @@ static void add_pairs(config_reader *r, const char *text, int is_item)
     int n_before = r->out->n_parameters;
     size_t len;
 
-    if (is_item && mark && !strchr(mark + 1, '=') && !strpbrk(text, "\"'")) {    /* one pair, whose value may have spaces */
+    /* one pair, whose value may have spaces */
+    if (is_item && mark && !strchr(mark + 1, '=') && !strpbrk(text, "\"'")) {
         add_parameter(r, (li_slice){ text, (size_t)(mark - text) }, (li_slice){ mark + 1, strlen(mark + 1) });
         return;
     }
@@ -190,7 +191,8 @@ static void add_overrides(config_reader *r, const cJSON *overrides, int depth)
 
 /* ---- the whole file */
 
-/* Later commands take precedence: the settings for all commands, those of `sam deploy`, and then those of `sam local`. */
+/* Later commands take precedence: the settings for all commands, those of `sam deploy`, and then those of `sam
+ * local`. */
 static void read_environment(config_reader *r, const cJSON *environment)
 {
     static const char *const commands[] = { "global", "deploy", "local_invoke", "local_start_lambda", "local_start_api" };

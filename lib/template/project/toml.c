@@ -1,4 +1,5 @@
-/* toml.c - reads TOML 1.0 into JSON, for samconfig.c. Dates and times become strings. Debian has no TOML library for C. */
+/* toml.c - reads TOML 1.0 into JSON, for samconfig.c. Dates and times become strings. Debian has no TOML library for
+ * C. */
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -166,8 +166,8 @@ START_TEST(test_dur_90_an_execution_is_described_with_or_without_its_data)
 }
 END_TEST
 
-/* The id at its end says which execution it is. An ARN that names another function, version or name is of none: whoever has it mixed up stops
- * or deletes nothing. */
+/* The id at its end says which execution it is. An ARN that names another function, version or name is of none: whoever
+ * has it mixed up stops or deletes nothing. */
 START_TEST(test_dur_90_an_arn_is_right_as_a_whole)
 {
     static const char *const changes[][2] = { { ":f:", ":g:" }, { "$LATEST", "7" }, { "order-1", "order-2" }, { "us-east-1", "us-east-2" } };

@@ -57,7 +57,8 @@ START_TEST(test_esm_3_esm_31_the_mapping_of_a_queue_is_made_seen_and_deleted)
     ck_assert_int_eq(w.script.runs, 1);
     ck_assert_uint_eq(li_local_queue_count(queue), 0);
     ASK("DELETE", one, NULL, 202, "\"State\":\"Deleting\"");
-    ASK("GET", one, NULL, 404, "{\"Type\":\"User\",\"Message\":\"The resource you requested does not exist.\"}");       /* ESM-3 */
+    /* ESM-3 */
+    ASK("GET", one, NULL, 404, "{\"Type\":\"User\",\"Message\":\"The resource you requested does not exist.\"}");
     ASK("DELETE", one, NULL, 404, "does not exist");
 }
 END_TEST

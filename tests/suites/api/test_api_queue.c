@@ -12,7 +12,8 @@ static li_local_queue *queue;
 static atomic_int is_over;
 static int n_checked;
 
-/* Each body repeats one letter. A new message reuses the memory of the deleted one, so reading that shows two letters. */
+/* Each body repeats one letter. A new message reuses the memory of the deleted one, so reading that shows two
+ * letters. */
 static void *replace_messages(void *unused)
 {
     static char body[BODY_LEN];

@@ -1,4 +1,5 @@
-/* test_api_sources.c - local streams, logs and FIFO queues over HTTP: they appear when they are first used, and mappings read them. */
+/* test_api_sources.c - local streams, logs and FIFO queues over HTTP: they appear when they are first used, and
+ * mappings read them. */
 #define TIMEOUT_MS 30000
 #include "support/api_help.h"
 

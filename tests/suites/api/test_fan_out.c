@@ -1,4 +1,5 @@
-/* test_fan_out.c - topics, rules, schedules and buckets deliver directly to local queues, topics, event buses and streams; the SNS API. */
+/* test_fan_out.c - topics, rules, schedules and buckets deliver directly to local queues, topics, event buses and
+ * streams; the SNS API. */
 #include "support/messaging_help.h"
 
 #define PUBLISH(topic, rest) "Action=Publish&TopicArn=" SNS(topic) rest

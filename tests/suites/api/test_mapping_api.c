@@ -1,4 +1,5 @@
-/* test_mapping_api.c - what the service says of mappings, statement by statement: times, results, conflicts, and members of other sources. */
+/* test_mapping_api.c - what the service says of mappings, statement by statement: times, results, conflicts, and
+ * members of other sources. */
 #define TIMEOUT_MS 30000
 #include "support/api_help.h"
 
@@ -226,7 +227,8 @@ START_TEST(test_esm_11_a_topic_is_mapped_once_whichever_of_its_servers_are_named
 
     ck_assert_int_eq(li_source_finder_add(w.engine, &finder, NULL), LI_OK);
     create("{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\"}");
-    snprintf(text, sizeof text, "\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"%s\"}", uuid);     /* as was recorded, and nothing else */
+    /* as was recorded, and nothing else */
+    snprintf(text, sizeof text, "\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"%s\"}", uuid);
     check_contains(got.body, text);
     check_lacks(got.body, "FunctionResponseTypes");
     check_lacks(got.body, "MaximumRetryAttempts");

@@ -1,4 +1,5 @@
-/* test_runtime.c - the Runtime API without sockets: what a runtime is answered in each of its states, and what its caller gets. */
+/* test_runtime.c - the Runtime API without sockets: what a runtime is answered in each of its states, and what its
+ * caller gets. */
 #include "support/runtime_help.h"
 
 #include <lambdainvoke/durable.h>

@@ -1,4 +1,5 @@
-/* test_services.c - what functions send to queues by AWS's clients: by those of today in JSON, and by those until 2023 in forms. */
+/* test_services.c - what functions send to queues by AWS's clients: by those of today in JSON, and by those until 2023
+ * in forms. */
 #include "support/api_help.h"
 
 #define SIGNED "AWS4-HMAC-SHA256 Credential=made-up/20260101/us-east-1/sqs/aws4_request, SignedHeaders=host, Signature=0"

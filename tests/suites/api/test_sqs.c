@@ -1,4 +1,5 @@
-/* test_sqs.c - the SQS API on local queues: what a queue keeps, also across a restart, what it refuses, long polling, and redrive. */
+/* test_sqs.c - the SQS API on local queues: what a queue keeps, also across a restart, what it refuses, long polling,
+ * and redrive. */
 #include "support/messaging_help.h"
 
 #define TRACE "Root=1-5759e988-bd862e3fe1be46a994272793"

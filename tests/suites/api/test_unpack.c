@@ -1,4 +1,5 @@
-/* test_unpack.c - packages of code become folders: whole or not at all, with nothing beside them, and for as long as somebody needs them. */
+/* test_unpack.c - packages of code become folders: whole or not at all, with nothing beside them, and for as long as
+ * somebody needs them. */
 #include "support/api_help.h"
 
 #include <dirent.h>

@@ -1,4 +1,5 @@
-/* test_url.c - function URLs: their configs, the event that a request becomes, the answer that a result becomes, streams and CORS. */
+/* test_url.c - function URLs: their configs, the event that a request becomes, the answer that a result becomes,
+ * streams and CORS. */
 #include "support/api_help.h"
 
 #define URL "/2021-10-31/functions/f/url"
@@ -266,7 +267,8 @@ static const struct {
     { "{\"statusCode\":200,\"isBase64Encoded\":true,\"body\":\"aGVs\\nbG8_\"}", 200, "", "hello?" },
     { "{\"statusCode\":204,\"body\":\"no\"}", 204, "", "" },
     { "{\"statusCode\":\"20a\"}", 502, "", "Internal Server Error" },
-    { "{\"statusCode\":101}", 502, "Content-Type: application/json\n", "Internal Server Error" },     /* no answer: a client would wait on */
+    /* no answer: a client would wait on */
+    { "{\"statusCode\":101}", 502, "Content-Type: application/json\n", "Internal Server Error" },
     { "{\"statusCode\":99}", 502, "Content-Type: application/json\n", "Internal Server Error" },
     { "{\"statusCode\":200,\"headers\":[]}", 502, "", "Internal Server Error" },
     { "{\"statusCode\":200,\"cookies\":\"a\"}", 502, "", "Internal Server Error" },
@@ -607,7 +609,8 @@ START_TEST(test_inv_528_inv_541_a_url_for_signed_requests_refuses_others)
     ASK("GET", base, NULL, 403, "Forbidden. For troubleshooting Function URL authorization issues");
     ck_assert_int_eq(ask_with("GET", base, &signature, 1, li_z("")), 200);
     ck_assert_ptr_null(strstr(f.event, "AWS4-HMAC"));
-    check_contains(f.event, "\"authorizer\":{\"iam\":{\"accessKey\":\"K\",\"accountId\":\"000000000000\",\"callerId\":\"000000000000\"," /* INV-511 */
+    /* INV-511 */
+    check_contains(f.event, "\"authorizer\":{\"iam\":{\"accessKey\":\"K\",\"accountId\":\"000000000000\",\"callerId\":\"000000000000\","
                             "\"cognitoIdentity\":null,\"principalOrgId\":null,\"userArn\":\"arn:aws:iam::000000000000:root\"");
 }
 END_TEST

@@ -1,4 +1,5 @@
-/* test_local_fifo.c - local queues in FIFO mode, through local_queue.h: message groups, deduplication, redrive, and restarts. */
+/* test_local_fifo.c - local queues in FIFO mode, through local_queue.h: message groups, deduplication, redrive, and
+ * restarts. */
 #include <lambdainvoke/sources.h>
 #include <pthread.h>
 #include <time.h>
@@ -468,7 +469,8 @@ static void ignore_event(void *host, int32_t event, const li_source_lane *lane, 
     (void)host, (void)event, (void)lane, (void)deadline_ms;
 }
 
-/* The source calls this between two messages, where another thread could do the same. The new messages would reuse freed memory. */
+/* The source calls this between two messages, where another thread could do the same. The new messages would reuse
+ * freed memory. */
 static void purge_and_refill(const void *data, size_t len, uint8_t digest[16])
 {
     (void)data, (void)len;

@@ -470,7 +470,8 @@ static void run(uint64_t n)
         pthread_cond_wait(&heard.changed, &heard.lock);
     pthread_mutex_unlock(&heard.lock);
     ck_assert_int_eq(li_engine_stop(w.engine, 10000, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);   /* the last events may be between record and end */
+    /* the last events may be between record and end */
+    ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
 }
 
 /* Nobody flushes a queue in memory: the store writes at once. */

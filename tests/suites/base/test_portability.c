@@ -1,5 +1,5 @@
-/* test_portability.c - behaviour that differs between C libraries and processors unless the library takes care of it. `make check-platforms`
- * runs it with the POSIX backend and with NEON too. */
+/* test_portability.c - behaviour that differs between C libraries and processors unless the library takes care of it.
+ * `make check-platforms` runs it with the POSIX backend and with NEON too. */
 #include <pthread.h>
 
 #include "base/os.h"

@@ -1,4 +1,5 @@
-/* test_redact.c - li_uri_redact hides the secrets of well-formed and malformed URIs, and leaves the rest of a message readable. */
+/* test_redact.c - li_uri_redact hides the secrets of well-formed and malformed URIs, and leaves the rest of a message
+ * readable. */
 #include "support/fixture.h"
 
 #include "connector/mq/broker.h"

@@ -1,4 +1,5 @@
-/* test_activemq.c - queues of ActiveMQ: events, answers, and brokers that refuse, lie or go away. The real one has `make check-brokers`. */
+/* test_activemq.c - queues of ActiveMQ: events, answers, and brokers that refuse, lie or go away. The real one has
+ * `make check-brokers`. */
 #define TIMEOUT_MS 30000
 #include <float.h>
 #include <math.h>
@@ -309,7 +310,8 @@ static void settle(heard *h, const li_source *source, li_fetch *fetch, int32_t h
     for (i = 0; i < fetch->n; i++)
         items[i] = &fetch->items[i];
     ck_assert_int_eq(source->ops->settle(source->self, NULL, items, fetch->n, how, how == LI_SETTLE_RETRY ? 1000 : 0), LI_OK);
-    ck_assert(how != LI_SETTLE_RETRY || heard_posts(h) > n_posted);       /* or nobody would fetch again, if there is nothing else */
+    /* or nobody would fetch again, if there is nothing else */
+    ck_assert(how != LI_SETTLE_RETRY || heard_posts(h) > n_posted);
     source->ops->release(source->self, fetch);
     h->now_ms += 1000;
 }

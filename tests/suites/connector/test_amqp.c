@@ -1,4 +1,5 @@
-/* test_amqp.c - messages of RabbitMQ as functions see them. What a broker does with them is shown by `make check-brokers KIND=rabbitmq`. */
+/* test_amqp.c - messages of RabbitMQ as functions see them. What a broker does with them is shown by `make
+ * check-brokers KIND=rabbitmq`. */
 #define TIMEOUT_MS 30000
 #include <math.h>
 

@@ -1,4 +1,5 @@
-/* test_aws.c - queues and streams as event sources, on a server that refuses, lies and stalls (ESM-70..113, 260..281). */
+/* test_aws.c - queues and streams as event sources, on a server that refuses, lies and stalls (ESM-70..113,
+ * 260..281). */
 #define TIMEOUT_MS 30000
 #include "connector/aws/judge.h"
 #include "support/fixture.h"
@@ -519,7 +520,8 @@ START_TEST(test_esm_106_esm_272_a_shard_that_has_expired_is_over_and_its_child_i
 }
 END_TEST
 
-/* A server that keeps nothing was started again, and the stream was made again: sequence numbers of before are none of it. */
+/* A server that keeps nothing was started again, and the stream was made again: sequence numbers of before are none of
+ * it. */
 START_TEST(test_a_new_stream_with_the_name_of_one_that_was_deleted_is_read_from_its_first_record)
 {
     fake_say(&fake, "DescribeStreamSummary", 200, FAKE_WHOLE, "{\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":1000}}");
@@ -545,7 +547,8 @@ END_TEST
 #define OF_A "GetShardIterator {\"ShardId\":\"a\""
 #define FROM_A "GetRecords {\"ShardIterator\":\"a\""
 
-/* A proxy answers for the server with 404, also when shards are listed. The next list, when b has ended, says nothing of that time. */
+/* A proxy answers for the server with 404, also when shards are listed. The next list, when b has ended, says nothing
+ * of that time. */
 START_TEST(test_esm_109_a_shard_that_was_not_found_for_a_moment_keeps_its_place)
 {
     fake_say(&fake, "ListShards", 200, FAKE_WHOLE, TWO);
@@ -564,7 +567,8 @@ START_TEST(test_esm_109_a_shard_that_was_not_found_for_a_moment_keeps_its_place)
     wait_for("ListShards", "", 3);     /* the one that failed is retried */
     atomic_store(&fake.is_let, 1);
     wait_for("ListShards", "", 4);
-    wait_for("GetRecords", "\"ShardIterator\":\"a\"", fake_count(&fake, "GetRecords", "\"ShardIterator\":\"a\"", NULL) + 2);     /* its answer was read */
+    /* its answer was read */
+    wait_for("GetRecords", "\"ShardIterator\":\"a\"", fake_count(&fake, "GetRecords", "\"ShardIterator\":\"a\"", NULL) + 2);
     fake_say(&fake, FROM_A, 400, FAKE_WHOLE, "{\"__type\":\"ExpiredIteratorException\"}");
     wait_for("GetShardIterator", "\"ShardId\":\"a\"", 4);
     ck_assert_int_eq(fake_count(&fake, "GetShardIterator", "\"ShardId\":\"a\",\"ShardIteratorType\":\"TRIM_HORIZON\"", NULL), 1);
@@ -601,7 +605,8 @@ static void count_event(void *host, int32_t event, const li_source_lane *lane, u
     atomic_fetch_add((atomic_int *)host, event == LI_SOURCE_LANES);
 }
 
-/* A mapping reads the names of its lanes after it was given them, and meanwhile another list may come: a sanitizer would see it. */
+/* A mapping reads the names of its lanes after it was given them, and meanwhile another list may come: a sanitizer
+ * would see it. */
 START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lanes_again)
 {
     atomic_int lists = 0;

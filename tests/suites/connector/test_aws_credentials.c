@@ -1,5 +1,5 @@
-/* test_aws_credentials.c - the credentials callback of li_aws_connect, and the format of credentials files. The standard chain is tested
- * through the server, in a network namespace (integration/aws_chain.py). */
+/* test_aws_credentials.c - the credentials callback of li_aws_connect, and the format of credentials files. The
+ * standard chain is tested through the server, in a network namespace (integration/aws_chain.py). */
 #define TIMEOUT_MS 30000
 #include "base/format/profile.h"
 #include "connector/aws/aws.h"

@@ -1,5 +1,6 @@
-/* test_aws_faults.c - the AWS connectors against a loopback mock that does what real AWS does and stand-in servers do not: it throttles, lags,
- * pages, names other regions, omits optional members, and rejects requests with its own codes and messages.
+/* test_aws_faults.c - the AWS connectors against a loopback mock that does what real AWS does and stand-in servers do
+ * not: it throttles, lags, pages, names other regions, omits optional members, and rejects requests with its own codes
+ * and messages.
  *
  * The engine has a virtual clock. The connectors wait in real time, so their clock runs SPEED times as fast here. */
 #define TIMEOUT_MS 30000
@@ -333,7 +334,8 @@ START_TEST(test_esm_109_no_error_of_get_shard_iterator_discards_the_position)
 }
 END_TEST
 
-/* A changed mapping has a new source, which knows only the stored position. 1: the stream was created again in between. */
+/* A changed mapping has a new source, which knows only the stored position. 1: the stream was created again in
+ * between. */
 START_TEST(test_a_stored_position_is_discarded_only_if_the_creation_time_has_changed)
 {
     always("ListShards", 200, SHARDS({"ShardId":"a"}));
@@ -410,7 +412,8 @@ START_TEST(test_esm_105_a_mapping_at_latest_that_is_updated_before_its_first_che
 }
 END_TEST
 
-/* A GetRecords response with one aggregated record, whose n user records have the key "u" and one letter each, from "a" on. */
+/* A GetRecords response with one aggregated record, whose n user records have the key "u" and one letter each, from "a"
+ * on. */
 static const char *aggregated(int n, int is_damaged)
 {
     static char response[800000];
@@ -480,7 +483,8 @@ START_TEST(test_esm_107_too_many_user_records_for_one_response_are_read_with_ano
     once("GetRecords", 200, page);
     once("GetRecords", 200, rest);
     map_stream(CLICKS "/consumer/c:1");
-    while (asked("GetRecords", "") <= 2 || f.n_records < 50011)        /* under a sanitizer, this takes more steps than UNTIL allows */
+    /* under a sanitizer, this takes more steps than UNTIL allows */
+    while (asked("GetRecords", "") <= 2 || f.n_records < 50011)
         step();
     ck_assert_int_eq(f.n_records, 50011);
     ck_assert_int_eq(asked("GetShardIterator", "\"StartingSequenceNumber\":\"6\""), 1);
@@ -529,7 +533,8 @@ START_TEST(test_esm_105_records_from_earlier_in_the_starting_second_are_skipped_
 }
 END_TEST
 
-/* The new stream might accept the old sequence number, and its first records would be skipped. The clock is too slow for a regular refresh. */
+/* The new stream might accept the old sequence number, and its first records would be skipped. The clock is too slow
+ * for a regular refresh. */
 START_TEST(test_the_creation_time_is_checked_when_get_records_does_not_find_the_stream)
 {
     lii_aws_clock_speed = 4;

@@ -1,4 +1,5 @@
-/* test_kafka.c - mappings of topics, on librdkafka's own mock cluster: events, commits, positions, and partitions that move. */
+/* test_kafka.c - mappings of topics, on librdkafka's own mock cluster: events, commits, positions, and partitions that
+ * move. */
 #include <lambdainvoke/kafka.h>
 #include <lambdainvoke/sources.h>
 
@@ -93,8 +94,8 @@ static void engine_end(li_engine *engine)
 static const char *properties;         /* of mappings that are made; NULL: they have none */
 static const char *silent_ms = "4000"; /* for so long a member may ask for nothing */
 
-/* window_ms: so long a batch may wait until it is full. The first member of a group waits for 3 s, and has to be heard of again by the end of
- * its session, or this cluster never answers it. */
+/* window_ms: so long a batch may wait until it is full. The first member of a group waits for 3 s, and has to be heard
+ * of again by the end of its session, or this cluster never answers it. */
 static li_mapping *map_slowly(li_engine *engine, const char *group, int32_t position, uint32_t batch_size, uint32_t window_ms)
 {
     const char *const settings[] = { "session.timeout.ms", "4000", "heartbeat.interval.ms", "200", "max.poll.interval.ms", silent_ms,
@@ -319,7 +320,8 @@ START_TEST(test_esm_143_a_mapping_begins_at_the_end_or_at_a_time_and_then_where_
 }
 END_TEST
 
-/* The mock cannot add partitions. To a mapping that begins again the last one looks as one that came meanwhile: only it has no commit. */
+/* The mock cannot add partitions. To a mapping that begins again the last one looks as one that came meanwhile: only it
+ * has no commit. */
 START_TEST(test_esm_143_a_partition_that_came_while_nobody_read_is_read_from_its_first_record)
 {
     rd_kafka_topic_partition_list_t *old = rd_kafka_topic_partition_list_new(PARTITIONS);
@@ -344,8 +346,8 @@ END_TEST
 
 /* ---- while a function runs, and when it has failed */
 
-/* A member that reads nothing for as long as one may hears that it is none any more: whoever waits for that has been silent for too long. It
- * joins its group while the mapping joins another. */
+/* A member that reads nothing for as long as one may hears that it is none any more: whoever waits for that has been
+ * silent for too long. It joins its group while the mapping joins another. */
 static struct {
     rd_kafka_t *member;
     rd_kafka_queue_t *queue;

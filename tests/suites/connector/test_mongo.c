@@ -1,5 +1,5 @@
-/* test_mongo.c - change streams of DocumentDB as event sources, on a MongoDB server. What that cannot be made to do is in test_mongo_faults.c;
- * 10,000 documents, kills and restarts are `make check-brokers KIND=mongodb`. */
+/* test_mongo.c - change streams of DocumentDB as event sources, on a MongoDB server. What that cannot be made to do is
+ * in test_mongo_faults.c; 10,000 documents, kills and restarts are `make check-brokers KIND=mongodb`. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/contract.h>
 
@@ -84,7 +84,8 @@ START_TEST(test_esm_163_a_batch_that_fails_comes_again_until_it_succeeds)
 }
 END_TEST
 
-/* The begin of a second of the server's, as times of changes are whole seconds: what comes now is later. The engine's clock follows. */
+/* The begin of a second of the server's, as times of changes are whole seconds: what comes now is later. The engine's
+ * clock follows. */
 static uint64_t next_second_ms(void)
 {
     uint64_t now_ms = (uint64_t)time(NULL) * 1000 + 1000;

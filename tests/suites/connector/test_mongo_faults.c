@@ -1,4 +1,5 @@
-/* test_mongo_faults.c - change streams of DocumentDB: what a MongoDB server cannot be made to do, and what needs none. */
+/* test_mongo_faults.c - change streams of DocumentDB: what a MongoDB server cannot be made to do, and what needs
+ * none. */
 #define TIMEOUT_MS 30000
 #include "support/mongo_stage.h"
 #include "support/mongo_help.h"

@@ -1,4 +1,5 @@
-/* test_execution_callers.c - who calls a durable function waits for the end of its execution, and an execution that sleeps holds nothing. */
+/* test_execution_callers.c - who calls a durable function waits for the end of its execution, and an execution that
+ * sleeps holds nothing. */
 #include <lambdainvoke/durable.h>
 
 #include "support/fixture.h"

@@ -1,4 +1,5 @@
-/* test_execution_calls.c - durable executions and others: mappings that begin them, functions that they invoke, and SDKs that send much at once. */
+/* test_execution_calls.c - durable executions and others: mappings that begin them, functions that they invoke, and
+ * SDKs that send much at once. */
 #include <lambdainvoke/durable.h>
 
 #include "support/api_help.h"

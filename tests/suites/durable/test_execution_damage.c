@@ -1,5 +1,5 @@
-/* test_execution_damage.c - what may befall executions between two lives of an engine: damaged rows set theirs aside and no other, and a
- * clock that was set back ends none before its time. */
+/* test_execution_damage.c - what may befall executions between two lives of an engine: damaged rows set theirs aside
+ * and no other, and a clock that was set back ends none before its time. */
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/sqlite.h>
 #include <lambdainvoke/testing.h>
@@ -406,7 +406,8 @@ START_TEST(test_dur_81_an_execution_that_is_looked_for_while_it_begins_is_one)
 
     memset(&head, 0, sizeof head);
     lii_engine_new_id(engine, &id);
-    looks = lii_live_new(r, &id, &head);         /* somebody has its ARN from the history of whoever invokes it, and has not found it */
+    /* somebody has its ARN from the history of whoever invokes it, and has not found it */
+    looks = lii_live_new(r, &id, &head);
     pthread_mutex_unlock(&looks->lock);
     ck_assert_msg(lii_durable_begin(r, &id, "", lii_slice("f", 1), lii_slice("1", 1), &o, NULL, &err) == LI_OK, "%s", err.text);
     first = lii_live_open(r, &id, &status);

@@ -1,4 +1,5 @@
-/* test_execution_rules.c - the state machine of durable executions alone: updates, operations and times in, events out. */
+/* test_execution_rules.c - the state machine of durable executions alone: updates, operations and times in, events
+ * out. */
 #include "durable/live.h"
 #include "support/fixture.h"
 
@@ -375,7 +376,8 @@ END_TEST
 
 START_TEST(test_dur_110_rows_of_older_builds_are_read)
 {
-    static const char old[] = "\x0A\x05\0\x07\0\0\0\0\x02" "1\0\0\0\0\0\0\0\0";     /* seven numbers, and always ten texts */
+    /* seven numbers, and always ten texts */
+    static const char old[] = "\x0A\x05\0\x07\0\0\0\0\x02" "1\0\0\0\0\0\0\0\0";
 
     ck_assert_int_eq(lii_row_read(&x, lii_slice(old, sizeof old)), LI_OK);
     ck_assert_uint_eq(x.n, 1);
@@ -420,7 +422,8 @@ START_TEST(test_dur_110_events_join_the_last_row_while_it_is_short)
     } while (row.number == 1);
     ck_assert_uint_gt(n, 5);
     ck_assert_uint_eq(row.number, n);
-    ck_assert_int_eq(lii_execution_add(&x, lii_slice(out.data + 5, out.len - 5)), LI_OK);    /* said, and not written yet */
+    /* said, and not written yet */
+    ck_assert_int_eq(lii_execution_add(&x, lii_slice(out.data + 5, out.len - 5)), LI_OK);
     lii_buf_clear(&out);
     ck_assert_uint_gt(lii_row_write(&x, &(lii_events){ .n = 0 }, 1, &out).len, 0);
     x.unwritten = x.last;

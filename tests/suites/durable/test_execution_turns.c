@@ -1,4 +1,5 @@
-/* test_execution_turns.c - executions leave memory between their turns: what the last one did not hear of, or did not come to, is known still. */
+/* test_execution_turns.c - executions leave memory between their turns: what the last one did not hear of, or did not
+ * come to, is known still. */
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/sqlite.h>
 

@@ -1,4 +1,5 @@
-/* test_execution_wire.c - durable functions that speak as AWS's SDKs do: what they get, what they may answer, and their checkpoints. */
+/* test_execution_wire.c - durable functions that speak as AWS's SDKs do: what they get, what they may answer, and their
+ * checkpoints. */
 #include <time.h>
 
 #include <lambdainvoke/durable.h>

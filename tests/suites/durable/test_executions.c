@@ -664,7 +664,8 @@ static li_status put_late(void *self, const li_queue_event *events, size_t n, li
     return put_at_once(self, events, n, done, user, error);
 }
 
-/* What recovers executions at the engine's first step finds one that begins: its rows are there, and its event is not. */
+/* What recovers executions at the engine's first step finds one that begins: its rows are there, and its event is
+ * not. */
 START_TEST(test_dur_28_an_execution_that_begins_with_the_engine_has_one_event)
 {
     li_engine_options o = LI_ENGINE_OPTIONS_INIT;
@@ -726,7 +727,8 @@ static int32_t overrun(li_invocation *invocation, void *environment, void *user)
     return LI_FAILED;
 }
 
-/* A handler that overran goes on, and its execution hears no more of it. The real clock: a virtual one has no threads. */
+/* A handler that overran goes on, and its execution hears no more of it. The real clock: a virtual one has no
+ * threads. */
 START_TEST(test_dur_29_a_turn_that_timed_out_adds_nothing_to_its_execution)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;

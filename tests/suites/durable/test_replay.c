@@ -1,7 +1,8 @@
-/* test_replay.c - histories against the code of today: what is the same passes, and of the rest the first difference is named.
+/* test_replay.c - histories against the code of today: what is the same passes, and of the rest the first difference is
+ * named.
  *
- * Functions are written as plans, "s:charge w:cool-off {pack s:box } i:ship": a word is a call, and braces are a child. The history of one
- * plan is replayed against another. */
+ * Functions are written as plans, "s:charge w:cool-off {pack s:box } i:ship": a word is a call, and braces are a child.
+ * The history of one plan is replayed against another. */
 #include <poll.h>
 #include <stdatomic.h>
 
@@ -281,7 +282,8 @@ static li_status run_program(void *user, li_slice event, li_slice *answer, li_er
     const char *text = user;
 
     (void)err;
-    check_contains(event.ptr, "\"Name\":\"charge\",\"Type\":\"STEP\",\"Status\":\"PENDING\",\"StepDetails\":{\"Attempt\":0,\"NextAttemptTimestamp\":");   /* it may not run */
+    /* it may not run */
+    check_contains(event.ptr, "\"Name\":\"charge\",\"Type\":\"STEP\",\"Status\":\"PENDING\",\"StepDetails\":{\"Attempt\":0,\"NextAttemptTimestamp\":");
     *answer = li_z(text);
     return LI_OK;
 }
@@ -296,8 +298,8 @@ START_TEST(test_replay_compares_what_a_program_says_that_it_has_called)
 }
 END_TEST
 
-/* AWS's SDKs know by the record of a map which of its branches ran. What a result has of them is said in their words, and one more if all had ended:
- * a branch that is new is met so. */
+/* AWS's SDKs know by the record of a map which of its branches ran. What a result has of them is said in their words,
+ * and one more if all had ended: a branch that is new is met so. */
 #define TAGGED(reason) "\\\"t\\\":\\\"br\\\",\\\"v\\\":{\\\"all\\\":{\\\"t\\\":\\\"l\\\",\\\"v\\\":[{\\\"t\\\":\\\"m\\\",\\\"v\\\":{\\\"status\\\":{\\\"t\\\":\\\"s\\\",\\\"v\\\":\\\"FAILED\\\"}}}]}," \
     "\\\"completionReason\\\":{\\\"t\\\":\\\"s\\\",\\\"v\\\":\\\"" reason "\\\"}}"
 static const struct { const char *result, *record; } maps[] = {

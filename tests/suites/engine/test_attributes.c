@@ -1,4 +1,5 @@
-/* test_attributes.c - what a function keeps for others: attributes of each version, annotations of the function itself. */
+/* test_attributes.c - what a function keeps for others: attributes of each version, annotations of the function
+ * itself. */
 #include "support/stored.h"
 
 static world w;

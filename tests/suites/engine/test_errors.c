@@ -1,5 +1,5 @@
-/* test_errors.c - what lambdainvoke-errors(7) says: for each kind of failure and of invocation, how often a function runs in a day, and where
- * the payload is in the end. */
+/* test_errors.c - what lambdainvoke-errors(7) says: for each kind of failure and of invocation, how often a function
+ * runs in a day, and where the payload is in the end. */
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
 
@@ -68,8 +68,8 @@ static void map(const char *arn, int is_stream)
     ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
 }
 
-/* A payload of a call or an event may have 6 MiB and 1 MiB, a record of a stream 10 MiB, and a message 1 MiB, which becomes six times as
- * long in an event when all of it has to be escaped. */
+/* A payload of a call or an event may have 6 MiB and 1 MiB, a record of a stream 10 MiB, and a message 1 MiB, which
+ * becomes six times as long in an event when all of it has to be escaped. */
 static li_status send(int kind)
 {
     li_invoke_result result = LI_INVOKE_RESULT_INIT;

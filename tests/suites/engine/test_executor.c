@@ -1,4 +1,5 @@
-/* test_executor.c - executors of a scheme, initialisations that are pending, and poll mode without a thread that waits. */
+/* test_executor.c - executors of a scheme, initialisations that are pending, and poll mode without a thread that
+ * waits. */
 #include <pthread.h>
 
 #include "support/stored.h"

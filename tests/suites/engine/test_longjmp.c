@@ -1,5 +1,6 @@
-/* test_longjmp.c - a callback that leaves by longjmp, as a failed assertion of cmocka or Unity does, harms no other engine, and
- * li_engine_discard frees its own. One scenario is run again and again, and each time a later callback of it jumps. */
+/* test_longjmp.c - a callback that leaves by longjmp, as a failed assertion of cmocka or Unity does, harms no other
+ * engine, and li_engine_discard frees its own. One scenario is run again and again, and each time a later callback of
+ * it jumps. */
 #include <pthread.h>
 #include <setjmp.h>
 

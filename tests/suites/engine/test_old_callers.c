@@ -1,5 +1,5 @@
-/* test_old_callers.c - a struct that begins with its size is filled as far as its caller knows it: one that was compiled with an
- * older header has less room, and what lies behind is somebody else's. */
+/* test_old_callers.c - a struct that begins with its size is filled as far as its caller knows it: one that was
+ * compiled with an older header has less room, and what lies behind is somebody else's. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/pattern.h>
 #include <lambdainvoke/services.h>

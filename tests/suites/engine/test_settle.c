@@ -1,4 +1,5 @@
-/* test_settle.c - li_engine_pending and li_trigger_listen, with which a test waits for an application and watches it. */
+/* test_settle.c - li_engine_pending and li_trigger_listen, with which a test waits for an application and watches
+ * it. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/services.h>

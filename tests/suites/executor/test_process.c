@@ -1,6 +1,8 @@
-/* test_process.c - programs in processes of their own: what is heard of them, and that all that they start ends with them.
+/* test_process.c - programs in processes of their own: what is heard of them, and that all that they start ends with
+ * them.
  *
- * A program and what it starts hold the writing end of a FIFO, which the test reads: its end comes when the last of them has gone. */
+ * A program and what it starts hold the writing end of a FIFO, which the test reads: its end comes when the last of
+ * them has gone. */
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -160,7 +162,8 @@ static void look(void *user, int32_t status, int32_t is_out_of_memory)
     on_end(NULL, status, is_out_of_memory);
 }
 
-/* Where a container's programs are started from outside, they are in session 0, as here the machine's first process may be. */
+/* Where a container's programs are started from outside, they are in session 0, as here the machine's first process may
+ * be. */
 START_TEST(test_memory_of_session_0_is_not_that_of_a_program_that_does_not_run_yet)
 {
     li_process process;

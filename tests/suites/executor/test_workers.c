@@ -1,4 +1,5 @@
-/* test_workers.c - C handlers in processes of their own: a crash is an error of the function, and the rest is as in this process. */
+/* test_workers.c - C handlers in processes of their own: a crash is an error of the function, and the rest is as in
+ * this process. */
 #include "support/fixture.h"
 
 #include <signal.h>

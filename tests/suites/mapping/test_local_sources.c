@@ -1,5 +1,5 @@
-/* test_local_sources.c - local streams, Kafka topics and FIFO queues lose nothing that they accepted: neither at their limits (REL-60) nor,
- * with the setting local_sources.store, in a restart. */
+/* test_local_sources.c - local streams, Kafka topics and FIFO queues lose nothing that they accepted: neither at their
+ * limits (REL-60) nor, with the setting local_sources.store, in a restart. */
 #include <lambdainvoke/sources.h>
 #include <stdio.h>
 
@@ -112,7 +112,8 @@ START_TEST(test_rel_60_a_full_stream_refuses_records_until_all_mappings_have_fin
     map("echo", li_local_stream_get_arn(stream), LI_POSITION_TRIM_HORIZON);
     map("consume", li_local_stream_get_arn(stream), LI_POSITION_TRIM_HORIZON);
     advance_s(&w, 5);
-    ck_assert_int_eq(put(_i), LI_E_FULL);        /* one mapping has finished all records, and the other has only fetched them */
+    /* one mapping has finished all records, and the other has only fetched them */
+    ck_assert_int_eq(put(_i), LI_E_FULL);
     is_failing = 0;
     advance_s(&w, 120);
     more = fill(_i);

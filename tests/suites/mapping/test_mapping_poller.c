@@ -1,5 +1,6 @@
-/* test_mapping_poller.c - what all mappings have in common because they share one poller: FIFO queues scale, back off and count as standard
- * queues do, sources without traits keep the contract of release 0.1, and the stored mappings of all releases load. */
+/* test_mapping_poller.c - what all mappings have in common because they share one poller: FIFO queues scale, back off
+ * and count as standard queues do, sources without traits keep the contract of release 0.1, and the stored mappings of
+ * all releases load. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/sources.h>
 
@@ -466,7 +467,8 @@ START_TEST(test_esm_25_a_removed_mapping_leaves_no_checkpoint_and_takes_none_of_
 }
 END_TEST
 
-/* ---- concurrent changes. An update opens its source without a lock, so another thread's change can take effect meanwhile. */
+/* ---- concurrent changes. An update opens its source without a lock, so another thread's change can take effect
+ * meanwhile. */
 
 static li_status open_and_remove(void *uuid, const li_source_host *host, li_error *e)
 {

@@ -1,4 +1,5 @@
-/* test_mapping_stored.c - mappings that outlive the process: which poll by themselves, and what a program has to give again. */
+/* test_mapping_stored.c - mappings that outlive the process: which poll by themselves, and what a program has to give
+ * again. */
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
 #include "support/scarce.h"

@@ -1,4 +1,5 @@
-/* test_schema.c - keys and values that a program decodes by the schemas of a registry, of local logs and of a cluster. */
+/* test_schema.c - keys and values that a program decodes by the schemas of a registry, of local logs and of a
+ * cluster. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/kafka.h>
 #include <lambdainvoke/pattern.h>

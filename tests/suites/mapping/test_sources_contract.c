@@ -1,4 +1,5 @@
-/* test_sources_contract.c - the contract of sources against our own, and against such as are wrong in one way each (ESM-360). */
+/* test_sources_contract.c - the contract of sources against our own, and against such as are wrong in one way each
+ * (ESM-360). */
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
 

@@ -279,7 +279,8 @@ START_TEST(test_esm_90_what_a_fifo_queue_does_not_take_is_refused)
     spec.source_arn = li_z(QUEUE "orders.fifo");
     spec.function = li_z("slow");
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_INVALID);
-    check_contains(err.text, "Queue visibility timeout: 30 seconds is less than Function timeout: 60 seconds");      /* ESM-39 */
+    /* ESM-39 */
+    check_contains(err.text, "Queue visibility timeout: 30 seconds is less than Function timeout: 60 seconds");
 }
 END_TEST
 

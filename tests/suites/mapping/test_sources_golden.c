@@ -1,4 +1,5 @@
-/* test_sources_golden.c - golden scenarios of streams: answers of all kinds, tumbling windows, long batches, and neighbours that fail. */
+/* test_sources_golden.c - golden scenarios of streams: answers of all kinds, tumbling windows, long batches, and
+ * neighbours that fail. */
 #include <lambdainvoke/sources.h>
 
 #include "support/fixture.h"
@@ -124,7 +125,8 @@ static const struct {
     { "\"ok\"", "3 3 " },
     { "[1]", "3 3 " },
     { "this is no JSON", "3 3 " },
-    { "{\"batchItemFailures\":[{\"itemIdentifier\":\"THIRD\"},{\"itemIdentifier\":\"SECOND\"}]}", "3 2 " }, /* the lowest counts */
+    /* the lowest counts */
+    { "{\"batchItemFailures\":[{\"itemIdentifier\":\"THIRD\"},{\"itemIdentifier\":\"SECOND\"}]}", "3 2 " },
 };
 
 START_TEST(test_esm_180_gs_10_each_answer_for_a_stream_means_what_the_table_says)

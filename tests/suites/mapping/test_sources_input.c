@@ -1,5 +1,5 @@
-/* test_sources_input.c - what comes of records and places that are not as they should be: a row each, of a local stream. Behind each comes a
- * good record, which has to arrive. */
+/* test_sources_input.c - what comes of records and places that are not as they should be: a row each, of a local
+ * stream. Behind each comes a good record, which has to arrive. */
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
 

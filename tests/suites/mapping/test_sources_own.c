@@ -1,5 +1,6 @@
-/* test_sources_own.c - a stream that is written by a user of the library, as source.h has it, through everything that can go wrong:
- * memory that ends, a store that fails, and lives that end at any moment. Its records outlive the engine. */
+/* test_sources_own.c - a stream that is written by a user of the library, as source.h has it, through everything that
+ * can go wrong: memory that ends, a store that fails, and lives that end at any moment. Its records outlive the
+ * engine. */
 #include <lambdainvoke/sources.h>
 
 #include "support/fixture.h"

@@ -1,4 +1,5 @@
-/* test_sources_plan.c - what the poller of streams and logs decides, without an engine: facts in, orders out (ESM-363). */
+/* test_sources_plan.c - what the poller of streams and logs decides, without an engine: facts in, orders out
+ * (ESM-363). */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -439,8 +440,8 @@ START_TEST(test_esm_364_while_the_store_fails_no_batch_begins)
 }
 END_TEST
 
-/* ---- a random walk: a source that is split and taken away, a function and a store that fail, lives that end. Each step is checked
- * against what the walk itself knows of every record. */
+/* ---- a random walk: a source that is split and taken away, a function and a store that fail, lives that end. Each
+ * step is checked against what the walk itself knows of every record. */
 
 enum { SHARDS = 12, PER_SHARD = 60, KEYS = 5, ALL = SHARDS * PER_SHARD };
 

@@ -1,5 +1,5 @@
-/* test_sources_stream.c - mappings of a local stream, from a record that is put to its place in the store: golden scenarios of event
- * source mappings as far as streams go. */
+/* test_sources_stream.c - mappings of a local stream, from a record that is put to its place in the store: golden
+ * scenarios of event source mappings as far as streams go. */
 #include <lambdainvoke/pattern.h>
 #include <lambdainvoke/sources.h>
 

@@ -1,4 +1,5 @@
-/* test_sources_threads.c - a stream and a FIFO queue on workers, while others put records, split shards, and disable the mappings. */
+/* test_sources_threads.c - a stream and a FIFO queue on workers, while others put records, split shards, and disable
+ * the mappings. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/sources.h>
 

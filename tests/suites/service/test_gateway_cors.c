@@ -1,4 +1,5 @@
-/* test_gateway_cors.c - pages of other origins at APIs: what the gateway answers itself, and which words of a template say so. */
+/* test_gateway_cors.c - pages of other origins at APIs: what the gateway answers itself, and which words of a template
+ * say so. */
 #include "support/trigger_help.h"
 
 #include "support/template_help.h"

@@ -1,4 +1,5 @@
-/* test_postgres_doubt.c - a commit whose answer does not come: a relay before the server's socket takes the request there, and cuts its answer off. */
+/* test_postgres_doubt.c - a commit whose answer does not come: a relay before the server's socket takes the request
+ * there, and cuts its answer off. */
 #include "support/fixture.h"
 
 #include <lambdainvoke/durable.h>

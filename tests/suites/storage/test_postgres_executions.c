@@ -1,5 +1,5 @@
-/* test_postgres_executions.c - durable executions of hosts that share a database: a turn here, the next one there, and answers that come to
- * any of them. Each host has a clock of its own, so that a test says which of them runs. */
+/* test_postgres_executions.c - durable executions of hosts that share a database: a turn here, the next one there, and
+ * answers that come to any of them. Each host has a clock of its own, so that a test says which of them runs. */
 #include "support/fixture.h"
 
 #include <lambdainvoke/durable.h>
@@ -88,7 +88,8 @@ static void *go_on_there(void *user)
 
     (void)user;
     for (tries = 0; tries < 2000 && n_naps == 0; tries++) {
-        li_durable_start(hosts[1].engine, "order", LI_Z, "1", 1, NULL, NULL, NULL);      /* a reason to look into the queue */
+        /* a reason to look into the queue */
+        li_durable_start(hosts[1].engine, "order", LI_Z, "1", 1, NULL, NULL, NULL);
         li_clock_advance(hosts[1].clock, LI_SECOND_NS, NULL);
         usleep(5000);                    /* its keeper looks in real time */
     }
@@ -109,8 +110,9 @@ static int32_t outlive(li_durable *d, void *user)
     return LI_DONE;
 }
 
-/* "ship": a function is invoked while a timer runs; "deep": an execution that does that; "sign": somebody signs while a step runs; "hold": it
- * waits for that alone; "work": another host goes on during a step; else it sleeps for a second. */
+/* "ship": a function is invoked while a timer runs; "deep": an execution that does that; "sign": somebody signs while a
+ * step runs; "hold": it waits for that alone; "work": another host goes on during a step; else it sleeps for a
+ * second. */
 static int32_t order(li_invocation *invocation, void *environment, void *user)
 {
     li_durable_callback_options o = LI_DURABLE_CALLBACK_OPTIONS_INIT;
@@ -354,7 +356,8 @@ START_TEST(test_dur_81_an_execution_that_is_only_watched_has_not_ended_for_who_i
 }
 END_TEST
 
-/* A host writes an answer and dies before it has woken the execution. Whoever gave the answer has heard nothing, and gives it again. */
+/* A host writes an answer and dies before it has woken the execution. Whoever gave the answer has heard nothing, and
+ * gives it again. */
 START_TEST(test_dur_75_an_answer_that_comes_again_wakes_an_execution_that_has_it)
 {
     char arn[LI_DURABLE_ARN_SIZE];
@@ -382,8 +385,8 @@ START_TEST(test_dur_75_an_answer_that_comes_again_wakes_an_execution_that_has_it
 }
 END_TEST
 
-/* A host has written an execution, and the database goes away: neither can it put the event nor take the rows back. When it could, another
- * host has seen to it. */
+/* A host has written an execution, and the database goes away: neither can it put the event nor take the rows back.
+ * When it could, another host has seen to it. */
 START_TEST(test_dur_84_an_execution_that_goes_on_at_another_host_is_not_taken_back)
 {
     li_durable_event e = LII_EVENT_INIT;

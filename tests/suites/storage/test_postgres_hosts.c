@@ -1,4 +1,5 @@
-/* test_postgres_hosts.c - engines that share a database: what one of them has accepted, and tables that another version has made. */
+/* test_postgres_hosts.c - engines that share a database: what one of them has accepted, and tables that another version
+ * has made. */
 #include "support/fixture.h"
 
 #include <lambdainvoke/postgres.h>

@@ -1,4 +1,5 @@
-/* test_postgres_messages.c - local queues that engines share through PostgreSQL: they behave like the queues of a single engine. */
+/* test_postgres_messages.c - local queues that engines share through PostgreSQL: they behave like the queues of a
+ * single engine. */
 #include "support/fixture.h"
 
 #include <lambdainvoke/postgres.h>
@@ -92,7 +93,8 @@ static size_t receive_all(li_local_queue *queue, uint64_t timeout_ms, received *
 
         for (k = 0; k < m->n_attributes + m->n_system; k++)
             sum += m->attributes[k].name.len * 1000 + m->attributes[k].value.len;
-        sum -= dedup.len;        /* a shared message that is moved out of a dead-letter queue has its first deduplication ID again */
+        /* a shared message that is moved out of a dead-letter queue has its first deduplication ID again */
+        sum -= dedup.len;
         li_id_format(&m->id, id);
         if (strcmp(li_local_queue_get_name(queue), "dead.fifo") == 0)
             ck_assert_str_eq(dedup.ptr, id);
@@ -157,7 +159,8 @@ START_TEST(test_two_engines_share_a_queue_that_behaves_like_one_in_memory)
                              li_local_queue_change_visibility(pair[0], &held[0][i].receipt, ms));
         } else if (what < 78) {
             ck_assert_int_eq(li_clock_advance(shared_clock, ms * 1000000, NULL), LI_OK);
-            ck_assert_uint_eq(li_local_queue_count(queues[on][!which]), li_local_queue_count(queues[0][!which]));        /* deletes expired ones */
+            /* deletes expired ones */
+            ck_assert_uint_eq(li_local_queue_count(queues[on][!which]), li_local_queue_count(queues[0][!which]));
         } else if (what < 97) {
             n_held = receive_all(pair[0], ms, held[0]);
             ck_assert_uint_eq(receive_all(pair[1], ms, held[1]), n_held);
@@ -204,7 +207,8 @@ START_TEST(test_a_full_queue_takes_messages_again_when_another_engine_has_delete
     ck_assert_uint_eq(li_local_queue_next_visible_ms(at_one), li_engine_now_ms(one) + 30000);
     ck_assert_int_eq(li_local_queue_delete(make_queue(two, "other", NULL, 2), &m.receipt), LI_E_NOT_FOUND);
     ck_assert_int_eq(li_local_queue_delete(at_two, &m.receipt), LI_OK);
-    for (tries = 0; li_local_queue_send(at_one, "c", 1, NULL, 0, NULL) == LI_E_FULL; tries++) {      /* a slow count is not repeated at once */
+    /* a slow count is not repeated at once */
+    for (tries = 0; li_local_queue_send(at_one, "c", 1, NULL, 0, NULL) == LI_E_FULL; tries++) {
         ck_assert_int_lt(tries, 5000);
         usleep(10000);
     }

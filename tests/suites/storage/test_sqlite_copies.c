@@ -1,5 +1,5 @@
-/* test_sqlite_copies.c - a file of events and what lies beside it: removed, copied, brought back and mixed up. What comes out are the
- * right events, or a refusal that says what is missing. */
+/* test_sqlite_copies.c - a file of events and what lies beside it: removed, copied, brought back and mixed up. What
+ * comes out are the right events, or a refusal that says what is missing. */
 #include "support/numbered.h"
 
 #include <sched.h>

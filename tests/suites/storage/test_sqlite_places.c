@@ -1,4 +1,5 @@
-/* test_sqlite_places.c - what is called a file of events and is none; one that may only be read; the thread that writes it. */
+/* test_sqlite_places.c - what is called a file of events and is none; one that may only be read; the thread that writes
+ * it. */
 #include "support/numbered.h"
 
 #include <sched.h>

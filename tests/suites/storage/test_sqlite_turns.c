@@ -1,4 +1,5 @@
-/* test_sqlite_turns.c - commits are made in turns by those who wait for them: who is told of one may wait for who has the next. */
+/* test_sqlite_turns.c - commits are made in turns by those who wait for them: who is told of one may wait for who has
+ * the next. */
 #include "support/fixture.h"
 
 #include <poll.h>

@@ -1,5 +1,5 @@
-/* test_gateway.c - requests to the APIs of a template get what API Gateway would do, whichever form declares them. Everything runs without
- * sockets and on the virtual clock. The templates are in tests/data/gateway. */
+/* test_gateway.c - requests to the APIs of a template get what API Gateway would do, whichever form declares them.
+ * Everything runs without sockets and on the virtual clock. The templates are in tests/data/gateway. */
 #include <lambdainvoke/services.h>
 #include <lambdainvoke/stack.h>
 #include <lambdainvoke/stream.h>

@@ -1,5 +1,5 @@
-/* test_project.c - li_project reads a project from its files, applies it to an engine, and describes it. tests/integration/project_files.py
- * has the many forms of samconfig and of files of environment variables. */
+/* test_project.c - li_project reads a project from its files, applies it to an engine, and describes it.
+ * tests/integration/project_files.py has the many forms of samconfig and of files of environment variables. */
 #include <cjson/cJSON.h>
 #include <ftw.h>
 #include <lambdainvoke/project.h>
@@ -141,7 +141,8 @@ static void load(const char *template)
     describe(t.stack);
 }
 
-/* A member of the resource with this logical ID, or of the whole description if id is NULL. A string has no quotes, and other values are JSON. */
+/* A member of the resource with this logical ID, or of the whole description if id is NULL. A string has no quotes, and
+ * other values are JSON. */
 static const char *member(const char *id, const char *name)
 {
     const cJSON *owner = id ? cJSON_GetObjectItem(t.description, "Resources")->child : t.description, *value;

@@ -1,5 +1,5 @@
-/* test_stack.c - li_template_apply creates a template's resources in an engine without a server, changes only what differs, and reaches
- * other services through its callback. */
+/* test_stack.c - li_template_apply creates a template's resources in an engine without a server, changes only what
+ * differs, and reaches other services through its callback. */
 #include <lambdainvoke/local_queue.h>
 #include <lambdainvoke/services.h>
 #include <lambdainvoke/stack.h>

@@ -1,4 +1,5 @@
-/* test_stack_upgrade.c - a store of release 0.2 has a forwarding function for each queue behind a topic. Its events are not lost. */
+/* test_stack_upgrade.c - a store of release 0.2 has a forwarding function for each queue behind a topic. Its events are
+ * not lost. */
 #include <lambdainvoke/stack.h>
 
 #include "support/messaging_help.h"

@@ -1,5 +1,5 @@
-/* test_template.c - templates come to calls: values are what their functions say, YAML and JSON come to the same bytes, and what is wrong to
- * an error with its place. */
+/* test_template.c - templates come to calls: values are what their functions say, YAML and JSON come to the same bytes,
+ * and what is wrong to an error with its place. */
 #include "support/template_help.h"
 
 START_TEST(test_trg_192_yaml_and_json_of_equal_content_give_equal_calls)
@@ -235,7 +235,8 @@ START_TEST(test_rel_97_a_template_that_stands_for_too_much_is_refused)
     sprintf(much + at, "Resources: {F: {Type: T, Properties: {A: *a11}}}\n");
     ck_assert_int_eq(read_with(much, NULL, 0), LI_E_TOO_LARGE);
     ck_assert_int_eq(read_with("Resources: {F: {Type: 'AWS::Lambda::Function', Properties: {Handler: !!python/object/apply:os.getcwd a.b}}}\n", NULL, 0), LI_OK);
-    ck_assert_str_eq(calls("CreateFunction"), "{\"FunctionName\":\"F\",\"Handler\":\"a.b\"}\n");     /* a tag does nothing */
+    /* a tag does nothing */
+    ck_assert_str_eq(calls("CreateFunction"), "{\"FunctionName\":\"F\",\"Handler\":\"a.b\"}\n");
     at = (size_t)sprintf(much, "Resources:\n");
     for (i = 0; i < 10000; i++)
         at += (size_t)sprintf(much + at, "  R%zu: {Type: 'AWS::SNS::Topic'}\n", i);

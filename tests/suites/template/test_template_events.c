@@ -1,5 +1,6 @@
-/* test_template_events.c - each type of a SAM function's events, by a template of its own in tests/data/events: what SAM writes, the resources
- * of CloudFormation that it stands for, requests to the API and calls of C make equal triggers and mappings. */
+/* test_template_events.c - each type of a SAM function's events, by a template of its own in tests/data/events: what
+ * SAM writes, the resources of CloudFormation that it stands for, requests to the API and calls of C make equal
+ * triggers and mappings. */
 #include <lambdainvoke/services.h>
 #include <lambdainvoke/sources.h>
 #include <lambdainvoke/template.h>

@@ -1,4 +1,5 @@
-/* test_template_nested.c - nested stacks, local code paths, long logical IDs, the resources that SAM generates, and YAML 1.1. */
+/* test_template_nested.c - nested stacks, local code paths, long logical IDs, the resources that SAM generates, and
+ * YAML 1.1. */
 #include "support/template_help.h"
 
 #define SAM "Transform: AWS::Serverless-2016-10-31\n"
@@ -113,7 +114,8 @@ START_TEST(test_the_globals_and_the_openapi_file_of_a_nested_stack_apply_to_its_
 }
 END_TEST
 
-/* CDK names the file in the metadata, or only by its hash. The nested stack adds a route to the parent's API and function. */
+/* CDK names the file in the metadata, or only by its hash. The nested stack adds a route to the parent's API and
+ * function. */
 START_TEST(test_a_nested_stack_of_cdk_uses_the_resources_of_its_parent)
 {
 #define HASH "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"

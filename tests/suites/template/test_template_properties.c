@@ -1,4 +1,5 @@
-/* test_template_properties.c - a property is applied, harmless, or named in a warning; and so is a resource that is skipped. */
+/* test_template_properties.c - a property is applied, harmless, or named in a warning; and so is a resource that is
+ * skipped. */
 #include "support/template_help.h"
 
 #define N(rows) (int)(sizeof(rows) / sizeof *(rows))

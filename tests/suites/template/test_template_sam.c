@@ -1,4 +1,5 @@
-/* test_template_sam.c - what AWS's translator makes of a function beside its events, and what it refuses; the rest of a template. */
+/* test_template_sam.c - what AWS's translator makes of a function beside its events, and what it refuses; the rest of a
+ * template. */
 #include "support/template_help.h"
 
 #define F "Transform: AWS::Serverless-2016-10-31\nResources:\n  Q: {Type: 'AWS::SQS::Queue'}\n  T: {Type: 'AWS::SNS::Topic'}\n" \

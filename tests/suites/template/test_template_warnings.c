@@ -1,5 +1,5 @@
-/* test_template_warnings.c - every way in which a template can protect or integrate an API that is not supported gets a warning with its
- * line, and closes the route. test_gateway.c tests the supported ways. */
+/* test_template_warnings.c - every way in which a template can protect or integrate an API that is not supported gets a
+ * warning with its line, and closes the route. test_gateway.c tests the supported ways. */
 #include "support/template_help.h"
 
 #define FUNCTION "Transform: AWS::Serverless-2016-10-31\nResources:\n  F: {Type: 'AWS::Serverless::Function', Properties: {Handler: a.b, Runtime: python3.13}}\n"

@@ -1,4 +1,5 @@
-/* test_trigger_direct.c - triggers without a function, whose service handles events itself. A kind of this file's own stands for them. */
+/* test_trigger_direct.c - triggers without a function, whose service handles events itself. A kind of this file's own
+ * stands for them. */
 #include "support/stored.h"
 #include "support/trigger_help.h"
 #include "trigger/services.h"

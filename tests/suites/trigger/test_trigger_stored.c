@@ -1,4 +1,5 @@
-/* test_trigger_stored.c - triggers that outlive the process: when they live again, and what a program puts in each life. */
+/* test_trigger_stored.c - triggers that outlive the process: when they live again, and what a program puts in each
+ * life. */
 #include "support/fixture.h"
 #include "support/stored.h"
 
