@@ -561,7 +561,7 @@ def semantics():
 def operations_page():
     """The operations of the Lambda API, from the route tables. One that shares its route with another assigns its own name."""
     folder = os.path.join("lib", "api", "lambda")
-    pattern = r'(?:(?:\{ |MISSING\()"(?:GET|POST|PUT|DELETE)", (?!"/_)[^,]+, |->operation = )"(\w+)"'
+    pattern = r'(?:(?:\{ |MISSING\()"(?:GET|POST|PUT|DELETE)", (?!"/_)[^,]+,\s+|->operation = )"(\w+)"'
     routes = {name: re.findall(pattern, read(folder, name)) for name in os.listdir(os.path.join(ROOT, folder))}
     missing = sorted(routes.pop("missing.c"))
     page = ['.\\" Made by man/pages.py from lib/api/lambda', ".Dd " + DATE, ".Dt LAMBDAINVOKE-OPERATIONS 7", ".Os", ".Sh NAME",

@@ -35,8 +35,9 @@ cli_options lib/cli/http.h | found 'CLI option' >/dev/null || exit 1
 check_cli_section 'Connecting to a server' lib/cli/http.h
 
 # lambdainvoke-routes(7) has exactly the /_lambdainvoke routes of the code, each in the section that says whether it needs --admin.
+routes=$(cat $(find lib -name '*.c') | tr -s ' \n' ' ' | grep -oE '\{ "[A-Z]+", "/_lambdainvoke/[^"]*"[^}]*\}')
 for access in OPEN:PUBLIC ADMIN:ADMIN; do
-    served=$(sed -n "s|^ *{ \"\([A-Z]*\)\", \"\(/_lambdainvoke/[^\"]*\)\".* LII_${access%:*} },\$|\1 \2|p" $(find lib -name '*.c') | found route) || exit 1
+    served=$(printf '%s\n' "$routes" | sed -n "s|^{ \"\([A-Z]*\)\", \"\([^\"]*\)\".* LII_${access%:*} }\$|\1 \2|p" | found route) || exit 1
     listed=$(section man/lambdainvoke-routes.7 "${access#*:} ROUTES" Sh | sed -n 's|^\.It Li \([A-Z]* /_lambdainvoke/[^?]*\).*|\1|p' | sed 's|/[A-Z][A-Z]*|/{}|g')
     bad=$(printf '%s\n' "$served" "$listed" | sort | uniq -u)
     [ -z "$bad" ] || { echo "the code and the ${access#*:} ROUTES of man/lambdainvoke-routes.7 differ in: $bad"; exit 1; }
