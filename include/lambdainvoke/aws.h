@@ -115,8 +115,7 @@ typedef struct li_aws_relay li_aws_relay;
 
 enum { LI_AWS_RELAY_BYTES = 67108864 };          /* the limit of a response's body */
 enum { LI_AWS_RELAY_POLL = 256 };                /* li_api_request.flags: a long poll, which li_aws_relay_free cancels at once */
-/* the Via header of relayed requests, by which a server can detect a loop */
-#define LI_AWS_RELAY_VIA "1.1 lambdainvoke"
+#define LI_AWS_RELAY_VIA "1.1 lambdainvoke" /* the Via header of relayed requests, by which a server detects a loop */
 
 /* Create a relay. Its thread starts with the first request. Errors: LI_E_INVALID relay is NULL; LI_E_NOMEM. Threads:
  * any. Since 0.3. */
