@@ -46,7 +46,7 @@ typedef struct handle {
     struct curl_slist *headers;
     char *body, *answer;
     size_t len;
-    struct handle *deletes;            /* what this one receives */
+    struct handle *deletes; /* what this one receives */
     int is_busy;
 } handle;
 
@@ -162,15 +162,17 @@ static double bare_queue(void)
         handle_new(&deletes[i], "SQS_ENDPOINT", "sqs", "AmazonSQS.DeleteMessageBatch");
         receives[i].deletes = &deletes[i];
         deletes[i].deletes = &receives[i];
-        sprintf(receives[i].body, "{\"QueueUrl\":\"%s/000000000000/%s\",\"MaxNumberOfMessages\":10,\"AttributeNames\":[\"All\"],"
-                                  "\"MessageAttributeNames\":[\"All\"]}", getenv("SQS_ENDPOINT"), broker_queue);
+        sprintf(receives[i].body,
+                "{\"QueueUrl\":\"%s/000000000000/%s\",\"MaxNumberOfMessages\":10,\"AttributeNames\":[\"All\"],"
+                "\"MessageAttributeNames\":[\"All\"]}",
+                getenv("SQS_ENDPOINT"), broker_queue);
         go(&receives[i]);
     }
     while (n < MESSAGES) {
         h = next_done();
         if (h < receives || h >= receives + AT_ONCE) {
             if (!h->deletes->is_busy)
-                go(h->deletes);        /* the next receive waited for this */
+                go(h->deletes); /* the next receive waited for this */
             continue;
         }
         if (h->deletes->is_busy)
@@ -205,7 +207,9 @@ static double bare_stream(void)
         broker_reply answer;
         const char *from = answer.data;
 
-        snprintf(body, sizeof body, "{\"StreamName\":\"orders\",\"ShardId\":\"%.*s\",\"ShardIteratorType\":\"TRIM_HORIZON\"}", (int)len, id);
+        snprintf(body, sizeof body,
+                 "{\"StreamName\":\"orders\",\"ShardId\":\"%.*s\",\"ShardIteratorType\":\"TRIM_HORIZON\"}", (int)len,
+                 id);
         broker_ask("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.GetShardIterator", body, &answer);
         id = text_of(&from, "\"ShardIterator\":", &len);
         handle_new(&shard[k], "KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.GetRecords");
@@ -257,8 +261,8 @@ static double mapping(const broker_kind *kind, size_t n, uint32_t batch_size, ui
     function.name = spec.function = li_z("bench");
     function.handler = count;
     spec.batch_size = batch_size;
-    if (li_engine_new(&engine, NULL, &err) != LI_OK ||
-        li_function_register(engine, &function, NULL, &err) != LI_OK || kind->connect(engine, &err) != 0 || kind->source(&spec, &err) != 0)
+    if (li_engine_new(&engine, NULL, &err) != LI_OK || li_function_register(engine, &function, NULL, &err) != LI_OK ||
+        kind->connect(engine, &err) != 0 || kind->source(&spec, &err) != 0)
         exit(1);
     spec.window_ms = batch_size > 10 && kind == &broker_sqs ? 1000 : 0;
     spec.parallel = parallel;
@@ -290,7 +294,9 @@ static void fill_queue(void)
 
 int main(void)
 {
-    bench_case queues[3] = { { .name = "receive and delete" }, { .name = "batches of 10" }, { .name = "batches of 1,000" } };
+    bench_case queues[3] = { { .name = "receive and delete" },
+                             { .name = "batches of 10" },
+                             { .name = "batches of 1,000" } };
     bench_case streams[3] = { { .name = "GetRecords" }, { .name = "factor 1" }, { .name = "factor 10" } };
     int rounds = bench_rounds_or(ROUNDS), i;
 
@@ -306,10 +312,12 @@ int main(void)
         bench_compare_row("", "SQS, messages in batches of 10", &queues[1], &queues[0], rounds, -0.8);
         bench_compare_row("", "SQS, messages in batches of 1,000", &queues[2], &queues[0], rounds, -0.8);
     } else {
-        bench_absent("", "SQS, messages in batches of 10 and 1,000", "no server: see tests/brokers/sqs.sh, SQS_ENDPOINT");
+        bench_absent("", "SQS, messages in batches of 10 and 1,000",
+                     "no server: see tests/brokers/sqs.sh, SQS_ENDPOINT");
     }
     if (!getenv("KINESIS_ENDPOINT")) {
-        bench_absent("", "Kinesis, 4 shards, factor 1 and 10", "no server: see tests/brokers/kinesis.sh, KINESIS_ENDPOINT");
+        bench_absent("", "Kinesis, 4 shards, factor 1 and 10",
+                     "no server: see tests/brokers/kinesis.sh, KINESIS_ENDPOINT");
         return 0;
     }
     if (broker_kinesis.send(RECORDS) != 0)

@@ -28,8 +28,10 @@ static const char *ask(loader *l, const char *head, const char *body)
 {
     loader_connection *c = &l->connections[0];
 
-    l->request_len = (size_t)snprintf(l->request, sizeof l->request, "%s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
-                                      "Content-Length: %zu\r\n\r\n%s", head, strlen(body), body);
+    l->request_len = (size_t)snprintf(l->request, sizeof l->request,
+                                      "%s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
+                                      "Content-Length: %zu\r\n\r\n%s",
+                                      head, strlen(body), body);
     loader_send(l, c);
     while (!loader_receive(l, c)) {
     }
@@ -54,8 +56,10 @@ static void run_checkpoints(void *arg, size_t n)
     (void)arg;
     snprintf(head, sizeof head, "POST %s/checkpoint", path);
     for (; n > 0; n--) {
-        snprintf(body, sizeof body, "{\"CheckpointToken\":\"%s\",\"Updates\":[{\"Id\":\"%u\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\",\"Payload\":\"42\"}]}",
-                 token, ++id);
+        snprintf(
+            body, sizeof body,
+            "{\"CheckpointToken\":\"%s\",\"Updates\":[{\"Id\":\"%u\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\",\"Payload\":\"42\"}]}",
+            token, ++id);
         take_text(ask(&api, head, body), "\"CheckpointToken\":\"", token, sizeof token);
     }
 }
@@ -103,7 +107,9 @@ static void begin_turn(const char *event_file)
     int tries;
 
     api.status = 202;
-    ask(&api, "POST /2015-03-31/functions/function/invocations?Qualifier=$LATEST HTTP/1.1\r\nX-Amz-Invocation-Type: Event\r\nX-Rest:", "1");
+    ask(&api,
+        "POST /2015-03-31/functions/function/invocations?Qualifier=$LATEST HTTP/1.1\r\nX-Amz-Invocation-Type: Event\r\nX-Rest:",
+        "1");
     api.status = 200;
     for (tries = 0; !file && tries < 50000; tries++) {
         usleep(100);
@@ -131,15 +137,19 @@ static void end_host(void)
 
 static void checkpoint_row(void)
 {
-    static const char format[] = "{\"Transform\":\"AWS::Serverless-2016-10-31\",\"Resources\":{\"Function\":{\"Type\":\"AWS::Serverless::Function\","
-                                 "\"Properties\":{\"FunctionName\":\"function\",\"Timeout\":900,\"Runtime\":\"provided.al2023\",\"Handler\":\"none\","
-                                 "\"CodeUri\":\"code/\",\"DurableConfig\":{\"ExecutionTimeout\":3600},"
-                                 "\"Environment\":{\"Variables\":{\"EVENT_FILE\":\"%s\"}}}}}}\n";
+    static const char format[] =
+        "{\"Transform\":\"AWS::Serverless-2016-10-31\",\"Resources\":{\"Function\":{\"Type\":\"AWS::Serverless::Function\","
+        "\"Properties\":{\"FunctionName\":\"function\",\"Timeout\":900,\"Runtime\":\"provided.al2023\",\"Handler\":\"none\","
+        "\"CodeUri\":\"code/\",\"DurableConfig\":{\"ExecutionTimeout\":3600},"
+        "\"Environment\":{\"Variables\":{\"EVENT_FILE\":\"%s\"}}}}}}\n";
     static const char what[] = "a checkpoint over HTTP, on disk";
-    bench_case cases[] = { { .name = "a checkpoint", .run = run_checkpoints, .n = CHECKPOINTS, .clock = BENCH_WALL },
-                           { .name = "PutFunctionEventInvokeConfig", .run = run_configs, .n = CHECKPOINTS, .clock = BENCH_WALL } };
+    bench_case cases[] = {
+        { .name = "a checkpoint", .run = run_checkpoints, .n = CHECKPOINTS, .clock = BENCH_WALL },
+        { .name = "PutFunctionEventInvokeConfig", .run = run_configs, .n = CHECKPOINTS, .clock = BENCH_WALL }
+    };
     char program[320], port_file[100], template[100], data[100], event_file[100], name[100], self[300] = "", text[800];
-    const char *const argv[] = { program, "--listen", "127.0.0.1:0", "--port-file", port_file, "--data", data, "--template", template, NULL };
+    const char *const argv[] = { program,  "--listen", "127.0.0.1:0", "--port-file", port_file,
+                                 "--data", data,       "--template",  template,      NULL };
     const char *base = getenv("BENCH_DIR");
     char *absolute = realpath(base ? base : ".", NULL);
     int rounds;
@@ -184,7 +194,7 @@ static void checkpoint_row(void)
 enum { STEPS = 3000, SOME = 100, EVENTS = 1000 };
 
 static li_engine *engine;
-static double early_ns, late_ns;             /* of a step, in the last execution */
+static double early_ns, late_ns; /* of a step, in the last execution */
 
 static int32_t work(li_durable *step, void *user)
 {
@@ -240,7 +250,8 @@ static void run_events(void *arg, size_t n)
 
 static void step_rows(void)
 {
-    bench_case cases[] = { { .name = "a step", .run = run_execution, .n = STEPS }, { .name = "an event", .run = run_events, .n = EVENTS } };
+    bench_case cases[] = { { .name = "a step", .run = run_execution, .n = STEPS },
+                           { .name = "an event", .run = run_events, .n = EVENTS } };
     bench_case early = { .name = "the 10th" }, late = { .name = "the 3,000th" };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;

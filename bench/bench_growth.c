@@ -199,7 +199,11 @@ static double update_code(int n)
 
     must(li_api_new(w.engine, NULL, &api), "no API");
     for (i = 0; i < n; i++) {
-        snprintf(text, sizeof text, "{\"FunctionName\":\"f%d\",\"Role\":\"arn:aws:iam::000000000000:role/r\",\"Code\":{\"ZipFile\":\"" ZIP_1 "\"}}", i);
+        snprintf(
+            text, sizeof text,
+            "{\"FunctionName\":\"f%d\",\"Role\":\"arn:aws:iam::000000000000:role/r\",\"Code\":{\"ZipFile\":\"" ZIP_1
+            "\"}}",
+            i);
         request(api, "POST", functions, text);
     }
     li_clock_advance(w.clock, 60 * LI_SECOND_NS, NULL);
@@ -219,7 +223,8 @@ static double update_code(int n)
 static double start_template(int n)
 {
     char template[100], port_file[100];
-    const char *const argv[] = { server, "--listen", "127.0.0.1:0", "--port-file", port_file, "--template", template, NULL };
+    const char *const argv[] = { server,    "--listen",   "127.0.0.1:0", "--port-file",
+                                 port_file, "--template", template,      NULL };
     FILE *file;
     clockid_t clock;
     double ns;
@@ -233,11 +238,15 @@ static double start_template(int n)
     file = fopen(template, "we");
     if (!file)
         loader_fail(template);
-    fputs("Transform: AWS::Serverless-2016-10-31\nGlobals: {Function: {CodeUri: src, Handler: app.handler, Runtime: python3.13}}\nResources:\n", file);
+    fputs(
+        "Transform: AWS::Serverless-2016-10-31\nGlobals: {Function: {CodeUri: src, Handler: app.handler, Runtime: python3.13}}\nResources:\n",
+        file);
     for (i = 0; i < n / 2; i++)
-        fprintf(file, "  Q%d: {Type: 'AWS::SQS::Queue'}\n  F%d: {Type: 'AWS::Serverless::Function', Properties: {Events: {\n"
-                      "    In: {Type: SQS, Properties: {Queue: !GetAtt Q%d.Arn}}, Get: {Type: HttpApi, Properties: {Path: /f%d, Method: get}}}}}\n",
-                i, i, i, i);
+        fprintf(
+            file,
+            "  Q%d: {Type: 'AWS::SQS::Queue'}\n  F%d: {Type: 'AWS::Serverless::Function', Properties: {Events: {\n"
+            "    In: {Type: SQS, Properties: {Queue: !GetAtt Q%d.Arn}}, Get: {Type: HttpApi, Properties: {Path: /f%d, Method: get}}}}}\n",
+            i, i, i, i);
     fclose(file);
     if (loader_start(argv, port_file, &pid) == 0 || clock_getcpuclockid(pid, &clock) != 0) {
         loader_stop(&pid);

@@ -35,8 +35,10 @@ static int fill_topic(void)
     rd_kafka_conf_set(conf, "queue.buffering.max.messages", "1000000", why, sizeof why);
     client = rd_kafka_new(RD_KAFKA_PRODUCER, conf, why, sizeof why);
     for (i = 0; client && i < RECORDS; i++)
-        while (rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_KEY(&i, sizeof i), RD_KAFKA_V_VALUE((void *)(uintptr_t)record, RECORD),
-                                 RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_END) == RD_KAFKA_RESP_ERR__QUEUE_FULL)
+        while (rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_KEY(&i, sizeof i),
+                                 RD_KAFKA_V_VALUE((void *)(uintptr_t)record, RECORD),
+                                 RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+                                 RD_KAFKA_V_END) == RD_KAFKA_RESP_ERR__QUEUE_FULL)
             rd_kafka_poll(client, 100);
     i = client && rd_kafka_flush(client, 60000) == RD_KAFKA_RESP_ERR_NO_ERROR;
     if (client)
@@ -90,7 +92,7 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     const char *p = li_invocation_get_payload(invocation, &len), *end = p + len;
 
     (void)environment, (void)user;
-    while ((p = memchr(p, '{', (size_t)(end - p))) != NULL) {      /* data has none */
+    while ((p = memchr(p, '{', (size_t)(end - p))) != NULL) { /* data has none */
         int is_record = memcmp(p, begin, sizeof begin - 1) == 0;
 
         n += (size_t)is_record;
@@ -127,8 +129,8 @@ static double mapping(int round)
     spec.position = LI_POSITION_TRIM_HORIZON;
     spec.batch_size = BATCH;
     spec.window_ms = 500;
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK ||
-        li_function_register(engine, &function, NULL, NULL) != LI_OK || li_kafka_source_new(&options, &spec.source, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+        li_kafka_source_new(&options, &spec.source, NULL) != LI_OK ||
         li_mapping_create(engine, &spec, NULL, NULL) != LI_OK || li_engine_start(engine, 2, NULL) != LI_OK)
         exit(1);
     pthread_mutex_lock(&seen.lock);
@@ -148,7 +150,8 @@ int main(void)
     servers = getenv("KAFKA_BROKERS");
     snprintf(topic, sizeof topic, "bench-%d", (int)getpid());
     if (!servers || !fill_topic()) {
-        bench_absent("", "Kafka, records of 1 KB, batches of 1,000", "no broker: see tests/brokers/kafka.sh, KAFKA_BROKERS");
+        bench_absent("", "Kafka, records of 1 KB, batches of 1,000",
+                     "no broker: see tests/brokers/kafka.sh, KAFKA_BROKERS");
         return 0;
     }
     for (i = 0; i < rounds; i++) {

@@ -55,7 +55,8 @@ static void world_new(world *w)
     queue.name = stream.name = li_z("in");
     stream.max_bytes = (uint64_t)LARGE * 4 * SIZE;
     if (li_engine_new(&w->engine, &options, NULL) != LI_OK ||
-        li_function_register(w->engine, &function, NULL, NULL) != LI_OK || li_local_queue_new(w->engine, &queue, &w->queue, NULL) != LI_OK ||
+        li_function_register(w->engine, &function, NULL, NULL) != LI_OK ||
+        li_local_queue_new(w->engine, &queue, &w->queue, NULL) != LI_OK ||
         li_local_stream_new(w->engine, &stream, &w->stream, NULL) != LI_OK)
         fail("no engine");
 }
@@ -107,7 +108,8 @@ static void map_failing(const world *w)
     for (i = 0; i < 1000; i++)
         if (li_local_stream_put(w->stream, "key", 3, body, SIZE, NULL) != LI_OK)
             fail("no record");
-    if (li_function_register(w->engine, &function, NULL, NULL) != LI_OK || li_mapping_create(w->engine, &spec, NULL, NULL) != LI_OK)
+    if (li_function_register(w->engine, &function, NULL, NULL) != LI_OK ||
+        li_mapping_create(w->engine, &spec, NULL, NULL) != LI_OK)
         fail("no mapping that fails");
 }
 
@@ -139,7 +141,7 @@ static void make_event(void *arg, size_t n)
 static void floor_of_event(void *arg, size_t n)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    static char out[SIZE * 2], *copy;      /* its memory is there, as the event's is */
+    static char out[SIZE * 2], *copy; /* its memory is there, as the event's is */
     size_t i, k, at;
 
     (void)arg;
@@ -148,7 +150,8 @@ static void floor_of_event(void *arg, size_t n)
     memcpy(copy, event.data, event.len);
     for (i = 0; i < n; i++) {
         for (k = 0, at = 0; k + 2 < SIZE; k += 3) {
-            uint32_t bits = (uint32_t)(unsigned char)body[k] << 16 | (uint32_t)(unsigned char)body[k + 1] << 8 | (unsigned char)body[k + 2];
+            uint32_t bits = (uint32_t)(unsigned char)body[k] << 16 | (uint32_t)(unsigned char)body[k + 1] << 8 |
+                            (unsigned char)body[k + 2];
 
             out[at++] = digits[bits >> 18];
             out[at++] = digits[bits >> 12 & 63];
@@ -215,7 +218,8 @@ static void wait_for_nothing(const world *w, int n)
     function.handler = nothing;
     for (i = 0; i < n; i++) {
         snprintf(name, sizeof name, "idle-%d", i);
-        if (li_function_register(w->engine, &function, NULL, NULL) != LI_OK || li_mapping_create(w->engine, &spec, NULL, NULL) != LI_OK)
+        if (li_function_register(w->engine, &function, NULL, NULL) != LI_OK ||
+            li_mapping_create(w->engine, &spec, NULL, NULL) != LI_OK)
             fail("no idle mapping");
     }
     li_clock_advance(w->clock, 10 * LI_SECOND_NS, NULL);
@@ -249,16 +253,20 @@ static void fan_new(void)
     world_new(&fan.world);
     if (li_services_add(fan.world.engine, NULL) != LI_OK || li_api_new(fan.world.engine, NULL, &fan.api) != LI_OK)
         fail("no API");
-    snprintf(fan.publish, sizeof fan.publish, "Action=Publish&TopicArn=arn:aws:sns:us-east-1:000000000000:news&Message=%s", body);
+    snprintf(fan.publish, sizeof fan.publish,
+             "Action=Publish&TopicArn=arn:aws:sns:us-east-1:000000000000:news&Message=%s", body);
     for (i = 0; i < FANNED; i++) {
         snprintf(name, sizeof name, "q%d", i);
-        snprintf(options, sizeof options, "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:news\",\"rawMessageDelivery\":true,"
-                                          "\"targetArn\":\"arn:aws:sqs:us-east-1:000000000000:%s\"}", name);
+        snprintf(options, sizeof options,
+                 "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:news\",\"rawMessageDelivery\":true,"
+                 "\"targetArn\":\"arn:aws:sqs:us-east-1:000000000000:%s\"}",
+                 name);
         snprintf(fan.sends[i], sizeof fan.sends[i], "Action=SendMessage&QueueUrl=%s&MessageBody=%s", name, body);
         queue.name = spec.id = li_z(name);
         spec.kind = li_z("sns");
         spec.options = li_z(options);
-        if (li_local_queue_new(fan.world.engine, &queue, &fan.queues[i], &err) != LI_OK || li_trigger_put(fan.world.engine, &spec, NULL, &err) != LI_OK)
+        if (li_local_queue_new(fan.world.engine, &queue, &fan.queues[i], &err) != LI_OK ||
+            li_trigger_put(fan.world.engine, &spec, NULL, &err) != LI_OK)
             fail(err.text);
     }
 }
@@ -272,8 +280,14 @@ static void expect_ok(void *user, const li_api_response *response)
 
 static void post(const char *authorization, const char *form)
 {
-    li_api_header headers[] = { { li_z("Authorization"), li_z(authorization) }, { li_z("Content-Type"), li_z("application/x-www-form-urlencoded") } };
-    li_api_request request = { .size = sizeof request, .method = li_z("POST"), .target = li_z("/"), .headers = headers, .n_headers = 2, .body = li_z(form) };
+    li_api_header headers[] = { { li_z("Authorization"), li_z(authorization) },
+                                { li_z("Content-Type"), li_z("application/x-www-form-urlencoded") } };
+    li_api_request request = { .size = sizeof request,
+                               .method = li_z("POST"),
+                               .target = li_z("/"),
+                               .headers = headers,
+                               .n_headers = 2,
+                               .body = li_z(form) };
 
     li_api_handle(fan.api, &request, expect_ok, NULL);
 }
@@ -307,7 +321,8 @@ int main(void)
                           { .name = "one", .run = an_hour, .arg = &one, .n = 100 } };
     bench_case neighbours[] = { { .name = "alone", .run = through_queue, .arg = &small, .n = LARGE },
                                 { .name = "beside", .run = through_queue, .arg = &beside, .n = LARGE } };
-    bench_case fanned[] = { { .name = "Publish", .run = fan_out, .arg = fan.publish, .n = 1000 }, { .name = "ten sends", .run = fan_out, .n = 1000 } };
+    bench_case fanned[] = { { .name = "Publish", .run = fan_out, .arg = fan.publish, .n = 1000 },
+                            { .name = "ten sends", .run = fan_out, .n = 1000 } };
     size_t before;
     int rounds;
 
@@ -324,12 +339,14 @@ int main(void)
     rounds = bench_run(batches, 2);
     bench_compare_row("M1", "a record of 256 B through the local queue", &batches[0], &batches[1], rounds, 1);
     rounds = bench_run(event_cases, 3);
-    bench_compare_row("M2", "a record of 256 B in a Kinesis event of 10,000", &event_cases[0], &event_cases[1], rounds, 3);
+    bench_compare_row("M2", "a record of 256 B in a Kinesis event of 10,000", &event_cases[0], &event_cases[1], rounds,
+                      3);
     bench_compare_row("M2", "the same event", &event_cases[0], &event_cases[2], rounds, -5);
     map(&beside, 10);
     map_failing(&beside);
     rounds = bench_run(neighbours, 2);
-    bench_compare_row("M4", "a record while another mapping's function always fails", &neighbours[1], &neighbours[0], rounds, -0.9);
+    bench_compare_row("M4", "a record while another mapping's function always fails", &neighbours[1], &neighbours[0],
+                      rounds, -0.9);
     wait_for_nothing(&one, 1);
     before = mallinfo2().uordblks + mallinfo2().hblkhd;
     wait_for_nothing(&many, IDLE);

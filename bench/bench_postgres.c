@@ -105,7 +105,8 @@ static size_t take_some(const li_queue *queue, uint32_t number, size_t max, li_l
     li_status status;
     size_t n;
 
-    while ((status = queue->ops->take(queue->self, number, now_ms(NULL), UINT64_MAX, max, leases, &n)) == LI_E_BUSY && bench_now_ns() < deadline)
+    while ((status = queue->ops->take(queue->self, number, now_ms(NULL), UINT64_MAX, max, leases, &n)) == LI_E_BUSY &&
+           bench_now_ns() < deadline)
         usleep(10000);
     if (status != LI_OK || n == 0)
         die(status != LI_OK ? li_strerror(status) : "an event that was put cannot be taken");
@@ -213,14 +214,17 @@ static void bench_company(void)
     alone = time_takes(n);
     PQclear(PQexec(reader, "BEGIN ISOLATION LEVEL REPEATABLE READ"));
     PQclear(PQexec(reader, "SELECT 1"));
-    time_takes(10 * n);          /* they have ended, and cannot go */
+    time_takes(10 * n); /* they have ended, and cannot go */
     compare("PG4", "take and ack, while an old snapshot is held", time_takes(n), "without", alone, -0.2);
     PQfinish(reader);
     tell("TRUNCATE lambdainvoke.event");
-    tell("INSERT INTO lambdainvoke.lane (name) SELECT convert_to('waits' || i, 'UTF8') FROM generate_series(1, 10000) AS i");
-    snprintf(sql, sizeof sql, "INSERT INTO lambdainvoke.event (lane, id, accepted, due, payload) SELECT l.id, gen_random_uuid(), 1, 1866000000000 + i, "
-                              "convert_to(repeat('x', %d), 'UTF8') FROM generate_series(1, %zu) AS i, lambdainvoke.lane l WHERE l.name LIKE 'waits%%'",
-             BYTES, waiting / 10000);
+    tell(
+        "INSERT INTO lambdainvoke.lane (name) SELECT convert_to('waits' || i, 'UTF8') FROM generate_series(1, 10000) AS i");
+    snprintf(
+        sql, sizeof sql,
+        "INSERT INTO lambdainvoke.event (lane, id, accepted, due, payload) SELECT l.id, gen_random_uuid(), 1, 1866000000000 + i, "
+        "convert_to(repeat('x', %d), 'UTF8') FROM generate_series(1, %zu) AS i, lambdainvoke.lane l WHERE l.name LIKE 'waits%%'",
+        BYTES, waiting / 10000);
     tell(sql);
     crowded = time_takes(n);
     snprintf(sql, sizeof sql, "take and ack, %zu events of 10000 other functions wait", waiting);
@@ -246,7 +250,8 @@ static void open_host(const char *name, li_queue *queue, const li_queue_host *wi
     char rest[60];
 
     snprintf(rest, sizeof rest, "&name=%s&ttl=%d", name, TTL_MS);
-    if (li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, queue, NULL, &err) != LI_OK || queue->ops->open(queue->self, with, &err) != LI_OK ||
+    if (li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, queue, NULL, &err) != LI_OK ||
+        queue->ops->open(queue->self, with, &err) != LI_OK ||
         queue->ops->lane(queue->self, "dead", 4, number, &err) != LI_OK || queue->ops->drive(queue->self, 1) != LI_OK)
         die(err.text);
 }
@@ -333,8 +338,8 @@ enum { SENDERS = 16, GROUPS = 64 };
 
 typedef struct route {
     li_engine *engine;
-    li_local_queue *queue;       /* NULL: asynchronous events */
-    size_t n;                    /* for each sender */
+    li_local_queue *queue; /* NULL: asynchronous events */
+    size_t n;              /* for each sender */
 } route;
 
 static char marked[BYTES + 1];
@@ -371,7 +376,8 @@ static void *sender(void *arg)
             send.group = li_z(group);
             send.deduplication_id = li_z(id);
         }
-        if ((r->queue ? li_local_queue_send_message(r->queue, &send) : li_invoke_event(r->engine, "g", 1, marked, BYTES, NULL, NULL, NULL)) != LI_OK)
+        if ((r->queue ? li_local_queue_send_message(r->queue, &send)
+                      : li_invoke_event(r->engine, "g", 1, marked, BYTES, NULL, NULL, NULL)) != LI_OK)
             die("a send is refused");
     }
     return NULL;
@@ -406,7 +412,8 @@ static route mapped_queue(li_engine *engine, const char *name)
     options.is_fifo = strchr(name, '.') != NULL;
     mapping.source_arn = li_z(arn);
     mapping.function = li_z("g");
-    if (li_local_queue_new(engine, &options, &r.queue, &err) != LI_OK || li_mapping_create(engine, &mapping, NULL, &err) != LI_OK)
+    if (li_local_queue_new(engine, &options, &r.queue, &err) != LI_OK ||
+        li_mapping_create(engine, &mapping, NULL, &err) != LI_OK)
         die(err.text);
     return r;
 }
@@ -426,15 +433,18 @@ static void bench_local_queues(void)
     snprintf(marked, sizeof marked, "\"#%0*d\"", BYTES - 3, 0);
     function.name = li_z("g");
     function.handler = count_marks;
-    if (li_part_open(&part, 1, pg_uri(&server, "&schema=queues"), LI_Z, NULL, &options.queue, &options.store, &err) != LI_OK ||
-        li_engine_new(&routes[0].engine, &options, &err) != LI_OK || li_function_register(routes[0].engine, &function, NULL, &err) != LI_OK ||
+    if (li_part_open(&part, 1, pg_uri(&server, "&schema=queues"), LI_Z, NULL, &options.queue, &options.store, &err) !=
+            LI_OK ||
+        li_engine_new(&routes[0].engine, &options, &err) != LI_OK ||
+        li_function_register(routes[0].engine, &function, NULL, &err) != LI_OK ||
         li_engine_start(routes[0].engine, 4, &err) != LI_OK)
         die(err.text);
     routes[1] = mapped_queue(routes[0].engine, "in");
     routes[2] = mapped_queue(routes[0].engine, "in.fifo");
     rounds = bench_run_rounds(cases, 3, bench_rounds_or(5));
     bench_compare_row("PG7", "shared standard queue and its mapping, 16 senders", &cases[1], &cases[0], rounds, -0.5);
-    bench_compare_row("PG7", "shared FIFO queue with 64 groups and its mapping, 16 senders", &cases[2], &cases[0], rounds, -0.5);
+    bench_compare_row("PG7", "shared FIFO queue with 64 groups and its mapping, 16 senders", &cases[2], &cases[0],
+                      rounds, -0.5);
     li_engine_stop(routes[0].engine, 10000, NULL, NULL);
     li_engine_free(routes[0].engine);
 }
@@ -482,14 +492,16 @@ int main(void)
     host.now_ms = now_ms;
     host.wake = wake;
     host.max_events = host.max_bytes = UINT64_MAX;
-    if (li_part_open(&part, 1, pg_uri(&server, ""), LI_Z, NULL, &q, NULL, &err) != LI_OK || q.ops->open(q.self, &host, &err) != LI_OK ||
-        q.ops->lane(q.self, "f", 1, &lane, &err) != LI_OK)
+    if (li_part_open(&part, 1, pg_uri(&server, ""), LI_Z, NULL, &q, NULL, &err) != LI_OK ||
+        q.ops->open(q.self, &host, &err) != LI_OK || q.ops->lane(q.self, "f", 1, &lane, &err) != LI_OK)
         die(err.text);
     bench_local_queues();
     prepare();
     for (i = 0; i < 3; i++) {
-        bench_case cases[] = { { "the queue", put, (void *)(uintptr_t)&flights[i], flights[i] * TIMES, BENCH_WALL, { 0 }, NULL },
-                               { "INSERT", insert, (void *)(uintptr_t)&flights[i], flights[i] * TIMES, BENCH_WALL, { 0 }, NULL } };
+        bench_case cases[] = {
+            { "the queue", put, (void *)(uintptr_t)&flights[i], flights[i] * TIMES, BENCH_WALL, { 0 }, NULL },
+            { "INSERT", insert, (void *)(uintptr_t)&flights[i], flights[i] * TIMES, BENCH_WALL, { 0 }, NULL }
+        };
         int rounds = bench_run_rounds(cases, 2, bench_rounds_or(7));
 
         snprintf(what, sizeof what, "put, %zu in flight", flights[i]);
@@ -503,7 +515,7 @@ int main(void)
 
         bench_compare_row("PG1", "puts of 100 events, 16 in flight", &cases[0], &cases[1], rounds, -0.9);
     }
-    if (q.ops->drive(q.self, 1) != LI_OK)        /* ends are written while the next are taken */
+    if (q.ops->drive(q.self, 1) != LI_OK) /* ends are written while the next are taken */
         die("no threads");
     for (i = 0; i < 2; i++) {
         size_t n = batches[i] * TIMES / 4;

@@ -8,7 +8,14 @@
 
 #include "loader.h"
 
-enum { BODY = LOADER_BODY, ROUND_MS = 200, CALLERS = 8, MAX_TIMES = 1 << 16, MAX_RUNNING = 4096, MAX_CONNECTIONS = 20000 };
+enum {
+    BODY = LOADER_BODY,
+    ROUND_MS = 200,
+    CALLERS = 8,
+    MAX_TIMES = 1 << 16,
+    MAX_RUNNING = 4096,
+    MAX_CONNECTIONS = 20000
+};
 
 static const char path[] = "/2015-03-31/functions/function/invocations";
 
@@ -17,9 +24,9 @@ static const char path[] = "/2015-03-31/functions/function/invocations";
 
 typedef struct ask {
     struct MHD_Connection *connection;
-    struct ask *next;            /* that waits, too */
-    struct ask *call;            /* whose payload a resumed `next` takes */
-    char *body;                  /* that came; of a call, later its answer */
+    struct ask *next; /* that waits, too */
+    struct ask *call; /* whose payload a resumed `next` takes */
+    char *body;       /* that came; of a call, later its answer */
     size_t len;
     unsigned id;
     int is_resumed;
@@ -87,8 +94,8 @@ static enum MHD_Result invoke(ask *call)
     return MHD_YES;
 }
 
-static enum MHD_Result serve(void *user, struct MHD_Connection *connection, const char *url, const char *method, const char *version,
-                             const char *data, size_t *size, void **context)
+static enum MHD_Result serve(void *user, struct MHD_Connection *connection, const char *url, const char *method,
+                             const char *version, const char *data, size_t *size, void **context)
 {
     static char ok[] = "{}";
     const ask accepted = { .body = ok, .len = 2 };
@@ -119,7 +126,8 @@ static enum MHD_Result serve(void *user, struct MHD_Connection *connection, cons
         call = a->call ? a->call : take(&calls);
         return call ? hand(a, call) : park(&runtimes, a);
     }
-    if (sscanf(url, "/2018-06-01/runtime/invocation/%u/response", &id) != 1 || (call = running[id % MAX_RUNNING]) == NULL || call->id != id)
+    if (sscanf(url, "/2018-06-01/runtime/invocation/%u/response", &id) != 1 ||
+        (call = running[id % MAX_RUNNING]) == NULL || call->id != id)
         return MHD_NO;
     running[id % MAX_RUNNING] = NULL;
     free(call->body);
@@ -143,9 +151,10 @@ static void served(void *user, struct MHD_Connection *connection, void **context
 
 static int serve_least(const char *port_file)
 {
-    struct MHD_Daemon *daemon = MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO, 0, NULL, NULL,
-                                                 serve, NULL, MHD_OPTION_NOTIFY_COMPLETED, served, NULL, MHD_OPTION_CONNECTION_LIMIT,
-                                                 (unsigned)MAX_CONNECTIONS, MHD_OPTION_END);
+    struct MHD_Daemon *daemon =
+        MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO, 0, NULL, NULL, serve,
+                         NULL, MHD_OPTION_NOTIFY_COMPLETED, served, NULL, MHD_OPTION_CONNECTION_LIMIT,
+                         (unsigned)MAX_CONNECTIONS, MHD_OPTION_END);
     const union MHD_DaemonInfo *info = daemon ? MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_BIND_PORT) : NULL;
     FILE *file = info ? fopen(port_file, "w") : NULL;
 
@@ -200,8 +209,10 @@ static int run_runtime(void)
         if (send(c.fd, next, sizeof next - 1, MSG_NOSIGNAL) < 0)
             return 0;
         body = receive(c.fd, in, sizeof in, &len, id);
-        n = snprintf(out, sizeof out, "POST /2018-06-01/runtime/invocation/%s/response HTTP/1.1\r\nHost: 127.0.0.1\r\n"
-                     "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%.*s", id, len, (int)len, body);
+        n = snprintf(out, sizeof out,
+                     "POST /2018-06-01/runtime/invocation/%s/response HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                     "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%.*s",
+                     id, len, (int)len, body);
         if (send(c.fd, out, (size_t)n, MSG_NOSIGNAL) < 0)
             return 0;
         receive(c.fd, in, sizeof in, &len, id);
@@ -240,7 +251,9 @@ static pid_t spawn(const char *const *argv)
 static void start_host(void)
 {
     char template[80];
-    const char *const argv[] = { host, "--listen", "127.0.0.1:0", "--port-file", port_file, "--template", template, NULL };
+    const char *const argv[] = {
+        host, "--listen", "127.0.0.1:0", "--port-file", port_file, "--template", template, NULL
+    };
 
     snprintf(template, sizeof template, "%s/template.json", folder);
     servers[HOST].port = loader_start(argv, port_file, &servers[HOST].pid);
@@ -272,7 +285,8 @@ static void free_ports(char addresses[2][32])
         address.sin_family = AF_INET;
         address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
         fds[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (bind(fds[i], (struct sockaddr *)&address, size) != 0 || getsockname(fds[i], (struct sockaddr *)&address, &size) != 0)
+        if (bind(fds[i], (struct sockaddr *)&address, size) != 0 ||
+            getsockname(fds[i], (struct sockaddr *)&address, &size) != 0)
             loader_fail("no port");
         snprintf(addresses[i], 32, "127.0.0.1:%u", ntohs(address.sin_port));
     }
@@ -283,8 +297,11 @@ static void free_ports(char addresses[2][32])
 static void start_emulator(void)
 {
     char addresses[2][32];
-    const char *const argv[] = { emulator, "--log-level", "error", "--runtime-interface-emulator-address", addresses[0],
-                                 "--runtime-api-address", addresses[1], bootstrap, NULL };
+    const char *const argv[] = { emulator,     "--log-level",
+                                 "error",      "--runtime-interface-emulator-address",
+                                 addresses[0], "--runtime-api-address",
+                                 addresses[1], bootstrap,
+                                 NULL };
     struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     int fd = -1, tries = 0, failed = 1;
 
@@ -407,8 +424,9 @@ static void many_callers_row(int rounds)
 
 static void make_folder(void)
 {
-    static const char text[] = "{\"Resources\":{\"Function\":{\"Type\":\"AWS::Serverless::Function\",\"Properties\":{\"FunctionName\":\"function\","
-                               "\"Runtime\":\"provided.al2023\",\"Handler\":\"echo\",\"CodeUri\":\"code/\"}}}}\n";
+    static const char text[] =
+        "{\"Resources\":{\"Function\":{\"Type\":\"AWS::Serverless::Function\",\"Properties\":{\"FunctionName\":\"function\","
+        "\"Runtime\":\"provided.al2023\",\"Handler\":\"echo\",\"CodeUri\":\"code/\"}}}}\n";
     char name[80];
     FILE *file;
 
@@ -463,7 +481,7 @@ int main(int argc, char **argv)
     sched_getaffinity(0, sizeof all, &all);
     CPU_ZERO(&one);
     CPU_SET(0, &one);
-    sched_setaffinity(0, sizeof one, &one);      /* who is started from here on has it, too */
+    sched_setaffinity(0, sizeof one, &one); /* who is started from here on has it, too */
     start_host();
     start_least(1);
     if (access(emulator, X_OK) == 0)

@@ -17,9 +17,9 @@ static loader client;
 /* ---- those that wait */
 
 typedef struct figures {
-    double kb;                   /* resident */
+    double kb; /* resident */
     double threads;
-    double cpu_ms;               /* of a second in which nothing comes */
+    double cpu_ms; /* of a second in which nothing comes */
 } figures;
 
 static double read_status(pid_t pid, const char *what)
@@ -173,7 +173,7 @@ static void parked_rows(void)
 
 typedef struct language {
     const char *name, *runtime;
-    const char *client[5];       /* AWS's, as a command for the folder of the code */
+    const char *client[5]; /* AWS's, as a command for the folder of the code */
 } language;
 
 static char node_client[320];
@@ -187,12 +187,13 @@ static const language languages[] = {
  * bin/. */
 static void find_node_client(void)
 {
-    const char *given = getenv("NODE_PATH"), *const folders[] = { given ? given : "", "/usr/local/lib/node_modules", "/usr/lib/node_modules" };
+    const char *given = getenv("NODE_PATH"), *const folders[] = { given ? given : "", "/usr/local/lib/node_modules",
+                                                                  "/usr/lib/node_modules" };
     size_t i;
 
     for (i = 0; i < 6 && access(node_client, R_OK) != 0; i++)
-        snprintf(node_client, sizeof node_client, "%.*s/aws-lambda-ric/%sindex.mjs", (int)strcspn(folders[i / 2], ":"), folders[i / 2],
-                 i % 2 ? "" : "bin/");
+        snprintf(node_client, sizeof node_client, "%.*s/aws-lambda-ric/%sindex.mjs", (int)strcspn(folders[i / 2], ":"),
+                 folders[i / 2], i % 2 ? "" : "bin/");
 }
 
 /* With no more variables than it needs: Node reads files that some of them name. */
@@ -278,22 +279,27 @@ static void write_template(const language *l, int n)
     int i;
 
     for (i = 0; i < n; i++)
-        at += (size_t)snprintf(text + at, sizeof text - at, "%s\"F%d\":{\"Type\":\"AWS::Serverless::Function\",\"Properties\":{\"FunctionName\":"
-                               "\"f%d\",\"Runtime\":\"%s\",\"Handler\":\"app.handler\",\"CodeUri\":\"./\",\"Timeout\":20}}", i ? "," : "", i, i, l->runtime);
+        at += (size_t)snprintf(
+            text + at, sizeof text - at,
+            "%s\"F%d\":{\"Type\":\"AWS::Serverless::Function\",\"Properties\":{\"FunctionName\":"
+            "\"f%d\",\"Runtime\":\"%s\",\"Handler\":\"app.handler\",\"CodeUri\":\"./\",\"Timeout\":20}}",
+            i ? "," : "", i, i, l->runtime);
     snprintf(text + at, sizeof text - at, "}}\n");
     write_file(template, text);
 }
 
 static void new_row(const language *l, int rounds)
 {
-    const char *const argv[] = { host, "--listen", "127.0.0.1:0", "--port-file", port_file, "--template", template, NULL };
+    const char *const argv[] = {
+        host, "--listen", "127.0.0.1:0", "--port-file", port_file, "--template", template, NULL
+    };
     double ours[MAX_NEW], alone[MAX_NEW], ratios[MAX_NEW];
     char what[96], left[48], right[64];
     pid_t pid = 0;
     int r;
 
     snprintf(what, sizeof what, "cold start in %s", l->name);
-    if (time_alone(l) <= 0) {    /* its files are warm now */
+    if (time_alone(l) <= 0) { /* its files are warm now */
         bench_absent("RT", what, "AWS's runtime client: make all-deps");
         return;
     }

@@ -15,7 +15,7 @@ enum { BODY = 1024, HASH = 32, N = 20000 };
 
 static char body[BODY], now[32], canonical[1024], hex[2 * HASH + 1], authorization[400];
 static lii_request *request;
-static EVP_MD *sha256;          /* looked up once */
+static EVP_MD *sha256; /* looked up once */
 
 static void fail(const char *what)
 {
@@ -99,12 +99,19 @@ static void answered(void *user, const li_api_response *response)
 
 int main(void)
 {
-    const li_api_header headers[] = { { li_z("Host"), li_z("127.0.0.1:9001") }, { li_z("User-Agent"), li_z("aws-cli/2") },
-                                      { li_z("X-Amz-Date"), li_z(now) }, { li_z("Authorization"), li_z(authorization) },
+    const li_api_header headers[] = { { li_z("Host"), li_z("127.0.0.1:9001") },
+                                      { li_z("User-Agent"), li_z("aws-cli/2") },
+                                      { li_z("X-Amz-Date"), li_z(now) },
+                                      { li_z("Authorization"), li_z(authorization) },
                                       { li_z("Content-Length"), li_z("1024") } };
-    li_api_request given = { .size = sizeof given, .method = li_z("POST"), .target = li_z(TARGET), .headers = headers, .n_headers = 5,
+    li_api_request given = { .size = sizeof given,
+                             .method = li_z("POST"),
+                             .target = li_z(TARGET),
+                             .headers = headers,
+                             .n_headers = 5,
                              .body = { body, BODY } };
-    bench_case cases[] = { { .name = "check", .run = run_check, .n = N }, { .name = "hashes by libcrypto", .run = run_hashes, .n = N } };
+    bench_case cases[] = { { .name = "check", .run = run_check, .n = N },
+                           { .name = "hashes by libcrypto", .run = run_hashes, .n = N } };
     li_api_options options = LI_API_OPTIONS_INIT;
     li_engine *engine = NULL;
     li_api *api = NULL;
@@ -113,10 +120,13 @@ int main(void)
     sha256 = EVP_MD_fetch(NULL, "SHA256", NULL);
     memset(body, 'x', sizeof body);
     strftime(now, sizeof now, "%Y%m%dT%H%M%SZ", gmtime(&at));
-    snprintf(canonical, sizeof canonical, "POST\n" TARGET "\n\nhost:127.0.0.1:9001\nx-amz-date:%s\n\nhost;x-amz-date\n%064d", now, 0);
+    snprintf(canonical, sizeof canonical,
+             "POST\n" TARGET "\n\nhost:127.0.0.1:9001\nx-amz-date:%s\n\nhost;x-amz-date\n%064d", now, 0);
     sign();
-    snprintf(authorization, sizeof authorization, "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/%.8s/us-east-1/lambda/aws4_request, "
-             "SignedHeaders=host;x-amz-date, Signature=%s", now, hex);
+    snprintf(authorization, sizeof authorization,
+             "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/%.8s/us-east-1/lambda/aws4_request, "
+             "SignedHeaders=host;x-amz-date, Signature=%s",
+             now, hex);
     options.secret = secret;
     if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_api_new(engine, &options, &api) != LI_OK)
         fail("no API, or one without signatures");

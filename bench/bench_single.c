@@ -13,7 +13,8 @@ typedef struct world {
     li_function *function;
     li_invoke_result result;
     li_status (*invoke)(li_function *, const char *, size_t, const li_invoke_options *, li_invoke_result *, li_error *);
-    li_status (*submit)(li_engine *, const char *, size_t, const char *, size_t, const li_invoke_options *, li_event_accepted, void *, li_error *);
+    li_status (*submit)(li_engine *, const char *, size_t, const char *, size_t, const li_invoke_options *,
+                        li_event_accepted, void *, li_error *);
     li_status (*advance)(li_clock *, uint64_t, uint64_t *);
 } world;
 
@@ -64,7 +65,8 @@ static void make(world *w, const char *folder, const char *file)
     spec.name.len = 6;
     spec.handler = handler;
     w->result = result;
-    if (clock_new(NULL, NULL, &w->clock) != LI_OK || (options.clock = w->clock, engine_new(&w->engine, &options, NULL)) != LI_OK ||
+    if (clock_new(NULL, NULL, &w->clock) != LI_OK ||
+        (options.clock = w->clock, engine_new(&w->engine, &options, NULL)) != LI_OK ||
         function_register(w->engine, &spec, &w->function, NULL) != LI_OK)
         exit(1);
 }

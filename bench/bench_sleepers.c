@@ -20,7 +20,7 @@ enum { MONTHS = 12, MONTH_S = 30 * 86400, EVENTS_S = 1200 };
 static li_engine *engine;
 static li_clock *virtual_clock;
 static uint64_t n_sleepers = 100000;
-static _Thread_local size_t n_answers;             /* of handlers on this thread */
+static _Thread_local size_t n_answers; /* of handlers on this thread */
 
 static void check(li_status status, const char *what)
 {
@@ -56,7 +56,7 @@ static void add(const char *name, li_handler handler, uint32_t flags)
     spec.name = li_z(name);
     spec.handler = handler;
     spec.flags = flags;
-    spec.timeout_ms = 900000;                    /* on a slow disk, too */
+    spec.timeout_ms = 900000; /* on a slow disk, too */
     check(li_function_register(engine, &spec, NULL, NULL), name);
 }
 
@@ -149,7 +149,8 @@ static void year_row(void)
     bench_case cases[] = { { .name = "a wait", .run = pass_a_year, .arg = &engine, .n = 10000 * MONTHS },
                            { .name = "an event with a due time", .run = pass_a_year, .n = 10000 * MONTHS } };
 
-    bench_compare_row("DE7", "a year for 10,000 executions with 12 waits each", &cases[0], &cases[1], bench_run_rounds(cases, 2, bench_rounds_or(3)), 2);
+    bench_compare_row("DE7", "a year for 10,000 executions with 12 waits each", &cases[0], &cases[1],
+                      bench_run_rounds(cases, 2, bench_rounds_or(3)), 2);
 }
 
 /* ---- a function that is not durable, in an engine with and without executions */
@@ -182,15 +183,18 @@ static void send(void *which, size_t n)
 
 static void plain_rows(void)
 {
-    bench_case calls[] = { { .name = "", .run = call, .arg = engines[1], .n = 200000 }, { .name = "without executions", .run = call, .arg = engines[0], .n = 200000 } };
-    bench_case events[] = { { .name = "", .run = send, .arg = engines[1], .n = 20000 }, { .name = "without executions", .run = send, .arg = engines[0], .n = 20000 } };
+    bench_case calls[] = { { .name = "", .run = call, .arg = engines[1], .n = 200000 },
+                           { .name = "without executions", .run = call, .arg = engines[0], .n = 200000 } };
+    bench_case events[] = { { .name = "", .run = send, .arg = engines[1], .n = 20000 },
+                            { .name = "without executions", .run = send, .arg = engines[0], .n = 20000 } };
     int i, rounds = bench_rounds_or(25);
 
     for (i = 0; i < 4; i++) {
         open_engine(NULL, i == 1 || i == 2);
         engines[i == 1 || i == 2][i / 2] = engine;
     }
-    bench_compare_row("DE9", "a call of a function that is not durable", &calls[0], &calls[1], bench_run_rounds(calls, 2, rounds), 1.01);
+    bench_compare_row("DE9", "a call of a function that is not durable", &calls[0], &calls[1],
+                      bench_run_rounds(calls, 2, rounds), 1.01);
     bench_compare_row("DE9", "an event for it", &events[0], &events[1], bench_run_rounds(events, 2, rounds), 1.01);
     for (i = 0; i < 4; i++)
         check(li_engine_free(engines[i / 2][i % 2]), "the end");
@@ -345,7 +349,8 @@ static life in_a_process(const char *path, int is_first, int with_executions)
 
 static void sleeper_rows(void)
 {
-    bench_case starts[] = { { .name = "" }, { .name = "as many events" } }, memory[] = { { .name = "" }, { .name = "as many events" } };
+    bench_case starts[] = { { .name = "" }, { .name = "as many events" } },
+               memory[] = { { .name = "" }, { .name = "as many events" } };
     char path[220], what[100], ours[40], theirs[60];
     int r, i, rounds = bench_rounds_or(5);
 
@@ -377,9 +382,9 @@ static void sleeper_rows(void)
 int main(void)
 {
     if (getenv("BENCH_ROUNDS"))
-        n_sleepers = 10000;                      /* a quick look */
-    sleeper_rows();                              /* first: what is resident here is in its processes as well */
-    at_once_row();                               /* on the real clock */
+        n_sleepers = 10000; /* a quick look */
+    sleeper_rows();         /* first: what is resident here is in its processes as well */
+    at_once_row();          /* on the real clock */
     check(li_clock_virtual_new(NULL, NULL, &virtual_clock), "a clock");
     plain_rows();
     year_row();

@@ -75,7 +75,7 @@ static void connections_row(uint16_t port, int rounds)
         with[r < 0 ? 0 : r] = p99();
         for (i = 0; i < SLOW; i++)
             close(slow[i]);
-        ask_for(50, slow, 0);    /* the host sees that they have gone */
+        ask_for(50, slow, 0); /* the host sees that they have gone */
     }
     close(client.connections[0].fd);
     for (r = 0; r < rounds; r++)
@@ -90,7 +90,7 @@ static void connections_row(uint16_t port, int rounds)
 typedef struct stream {
     loader_connection c;
     uint64_t sent;
-    char end[5];                 /* the last bytes that came */
+    char end[5]; /* the last bytes that came */
 } stream;
 
 static char request[2 * PIECES * PIECE], long_request[64 * PIECE];
@@ -100,8 +100,11 @@ static void make_request(char *out, size_t size, const char *path, int n_pieces,
     size_t len = (size_t)(n_pieces * (piece + 3)) + 12, at;
     int i;
 
-    at = (size_t)snprintf(out, size, "POST %s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n"
-                          "{\"pieces\":[", path, len);
+    at = (size_t)snprintf(
+        out, size,
+        "POST %s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n"
+        "{\"pieces\":[",
+        path, len);
     for (i = 0; i < n_pieces; i++) {
         out[at++] = '"';
         memset(out + at, 'x', (size_t)piece);
@@ -192,7 +195,7 @@ static void streams_row(uint16_t port, int rounds)
         without[r < 0 ? 0 : r] = p99();
         loader_connect(&client, &slow.c);
         send_all(slow.c.fd, long_request);
-        if (recv(slow.c.fd, &byte, 1, 0) != 1)       /* one for the second that follows */
+        if (recv(slow.c.fd, &byte, 1, 0) != 1) /* one for the second that follows */
             loader_fail("the slow one gets nothing");
         take_streams(epoll, streams, ROUND_MS);
         with[r < 0 ? 0 : r] = p99();
@@ -205,7 +208,8 @@ static void streams_row(uint16_t port, int rounds)
         ratios[r] = with[r] / without[r];
     snprintf(left, sizeof left, "%.1f ms", bench_middle(with, rounds) / 1e3);
     snprintf(right, sizeof right, "without it %.1f ms", bench_middle(without, rounds) / 1e3);
-    bench_row("", "p99 of 199 streams of 64 KB while a client reads one byte per second", left, right, bench_middle(ratios, rounds), 1.2);
+    bench_row("", "p99 of 199 streams of 64 KB while a client reads one byte per second", left, right,
+              bench_middle(ratios, rounds), 1.2);
 }
 
 /* ---- the host */
@@ -219,8 +223,10 @@ static const char *make_url(void)
 
     client.status = 201;
     client.n = 1;
-    client.request_len = (size_t)snprintf(client.request, sizeof client.request, "POST /2021-10-31/functions/stream/url HTTP/1.1\r\n"
-                                          "Host: 127.0.0.1\r\nContent-Length: %zu\r\n\r\n%s", sizeof config - 1, config);
+    client.request_len = (size_t)snprintf(client.request, sizeof client.request,
+                                          "POST /2021-10-31/functions/stream/url HTTP/1.1\r\n"
+                                          "Host: 127.0.0.1\r\nContent-Length: %zu\r\n\r\n%s",
+                                          sizeof config - 1, config);
     loader_connect(&client, c);
     loader_send(&client, c);
     while (!loader_receive(&client, c)) {
@@ -237,20 +243,23 @@ int main(int argc, char **argv)
 {
     char host[300], module[300], port_file[64];
     const char *slash = strrchr(argv[0], '/'), *url;
-    const char *const arguments[] = { host, "--listen", "127.0.0.1:0", "--port-file", port_file, "--handlers", module, NULL };
+    const char *const arguments[] = { host,      "--listen",   "127.0.0.1:0", "--port-file",
+                                      port_file, "--handlers", module,        NULL };
     struct rlimit files;
     uint16_t port;
     pid_t pid;
 
     (void)argc;
     snprintf(host, sizeof host, "%.*s/../lambdainvoked", (int)(slash ? slash - argv[0] : 1), slash ? argv[0] : ".");
-    snprintf(module, sizeof module, "%.*s/../examples/handlers.so", (int)(slash ? slash - argv[0] : 1), slash ? argv[0] : ".");
+    snprintf(module, sizeof module, "%.*s/../examples/handlers.so", (int)(slash ? slash - argv[0] : 1),
+             slash ? argv[0] : ".");
     snprintf(port_file, sizeof port_file, "/tmp/bench_slow.%d", (int)getpid());
     getrlimit(RLIMIT_NOFILE, &files);
     files.rlim_cur = files.rlim_max;
     setrlimit(RLIMIT_NOFILE, &files);
     if (access(host, X_OK) != 0 || files.rlim_cur < 2 * SLOW) {
-        bench_absent("", "slow clients", access(host, X_OK) != 0 ? "lambdainvoked is left out" : "2,000 files cannot be open at once");
+        bench_absent("", "slow clients",
+                     access(host, X_OK) != 0 ? "lambdainvoked is left out" : "2,000 files cannot be open at once");
         return 0;
     }
     port = loader_start(arguments, port_file, &pid);

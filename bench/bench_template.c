@@ -107,9 +107,13 @@ static void write_template(int n)
     FILE *file = fopen(template, "we");
     int i;
 
-    fputs("Transform: AWS::Serverless-2016-10-31\nGlobals: {Function: {CodeUri: src, Handler: app.handler, Runtime: python3.13}}\nResources:\n", file);
+    fputs(
+        "Transform: AWS::Serverless-2016-10-31\nGlobals: {Function: {CodeUri: src, Handler: app.handler, Runtime: python3.13}}\nResources:\n",
+        file);
     for (i = 0; i < n; i++)
-        fprintf(file, "  F%d: {Type: 'AWS::Serverless::Function', Properties: {Environment: {Variables: {NUMBER: '%d'}}}}\n", i, i);
+        fprintf(file,
+                "  F%d: {Type: 'AWS::Serverless::Function', Properties: {Environment: {Variables: {NUMBER: '%d'}}}}\n",
+                i, i);
     fclose(file);
 }
 
@@ -166,7 +170,10 @@ static void run_calls(void *arg, size_t n)
         snprintf(name, sizeof name, "F%d", i);
         f.name = li_z(name);
         f.binding = li_z("proc:");
-        snprintf(attributes, sizeof attributes, "{\"Runtime\":\"python3.13\",\"Handler\":\"app.handler\",\"Environment\":{\"Variables\":{\"NUMBER\":\"%d\"}}}", i);
+        snprintf(
+            attributes, sizeof attributes,
+            "{\"Runtime\":\"python3.13\",\"Handler\":\"app.handler\",\"Environment\":{\"Variables\":{\"NUMBER\":\"%d\"}}}",
+            i);
         f.attributes = li_z(attributes);
         if (li_function_create(engine, &f, NULL, NULL) != LI_OK)
             loader_fail("a function is not made");
@@ -177,10 +184,11 @@ static void run_calls(void *arg, size_t n)
 
 static void measure_start(char **with, char **without)
 {
-    bench_case calls = { .name = "a start, and 100 by C calls", .run = run_calls, .n = 1 }, start = { .name = "template" };
+    bench_case calls = { .name = "a start, and 100 by C calls", .run = run_calls, .n = 1 },
+               start = { .name = "template" };
     int rounds = bench_rounds(), i;
 
-    for (i = -1; i < rounds; i++) {              /* the first one warms up */
+    for (i = -1; i < rounds; i++) { /* the first one warms up */
         start.ns[i < 0 ? 0 : i] = start_ns(with);
         calls.ns[i < 0 ? 0 : i] = start_ns(without) + bench_once(&calls);
     }
@@ -230,7 +238,7 @@ static void watch_both(char **with, char **without, time_t window_s, long memory
 
 static void measure_watching(char **with, char **without)
 {
-    enum { PAIRS = 7 };          /* pages of libraries come and go with the memory of the machine */
+    enum { PAIRS = 7 }; /* pages of libraries come and go with the memory of the machine */
     bench_case cases[2];
     char ours[40], theirs[60];
     long memory[2] = { 0, 0 }, turns[2] = { 0, 0 };
@@ -239,7 +247,8 @@ static void measure_watching(char **with, char **without)
     watch_both(with, without, 5, memory, turns);
     snprintf(ours, sizeof ours, "%ld", turns[0]);
     snprintf(theirs, sizeof theirs, "without a template %ld", turns[1]);
-    bench_row("TP", "100 watched functions, nothing changes: how often it wakes up in 5 s", ours, theirs, (double)(turns[0] + 1) / (double)(turns[1] + 1), 1.2);
+    bench_row("TP", "100 watched functions, nothing changes: how often it wakes up in 5 s", ours, theirs,
+              (double)(turns[0] + 1) / (double)(turns[1] + 1), 1.2);
     for (i = 0; i < PAIRS; i++) {
         watch_both(with, without, 0, memory, turns);
         cases[0].ns[i] = (double)memory[0];
@@ -254,7 +263,8 @@ static void measure_watching(char **with, char **without)
 
 static int ask(uint16_t port, const char *wanted)
 {
-    static const char request[] = "POST /2015-03-31/functions/F0/invocations HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}";
+    static const char request[] =
+        "POST /2015-03-31/functions/F0/invocations HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}";
     struct sockaddr_in to = { .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = { htonl(INADDR_LOOPBACK) } };
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     char answer[2000];
@@ -272,7 +282,9 @@ static int ask(uint16_t port, const char *wanted)
 static void measure_save(char **with)
 {
     char *const own[] = { "/usr/bin/env", "python3", "-c", "import awslambdaric.bootstrap", NULL };
-    bench_case runtime = { .name = "python3 with its client", .run = run_process, .arg = (void *)(size_t)own, .n = 1, .clock = BENCH_WALL };
+    bench_case runtime = {
+        .name = "python3 with its client", .run = run_process, .arg = (void *)(size_t)own, .n = 1, .clock = BENCH_WALL
+    };
     double took[BENCH_MAX_ROUNDS], ratios[BENCH_MAX_ROUNDS];
     int rounds = bench_rounds_or(5), i;
     char wanted[40], ours[40], theirs[80];
@@ -302,7 +314,8 @@ static void measure_save(char **with)
     loader_stop(&pid);
     snprintf(ours, sizeof ours, "%.0f ms", bench_middle(took, rounds) / 1e6);
     snprintf(theirs, sizeof theirs, "%s %.0f ms", runtime.name, bench_median(&runtime, rounds) / 1e6);
-    bench_row("TP", "hot reload of Python, ratio after subtracting 150 ms", ours, theirs, bench_middle(ratios, rounds), 1.2);
+    bench_row("TP", "hot reload of Python, ratio after subtracting 150 ms", ours, theirs, bench_middle(ratios, rounds),
+              1.2);
 }
 
 /* ---- a route with a cached authorizer, without sockets, which would hide most of the difference */
@@ -326,9 +339,13 @@ static void check_response(void *user, const li_api_response *response)
 
 static void run_route(void *target, size_t n)
 {
-    const li_api_header headers[] = { { li_z("Host"), li_z("localhost") }, { li_z("User-Agent"), li_z("curl/8.5.0") }, { li_z("Accept"), li_z("*/*") },
+    const li_api_header headers[] = { { li_z("Host"), li_z("localhost") },
+                                      { li_z("User-Agent"), li_z("curl/8.5.0") },
+                                      { li_z("Accept"), li_z("*/*") },
                                       { li_z("Authorization"), li_z("Bearer 0123456789abcdef0123456789abcdef") } };
-    li_api_request request = { .size = sizeof request, .method = li_z("GET"), .target = li_z(target), .headers = headers, .n_headers = 4 };
+    li_api_request request = {
+        .size = sizeof request, .method = li_z("GET"), .target = li_z(target), .headers = headers, .n_headers = 4
+    };
 
     for (; n > 0; n--) {
         li_api_handle(api, &request, check_response, NULL);
@@ -343,22 +360,28 @@ static void measure_authorizer(void)
         "  Api: {Auth: {Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}}}\nResources:\n  Check: {Type: 'AWS::Serverless::Function'}\n"
         "  Hello: {Type: 'AWS::Serverless::Function', Properties: {Events: {Open: {Type: Api, Properties: {Path: /a, Method: get}},\n"
         "    Protected: {Type: Api, Properties: {Path: /b, Method: get, Auth: {Authorizer: A}}}}}}\n";
-    static char hello[] = "{\"statusCode\":200,\"body\":\"hello\"}",
-                policy[] = "{\"principalId\":\"u1\",\"context\":{\"plan\":\"gold\"},\"policyDocument\":{\"Version\":\"2012-10-17\",\"Statement\":[{\"Action\":"
-                           "\"execute-api:Invoke\",\"Effect\":\"Allow\",\"Resource\":\"arn:aws:execute-api:*:*:serverlessrestapi/Prod/GET/b\"}]}}";
-    static char open[] = "/_aws/execute-api/serverlessrestapi/Prod/a", protected[] = "/_aws/execute-api/serverlessrestapi/Prod/b";
+    static char hello
+        [] = "{\"statusCode\":200,\"body\":\"hello\"}",
+   policy[] =
+        "{\"principalId\":\"u1\",\"context\":{\"plan\":\"gold\"},\"policyDocument\":{\"Version\":\"2012-10-17\",\"Statement\":[{\"Action\":"
+        "\"execute-api:Invoke\",\"Effect\":\"Allow\",\"Resource\":\"arn:aws:execute-api:*:*:serverlessrestapi/Prod/GET/b\"}]}}";
+    static char open[] = "/_aws/execute-api/serverlessrestapi/Prod/a",
+                protected[] = "/_aws/execute-api/serverlessrestapi/Prod/b";
     bench_case routes[] = { { .name = "cached authorizer", .run = run_route, .arg = protected, .n = 5000 },
                             { .name = "an open route", .run = run_route, .arg = open, .n = 5000 } };
     li_template *read = NULL;
     li_stack *stack = NULL;
 
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_services_add(engine, NULL) != LI_OK || li_api_new(engine, NULL, &api) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_services_add(engine, NULL) != LI_OK ||
+        li_api_new(engine, NULL, &api) != LI_OK ||
         li_handler_register(engine, "Hello", LI_Z, respond, NULL, NULL, hello) != LI_OK ||
-        li_handler_register(engine, "Check", LI_Z, respond, NULL, NULL, policy) != LI_OK || li_stack_new(engine, api, NULL, &stack, NULL) != LI_OK ||
+        li_handler_register(engine, "Check", LI_Z, respond, NULL, NULL, policy) != LI_OK ||
+        li_stack_new(engine, api, NULL, &stack, NULL) != LI_OK ||
         li_template_read(text, sizeof text - 1, NULL, &read, NULL) != LI_OK ||
         li_template_apply(stack, (const li_template *const *)&read, 1, NULL, NULL) != LI_OK)
         loader_fail("the template with an authorizer was not applied");
-    bench_compare_row("TP", "a REST route with a cached authorizer, through li_api_handle", &routes[0], &routes[1], bench_run(routes, 2), 1.2);
+    bench_compare_row("TP", "a REST route with a cached authorizer, through li_api_handle", &routes[0], &routes[1],
+                      bench_run(routes, 2), 1.2);
     li_template_free(read);
     li_api_free(api);
     li_engine_free(engine);
@@ -370,7 +393,8 @@ int main(int argc, char **argv)
     char *help[] = { host, "--help", NULL }, *dry[] = { host, "--template", template, "--dry-run", NULL };
     char *with[] = { host, "--listen", "127.0.0.1:0", "--port-file", port_file, "--template", template, NULL };
     char *without[] = { host, "--listen", "127.0.0.1:0", "--port-file", port_file, NULL };
-    bench_case reading[] = { { .name = "calls", .run = run_read, .n = 5 }, { .name = "libyaml's events", .run = run_events, .n = 5 } };
+    bench_case reading[] = { { .name = "calls", .run = run_read, .n = 5 },
+                             { .name = "libyaml's events", .run = run_events, .n = 5 } };
     bench_case processes[] = { { .name = "dry run", .run = run_process, .arg = dry, .n = 10, .clock = BENCH_WALL },
                                { .name = "--help", .run = run_process, .arg = help, .n = 10, .clock = BENCH_WALL } };
     const char *slash = strrchr(argv[0], '/'), *own = getenv("TEMPLATES");
@@ -379,7 +403,7 @@ int main(int argc, char **argv)
     double more;
 
     (void)argc;
-    read_folder(own ? own : "tests/data/events");     /* a folder of your own, or the tests' */
+    read_folder(own ? own : "tests/data/events"); /* a folder of your own, or the tests' */
     rounds = bench_run(reading, 2);
     snprintf(ours, sizeof ours, "a template from text to API calls, %zu of them", n_texts);
     bench_compare_row("TP", ours, &reading[0], &reading[1], rounds, 4);

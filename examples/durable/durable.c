@@ -11,8 +11,12 @@ static int32_t charge(li_durable *step, void *user)
     return li_durable_give(step, "{\"charged\":42}", LI_Z) == LI_OK ? LI_DONE : LI_FAILED;
 }
 
-static char waits_for[200];              /* the callback that the person answers */
-static void ask(void *user, const char *callback_id) { (void)user; snprintf(waits_for, sizeof waits_for, "%s", callback_id); }
+static char waits_for[200]; /* the callback that the person answers */
+static void ask(void *user, const char *callback_id)
+{
+    (void)user;
+    snprintf(waits_for, sizeof waits_for, "%s", callback_id);
+}
 
 static int32_t order(li_invocation *invocation, void *environment, void *user)
 {
@@ -24,11 +28,15 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
     (void)environment;
     by_friday.timeout_s = 5 * 24 * 3600;
     by_friday.created = ask;
-    if ((r = li_durable_step(d, "charge", charge, user, &paid)) != LI_DONE)         return r;   /* its result is kept */
+    if ((r = li_durable_step(d, "charge", charge, user, &paid)) != LI_DONE)
+        return r; /* its result is kept */
     /* nothing runs for two weeks */
-    if ((r = li_durable_wait(d, "cool-off", 14 * 24 * LI_HOUR_NS)) != LI_DONE)            return r;
-    if ((r = li_durable_callback(d, "signed", &by_friday, &signature)) != LI_DONE)        return r;
-    if ((r = li_durable_invoke(d, "ship", "shipping", paid, NULL)) != LI_DONE)            return r;
+    if ((r = li_durable_wait(d, "cool-off", 14 * 24 * LI_HOUR_NS)) != LI_DONE)
+        return r;
+    if ((r = li_durable_callback(d, "signed", &by_friday, &signature)) != LI_DONE)
+        return r;
+    if ((r = li_durable_invoke(d, "ship", "shipping", paid, NULL)) != LI_DONE)
+        return r;
     return li_invocation_respond(invocation, signature.ptr, signature.len) == LI_OK ? LI_DONE : LI_FAILED;
 }
 
@@ -42,7 +50,8 @@ static int32_t print(void *first_ms, const li_durable_event *e)
 {
     uint64_t *first = first_ms, ms = e->time_ms - (*first ? *first : (*first = e->time_ms));
 
-    printf("day %2llu  %-24s %.*s\n", (unsigned long long)(ms / 86400000), li_durable_event_name(e->kind), (int)e->name.len, e->name.ptr ? e->name.ptr : "");
+    printf("day %2llu  %-24s %.*s\n", (unsigned long long)(ms / 86400000), li_durable_event_name(e->kind),
+           (int)e->name.len, e->name.ptr ? e->name.ptr : "");
     return 0;
 }
 

@@ -26,15 +26,15 @@
 enum { MAX_CONNECTIONS = 64, MAX_HEADERS = 100, IDLE_SECONDS = 30, WORKERS = 4, STOP_MS = 10000 };
 
 typedef struct request {
-    li_api_request parsed;               /* the request as the library wants it */
+    li_api_request parsed; /* the request as the library wants it */
     li_api_header headers[MAX_HEADERS];
     char *body;
-    uint64_t max_body;                   /* the limit of this route */
-    int is_refused;                      /* the response exists already, so the body is discarded */
+    uint64_t max_body; /* the limit of this route */
+    int is_refused;    /* the response exists already, so the body is discarded */
     sem_t responded;
     unsigned status;
     struct MHD_Response *response;
-    char target[];                       /* the path and query, still percent-encoded */
+    char target[]; /* the path and query, still percent-encoded */
 } request;
 
 /* The only function of this server. It prints its event, so that you can see asynchronous invocations run. */
@@ -55,7 +55,8 @@ static void respond(void *user, const li_api_response *response)
     request *r = user;
 
     r->status = (unsigned)response->status;
-    r->response = MHD_create_response_from_buffer(response->body.len, (void *)response->body.ptr, MHD_RESPMEM_MUST_COPY);
+    r->response =
+        MHD_create_response_from_buffer(response->body.len, (void *)response->body.ptr, MHD_RESPMEM_MUST_COPY);
     for (uint32_t i = 0; r->response && i < response->n_headers; i++)
         MHD_add_response_header(r->response, response->headers[i].name.ptr, response->headers[i].value.ptr);
     sem_post(&r->responded);
@@ -75,7 +76,8 @@ static void *begin_request(void *user, const char *target, struct MHD_Connection
     return r;
 }
 
-static void end_request(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode why)
+static void end_request(void *user, struct MHD_Connection *connection, void **state,
+                        enum MHD_RequestTerminationCode why)
 {
     request *r = *state;
 
@@ -105,15 +107,18 @@ static enum MHD_Result check_headers(li_api *api, request *r, struct MHD_Connect
     const char *length = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Content-Length");
     li_status status;
 
-    r->parsed = (li_api_request){ .size = sizeof r->parsed, .method = li_z(method), .target = li_z(r->target), .headers = r->headers };
+    r->parsed = (li_api_request){
+        .size = sizeof r->parsed, .method = li_z(method), .target = li_z(r->target), .headers = r->headers
+    };
     if (MHD_get_connection_values(connection, MHD_HEADER_KIND, add_header, r) > MAX_HEADERS) {
         r->is_refused = 1;
         status = li_api_refuse(api, 431, "The request has too many headers.", respond, r);
     } else {
-        status = li_api_check(api, &r->parsed, length ? strtoull(length, NULL, 10) : UINT64_MAX, &r->max_body, respond, r);
+        status =
+            li_api_check(api, &r->parsed, length ? strtoull(length, NULL, 10) : UINT64_MAX, &r->max_body, respond, r);
         r->is_refused = status != LI_OK;
     }
-    return status == LI_E_NOMEM ? MHD_NO : MHD_YES;      /* MHD_NO closes the connection */
+    return status == LI_E_NOMEM ? MHD_NO : MHD_YES; /* MHD_NO closes the connection */
 }
 
 /* Step 2: collect the body. A chunked body declares no length, so we keep one byte more than the limit, and the library
@@ -134,7 +139,7 @@ static enum MHD_Result add_to_body(request *r, const char *data, size_t *len)
         r->body = grown;
         r->parsed.body = (li_slice){ grown, used + n };
     }
-    *len = 0;                            /* tells libmicrohttpd that we consumed all of it */
+    *len = 0; /* tells libmicrohttpd that we consumed all of it */
     return MHD_YES;
 }
 
@@ -145,13 +150,13 @@ static enum MHD_Result finish_request(li_api *api, request *r, struct MHD_Connec
     if (!r->is_refused && li_api_handle(api, &r->parsed, respond, r) != LI_OK)
         return MHD_NO;
     while (sem_wait(&r->responded) != 0)
-        continue;                        /* interrupted, for example by a debugger */
+        continue; /* interrupted, for example by a debugger */
     return r->response ? MHD_queue_response(connection, r->status, r->response) : MHD_NO;
 }
 
 /* libmicrohttpd calls this once for the headers, once for each part of the body, and once at the end of the request. */
-static enum MHD_Result serve(void *api, struct MHD_Connection *connection, const char *url, const char *method, const char *version,
-                             const char *data, size_t *len, void **state)
+static enum MHD_Result serve(void *api, struct MHD_Connection *connection, const char *url, const char *method,
+                             const char *version, const char *data, size_t *len, void **state)
 {
     request *r = *state;
 
@@ -165,15 +170,15 @@ static enum MHD_Result serve(void *api, struct MHD_Connection *connection, const
 
 static struct MHD_Daemon *start_server(li_api *api, uint16_t port)
 {
-    struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    struct sockaddr_in address = { .sin_family = AF_INET,
+                                   .sin_port = htons(port),
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 
-    return MHD_start_daemon(MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ERROR_LOG, port, NULL, NULL, serve, api,
-                            MHD_OPTION_SOCK_ADDR, &address,
-                            MHD_OPTION_CONNECTION_LIMIT, (unsigned)MAX_CONNECTIONS,
-                            MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_SECONDS,
-                            MHD_OPTION_URI_LOG_CALLBACK, begin_request, NULL,
-                            MHD_OPTION_NOTIFY_COMPLETED, end_request, NULL,
-                            MHD_OPTION_END);
+    return MHD_start_daemon(MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ERROR_LOG, port,
+                            NULL, NULL, serve, api, MHD_OPTION_SOCK_ADDR, &address, MHD_OPTION_CONNECTION_LIMIT,
+                            (unsigned)MAX_CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_SECONDS,
+                            MHD_OPTION_URI_LOG_CALLBACK, begin_request, NULL, MHD_OPTION_NOTIFY_COMPLETED, end_request,
+                            NULL, MHD_OPTION_END);
 }
 
 /* Exits the program if a step of its start or its shutdown has failed. */

@@ -79,9 +79,9 @@ static li_status equip(world *w, li_slice hosts, li_error *err)
     options.allowed_hosts = hosts;
     if (status == LI_OK)
         status = li_durable_add(w->engine, err);
-    if (status == LI_OK)         /* handlers read the engine's clock */
+    if (status == LI_OK) /* handlers read the engine's clock */
         status = li_config_set(w->engine, "durable.shift_times", 0, err);
-    if (status == LI_OK)         /* the scheme of the functions that the API and templates create */
+    if (status == LI_OK) /* the scheme of the functions that the API and templates create */
         status = li_executor_register(w->engine, "proc", LI_Z, &executor, err);
     if (status == LI_OK)
         status = li_trigger_listen(w->engine, heard, w->heard);
@@ -102,7 +102,11 @@ CALL(open_engine, "open")
         finish(&c, LI_E_NOMEM, NULL);
         return;
     }
-    *w = (world){ .init = callback_new(3), .run = callback_new(4), .cancel = callback_new(5), .retire = callback_new(6), .heard = callback_new(7) };
+    *w = (world){ .init = callback_new(3),
+                  .run = callback_new(4),
+                  .cancel = callback_new(5),
+                  .retire = callback_new(6),
+                  .heard = callback_new(7) };
     if (number(1) > 0)
         clock.wall_ms = (uint64_t)number(1);
     status = number(0) != 0 ? li_clock_real_new(NULL, &w->clock) : li_clock_virtual_new(NULL, &clock, &w->clock);

@@ -26,17 +26,17 @@ enum { ARGUMENTS = 10, RETURNED = -1 }; /* RETURNED is the index of the value th
 
 typedef struct callback callback; /* a JavaScript function; the pointer is its number, and never NULL */
 
-IMPORT("number") double number(int i);             /* 0 if the value is not a number */
-IMPORT("size") int32_t size_of(int i);             /* the bytes of a string or a Buffer; -1 for other values */
+IMPORT("number") double number(int i); /* 0 if the value is not a number */
+IMPORT("size") int32_t size_of(int i); /* the bytes of a string or a Buffer; -1 for other values */
 IMPORT("copy") void copy_to(int i, char *to, size_t len);
 
 IMPORT("pushNumber") void push_number(double value);
 IMPORT("pushText") void push_slice(const char *text, size_t len); /* NULL is undefined */
 IMPORT("pushBuffer") void push_buffer(const void *data, size_t len);
 IMPORT("pushList") void push_list(void);
-IMPORT("append") void append(void);                /* moves the top of the stack into the list below it */
-IMPORT("makeError") void make_error(void);         /* replaces a code and a message with an Error */
-IMPORT("raise") void raise_error(void);            /* pops an Error, which is thrown when the exported function has returned */
+IMPORT("append") void append(void);        /* moves the top of the stack into the list below it */
+IMPORT("makeError") void make_error(void); /* replaces a code and a message with an Error */
+IMPORT("raise") void raise_error(void);    /* pops an Error, which is thrown when the exported function has returned */
 
 IMPORT("keep") callback *callback_new(int i);
 IMPORT("drop") void callback_free(callback *b);
@@ -44,9 +44,9 @@ IMPORT("drop") void callback_free(callback *b);
 IMPORT("call") void callback_call(const callback *b, int n);
 
 /* These set RETURNED. */
-IMPORT("readZone") void read_zone(const char *name, size_t len);       /* a Buffer in TZif format, or undefined */
+IMPORT("readZone") void read_zone(const char *name, size_t len);         /* a Buffer in TZif format, or undefined */
 IMPORT("readVariable") void read_variable(const char *name, size_t len); /* an environment variable, or undefined */
-IMPORT("resolvePath") void resolve_path(const char *path, size_t len); /* the real path, or an errno */
+IMPORT("resolvePath") void resolve_path(const char *path, size_t len);   /* the real path, or an errno */
 
 /* The copies of a call's arguments, which live until it ends. */
 typedef struct call {

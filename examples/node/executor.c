@@ -67,7 +67,9 @@ static void retire(void *self, void *environment, int32_t reason)
     tell(((world *)self)->retire, environment);
 }
 
-const li_executor_ops javascript_executor = { sizeof(li_executor_ops), 1, 0, "javascript", init, run, cancel, retire, NULL, NULL };
+const li_executor_ops javascript_executor = {
+    sizeof(li_executor_ops), 1, 0, "javascript", init, run, cancel, retire, NULL, NULL
+};
 
 /* ---- calls about an invocation. A completion that comes too late is no error here. */
 

@@ -38,7 +38,9 @@ static li_slice take(li_slice *texts)
 /* (engine, method, target, names and values of the headers with NUL after each, Buffer, callback) */
 CALL(request, "request")
 {
-    li_api_request r = { .size = sizeof r, .flags = LI_API_OF_HOST | LI_API_OWN_ORIGIN, .tls_version = { "TLSv1.3", 7 } };
+    li_api_request r = { .size = sizeof r,
+                         .flags = LI_API_OF_HOST | LI_API_OWN_ORIGIN,
+                         .tls_version = { "TLSv1.3", 7 } };
     li_api_header headers[HEADERS_MAX];
     li_status status;
     BEGIN;

@@ -4,7 +4,8 @@
 #include <errno.h>
 
 /* Windows and many containers have no time zone files, so zones.js makes them from Node's own data. */
-static li_status read_zone_file(void *self, const char *zone, void (*give)(void *user, const void *data, size_t len), void *user)
+static li_status read_zone_file(void *self, const char *zone, void (*give)(void *user, const void *data, size_t len),
+                                void *user)
 {
     size_t len;
     char *data;

@@ -8,7 +8,7 @@
 enum { N_REDIRECTS = 5 };
 
 static struct {
-    PyMethodDef *method;         /* in the time module */
+    PyMethodDef *method; /* in the time module */
     PyMethodDef original;
     PyObject *replacement;
 } redirects[N_REDIRECTS];
@@ -61,7 +61,8 @@ static int lambdainvoke_redirect_add(int i, void *module, const char *name, void
 
 static void lambdainvoke_redirect(int is_on)
 {
-    static const PyCFunction trampolines[N_REDIRECTS] = { trampoline_0, trampoline_1, trampoline_2, trampoline_3, trampoline_4 };
+    static const PyCFunction trampolines[N_REDIRECTS] = { trampoline_0, trampoline_1, trampoline_2, trampoline_3,
+                                                          trampoline_4 };
     PyGILState_STATE state = PyGILState_Ensure();
     int i;
 

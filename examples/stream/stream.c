@@ -32,7 +32,8 @@ static int32_t send_orders(li_invocation *invocation, void *environment, void *u
 
     (void)environment;
     s->n_batches++;
-    cJSON_ArrayForEach(record, cJSON_GetObjectItem(event, "Records")) {
+    cJSON_ArrayForEach(record, cJSON_GetObjectItem(event, "Records"))
+    {
         const cJSON *order = cJSON_GetObjectItem(record, "kinesis");
 
         if (can_send(s, cJSON_GetStringValue(cJSON_GetObjectItem(order, "partitionKey")))) {
@@ -88,7 +89,8 @@ int main(void)
     function.handler = send_orders;
     function.user = &s;
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, &err) != LI_OK ||
-        li_local_stream_new(engine, &orders, &stream, &err) != LI_OK || li_function_register(engine, &function, NULL, &err) != LI_OK ||
+        li_local_stream_new(engine, &orders, &stream, &err) != LI_OK ||
+        li_function_register(engine, &function, NULL, &err) != LI_OK ||
         map(engine, li_local_stream_get_arn(stream), &err) != LI_OK) {
         fprintf(stderr, "stream: %s\n", err.text);
         return 1;
@@ -97,8 +99,8 @@ int main(void)
         for (i = 0; i < A_SECOND; i++)
             order(stream, (s.second - 1) * A_SECOND + i);
         li_clock_advance(options.clock, LI_SECOND_NS, NULL);
-        printf("%2d s: %5d orders, %5d sent in %3d batches, %d of which failed in part\n", s.second, s.second * A_SECOND, s.n_sent,
-               s.n_batches, s.n_failed);
+        printf("%2d s: %5d orders, %5d sent in %3d batches, %d of which failed in part\n", s.second,
+               s.second * A_SECOND, s.n_sent, s.n_batches, s.n_failed);
     }
     li_engine_free(engine);
     li_clock_free(options.clock);

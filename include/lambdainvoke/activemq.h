@@ -19,14 +19,14 @@ extern "C" {
 
 typedef struct li_activemq_options {
     size_t size;
-    li_slice host;               /* required */
-    li_slice queue;              /* the name of the queue, up to 255 bytes; required */
-    li_slice user, password;     /* optional */
-    li_slice broker_arn;         /* the eventSourceArn of events */
-    li_slice ca_file;            /* a PEM file of trusted CA certificates (default: the system's) */
+    li_slice host;                 /* required */
+    li_slice queue;                /* the name of the queue, up to 255 bytes; required */
+    li_slice user, password;       /* optional */
+    li_slice broker_arn;           /* the eventSourceArn of events */
+    li_slice ca_file;              /* a PEM file of trusted CA certificates (default: the system's) */
     const li_allocator *allocator; /* borrowed for the source's life; NULL: malloc */
-    uint32_t port;               /* the AMQP 1.0 port (default: 5672) */
-    int32_t is_tls;              /* 1: use TLS, and verify the host name in the broker's certificate */
+    uint32_t port;                 /* the AMQP 1.0 port (default: 5672) */
+    int32_t is_tls;                /* 1: use TLS, and verify the host name in the broker's certificate */
 } li_activemq_options;
 #define LI_ACTIVEMQ_OPTIONS_INIT \
     { sizeof(li_activemq_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, NULL, 5672u, 0 }

@@ -15,15 +15,15 @@ extern "C" {
 
 typedef struct li_amqp_options {
     size_t size;
-    li_slice host;               /* required */
-    li_slice queue;              /* the name of an existing queue, up to 255 bytes; required */
-    li_slice virtual_host;       /* default: "/" */
-    li_slice user, password;     /* default: guest, guest */
-    li_slice broker_arn;         /* the eventSourceArn of events */
-    li_slice ca_file;            /* a PEM file of trusted CA certificates (default: the system's) */
+    li_slice host;                 /* required */
+    li_slice queue;                /* the name of an existing queue, up to 255 bytes; required */
+    li_slice virtual_host;         /* default: "/" */
+    li_slice user, password;       /* default: guest, guest */
+    li_slice broker_arn;           /* the eventSourceArn of events */
+    li_slice ca_file;              /* a PEM file of trusted CA certificates (default: the system's) */
     const li_allocator *allocator; /* borrowed for the source's life; NULL: malloc */
-    uint32_t port;               /* default 5672 */
-    int32_t is_tls;              /* 1: use TLS, and verify the host name in the broker's certificate */
+    uint32_t port;                 /* default 5672 */
+    int32_t is_tls;                /* 1: use TLS, and verify the host name in the broker's certificate */
 } li_amqp_options;
 #define LI_AMQP_OPTIONS_INIT \
     { sizeof(li_amqp_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, NULL, 5672u, 0 }

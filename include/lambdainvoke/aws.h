@@ -66,10 +66,10 @@ LI_API const li_part *li_part_aws(void);
 /* An access key. Each text ends in NUL. */
 typedef struct li_aws_credentials {
     size_t size;
-    uint64_t expires_ms;         /* Unix time; 0: the key does not expire */
-    char key[136];               /* the access key ID */
+    uint64_t expires_ms; /* Unix time; 0: the key does not expire */
+    char key[136];       /* the access key ID */
     char secret[136];
-    char token[8192];            /* the session token; may be empty */
+    char token[8192]; /* the session token; may be empty */
 } li_aws_credentials;
 
 /* Fills in credentials, which is zeroed except for its size. It is called on a thread of this library, and may block.
@@ -83,12 +83,12 @@ typedef li_status (*li_aws_credentials_callback)(void *user, li_aws_credentials 
 typedef struct li_aws_options {
     size_t size;
     li_aws_credentials_callback get_credentials;
-    void *user;                  /* must live as long as the engine */
+    void *user; /* must live as long as the engine */
     /* a file in the format of ~/.aws/credentials, which is read again when it changes. The key is that of the profile
      * AWS_PROFILE, or else of [default], or else of the first profile */
     const char *credentials_file;
-    int32_t is_real;             /* 1: use real AWS; see li_aws_connect */
-    uint32_t reserved;           /* 0 */
+    int32_t is_real;   /* 1: use real AWS; see li_aws_connect */
+    uint32_t reserved; /* 0 */
 } li_aws_options;
 #define LI_AWS_OPTIONS_INIT { sizeof(li_aws_options), NULL, NULL, NULL, 0, 0u }
 LI_API li_status li_aws_options_init(li_aws_options *options, size_t size);
@@ -107,14 +107,15 @@ LI_API li_status li_aws_options_init(li_aws_options *options, size_t size);
  *   options    borrowed for the call; NULL means LI_AWS_OPTIONS_INIT
  * Errors: as li_engine_connect; LI_E_INVALID credentials_file has no key, or an environment variable is invalid.
  *         Threads: any. Since 0.3. */
-LI_API li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const li_aws_options *options, li_error *err);
+LI_API li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t n,
+                                const li_aws_options *options, li_error *err);
 
 /* ---- relaying requests, for a server that implements li_api_options.forward */
 
 typedef struct li_aws_relay li_aws_relay;
 
-enum { LI_AWS_RELAY_BYTES = 67108864 };          /* the limit of a response's body */
-enum { LI_AWS_RELAY_POLL = 256 };                /* li_api_request.flags: a long poll, which li_aws_relay_free cancels at once */
+enum { LI_AWS_RELAY_BYTES = 67108864 }; /* the limit of a response's body */
+enum { LI_AWS_RELAY_POLL = 256 };       /* li_api_request.flags: a long poll, which li_aws_relay_free cancels at once */
 #define LI_AWS_RELAY_VIA "1.1 lambdainvoke" /* the Via header of relayed requests, by which a server detects a loop */
 
 /* Create a relay. Its thread starts with the first request. Errors: LI_E_INVALID relay is NULL; LI_E_NOMEM. Threads:
@@ -130,8 +131,8 @@ LI_API void li_aws_relay_free(li_aws_relay *relay);
  *   respond  called once on the relay's thread, and must not block. The status is 0 if no complete response came within
  *            six minutes, and the body then says why
  * Errors: LI_E_INVALID the URI or the target; LI_E_NOMEM. respond is not called then. Threads: any. Since 0.3. */
-LI_API li_status li_aws_relay_send(li_aws_relay *relay, const char *uri, const li_api_request *request, li_api_respond respond, void *user,
-                                   li_error *err);
+LI_API li_status li_aws_relay_send(li_aws_relay *relay, const char *uri, const li_api_request *request,
+                                   li_api_respond respond, void *user, li_error *err);
 
 #ifdef __cplusplus
 }

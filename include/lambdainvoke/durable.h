@@ -57,7 +57,8 @@ LI_API uint32_t li_durable_get_attempt(const li_durable *durable);
 
 /* Run a step and checkpoint its result. The result is stored when this returns. After a crash before that, the step
  * runs again. Since 0.2. */
-LI_API int32_t li_durable_step(li_durable *durable, const char *name, li_durable_work work, void *user, li_slice *result);
+LI_API int32_t li_durable_step(li_durable *durable, const char *name, li_durable_work work, void *user,
+                               li_slice *result);
 
 /* Set the retry strategy for the following steps of this invocation. The policy is called as for a failed event, with
  * LI_FAULT_FUNCTION, and its delays are rounded up to seconds. Both arguments are borrowed until the invocation ends.
@@ -70,8 +71,8 @@ LI_API int32_t li_durable_wait(li_durable *durable, const char *name, uint64_t d
 /* The options of a callback, which an outside system completes with li_durable_answer or through the Lambda API. */
 typedef struct li_durable_callback_options {
     size_t size;
-    uint64_t timeout_s;          /* TimeoutSeconds; 0: no timeout */
-    uint64_t heartbeat_s;        /* HeartbeatTimeoutSeconds; 0: no timeout */
+    uint64_t timeout_s;   /* TimeoutSeconds; 0: no timeout */
+    uint64_t heartbeat_s; /* HeartbeatTimeoutSeconds; 0: no timeout */
     /* called in every invocation in which the callback is open; may be NULL */
     void (*created)(void *user, const char *callback_id);
     void *user;
@@ -80,11 +81,13 @@ typedef struct li_durable_callback_options {
 LI_API li_status li_durable_callback_options_init(li_durable_callback_options *options, size_t size);
 
 /* Create a callback, and suspend the execution until the callback is completed or times out. Since 0.2. */
-LI_API int32_t li_durable_callback(li_durable *durable, const char *name, const li_durable_callback_options *options, li_slice *result);
+LI_API int32_t li_durable_callback(li_durable *durable, const char *name, const li_durable_callback_options *options,
+                                   li_slice *result);
 
 /* Invoke another function (a chained invoke), and suspend the execution until it has responded. function is NAME or
  * NAME:QUALIFIER, and may be durable too. payload is JSON, and {NULL, 0} means {}. Since 0.2. */
-LI_API int32_t li_durable_invoke(li_durable *durable, const char *name, const char *function, li_slice payload, li_slice *result);
+LI_API int32_t li_durable_invoke(li_durable *durable, const char *name, const char *function, li_slice payload,
+                                 li_slice *result);
 
 /* Get the TenantId of the chained invoke that caused an invocation, or "" if it has none, and return its length. A
  * runtime process receives it as Lambda-Runtime-Aws-Tenant-Id. Tenants share execution environments unless the function
@@ -96,7 +99,8 @@ LI_API size_t li_durable_get_tenant(const li_invocation *invocation, char tenant
 /* Run several operations in a child context. work uses the child context and returns in the same way as a handler. Once
  * the child has completed, only its result is replayed. For parallel branches, call this once for each, and return
  * LI_PENDING if any of the calls did. Since 0.2. */
-LI_API int32_t li_durable_child(li_durable *durable, const char *name, li_durable_work work, void *user, li_slice *result);
+LI_API int32_t li_durable_child(li_durable *durable, const char *name, li_durable_work work, void *user,
+                                li_slice *result);
 
 /* ---- managing executions */
 
@@ -118,37 +122,37 @@ enum { LI_DURABLE_ARN_SIZE = 400 };
 /* A description of an execution. It is valid only during the callback that receives it. */
 typedef struct li_durable_info {
     size_t size;
-    li_slice arn;                /* DurableExecutionArn. It ends in NUL, as do name, function and version */
+    li_slice arn; /* DurableExecutionArn. It ends in NUL, as do name, function and version */
     li_slice name;
     li_slice function;
-    li_slice version;            /* "$LATEST" or digits */
-    li_slice input;              /* InputPayload. Lists leave out input, result and error */
-    li_slice result;             /* Result, if the execution succeeded */
-    li_slice error;              /* {"ErrorType":…,"ErrorMessage":…} */
-    uint64_t start_ms;           /* StartTimestamp, in Unix milliseconds of the engine's clock */
-    uint64_t end_ms;             /* EndTimestamp; 0: the execution has not ended */
+    li_slice version;  /* "$LATEST" or digits */
+    li_slice input;    /* InputPayload. Lists leave out input, result and error */
+    li_slice result;   /* Result, if the execution succeeded */
+    li_slice error;    /* {"ErrorType":…,"ErrorMessage":…} */
+    uint64_t start_ms; /* StartTimestamp, in Unix milliseconds of the engine's clock */
+    uint64_t end_ms;   /* EndTimestamp; 0: the execution has not ended */
     uint64_t timeout_s;
     uint64_t retention_days;
-    int32_t status;              /* LI_DURABLE_* */
-    uint32_t flags;              /* LI_DURABLE_TIMEOUT_RUNS: the timeout continues during the pause */
-    uint64_t expires_ms;         /* when the execution times out, allowing for pauses; 0 after its end, and in lists */
-    uint64_t pause_ms;           /* when the pause was requested; 0 if it is not paused, and in lists */
+    int32_t status;      /* LI_DURABLE_* */
+    uint32_t flags;      /* LI_DURABLE_TIMEOUT_RUNS: the timeout continues during the pause */
+    uint64_t expires_ms; /* when the execution times out, allowing for pauses; 0 after its end, and in lists */
+    uint64_t pause_ms;   /* when the pause was requested; 0 if it is not paused, and in lists */
     li_slice pause_reason;
-    li_slice trace;              /* the X-Amzn-Trace-Id of the start; empty if it had none, and in lists */
+    li_slice trace; /* the X-Amzn-Trace-Id of the start; empty if it had none, and in lists */
 } li_durable_info;
 typedef void (*li_durable_told)(void *user, const li_durable_info *info);
 
 typedef struct li_durable_options {
     size_t size;
-    li_slice qualifier;          /* version, alias or "$LATEST"; {NULL, 0}: $LATEST */
-    li_slice name;               /* DurableExecutionName, 1 to 64 of [a-zA-Z0-9-_], which makes the start idempotent; optional */
-    li_slice trace;              /* X-Amzn-Trace-Id */
-    li_durable_told ended;       /* called once when the execution ends, from any thread and possibly at once; may be NULL */
+    li_slice qualifier; /* version, alias or "$LATEST"; {NULL, 0}: $LATEST */
+    li_slice name;      /* DurableExecutionName, 1 to 64 of [a-zA-Z0-9-_], which makes the start idempotent; optional */
+    li_slice trace;     /* X-Amzn-Trace-Id */
+    li_durable_told ended; /* called once when the execution ends, from any thread and possibly at once; may be NULL */
     void *user;
     /* if the execution runs longer, ended is called with LI_DURABLE_RUNNING and an error; 0: no limit */
     uint64_t patience_ms;
-    li_slice tenant;             /* TenantId, at most 256 bytes, for li_durable_get_tenant; optional */
-    li_slice client_context;     /* ClientContext, JSON that every invocation receives; optional */
+    li_slice tenant;         /* TenantId, at most 256 bytes, for li_durable_get_tenant; optional */
+    li_slice client_context; /* ClientContext, JSON that every invocation receives; optional */
 } li_durable_options;
 #define LI_DURABLE_OPTIONS_INIT { sizeof(li_durable_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, NULL, NULL, 0, { NULL, 0 }, { NULL, 0 } }
 LI_API li_status li_durable_options_init(li_durable_options *options, size_t size);
@@ -160,12 +164,14 @@ LI_API li_status li_durable_options_init(li_durable_options *options, size_t siz
  *         name exists with another payload or version, and arn receives its ARN; LI_E_INVALID the function is not
  *         durable. After an error, nothing has started and ended is not called.
  * Threads: any. Spec: DUR-3 to 7. Since 0.2. */
-LI_API li_status li_durable_start(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
-                                  const li_durable_options *options, char arn[LI_DURABLE_ARN_SIZE], li_error *err);
+LI_API li_status li_durable_start(li_engine *engine, const char *name, size_t name_len, const char *payload,
+                                  size_t payload_len, const li_durable_options *options, char arn[LI_DURABLE_ARN_SIZE],
+                                  li_error *err);
 
 /* Describe the execution with this ARN (GetDurableExecution). Errors: LI_E_NOT_FOUND; errors of the store. Threads:
  * any. Since 0.2. */
-LI_API li_status li_durable_get(li_engine *engine, const char *arn, size_t arn_len, li_durable_told told, void *user, li_error *err);
+LI_API li_status li_durable_get(li_engine *engine, const char *arn, size_t arn_len, li_durable_told told, void *user,
+                                li_error *err);
 
 /* List all executions, or those of one function. The newest comes first, unless is_oldest_first is set. Threads:
  * any. Since 0.2. */
@@ -181,11 +187,11 @@ LI_API li_status li_durable_stop(li_engine *engine, const char *arn, size_t arn_
 enum { LI_DURABLE_TIMEOUT_RUNS = 1 };
 typedef struct li_durable_pause_options {
     size_t size;
-    li_slice reason;             /* recorded in the history, at most 1024 bytes; optional */
-    li_slice client_token;       /* ClientToken: repeating the call within 15 minutes succeeds and has no effect; optional */
+    li_slice reason;       /* recorded in the history, at most 1024 bytes; optional */
+    li_slice client_token; /* ClientToken: repeating the call within 15 minutes succeeds and has no effect; optional */
     /* LI_DURABLE_TIMEOUT_RUNS: the timeout continues; otherwise the pause extends it, to at most 366 days in all */
     uint32_t flags;
-    uint32_t reserved;           /* 0 */
+    uint32_t reserved; /* 0 */
 } li_durable_pause_options;
 #define LI_DURABLE_PAUSE_OPTIONS_INIT { sizeof(li_durable_pause_options), { NULL, 0 }, { NULL, 0 }, 0, 0 }
 LI_API li_status li_durable_pause_options_init(li_durable_pause_options *options, size_t size);
@@ -196,13 +202,15 @@ LI_API li_status li_durable_pause_options_init(li_durable_pause_options *options
  * Errors: LI_E_NOT_FOUND; LI_E_STATE the execution is already paused or has ended; LI_E_VALIDATION a text is too long;
  *         errors of the store.
  * Threads: any. Spec: DUR-95. Since 0.2. */
-LI_API li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options, li_error *err);
+LI_API li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len,
+                                  const li_durable_pause_options *options, li_error *err);
 
 /* Resume a paused execution. The function is invoked again if the pause interrupted an invocation, or if an operation
  * completed during it.
  *   options  may be NULL; its flags must be 0
  * Errors: those of li_durable_pause; LI_E_STATE the execution is not paused. Threads: any. Spec: DUR-95. Since 0.2. */
-LI_API li_status li_durable_resume(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options, li_error *err);
+LI_API li_status li_durable_resume(li_engine *engine, const char *arn, size_t arn_len,
+                                   const li_durable_pause_options *options, li_error *err);
 
 /* Delete an execution that has ended, before its retention period is over.
  * Errors: LI_E_NOT_FOUND; LI_E_STATE the execution has not ended, or its result is still being delivered; errors of the
@@ -219,12 +227,12 @@ typedef struct li_durable_metrics {
     uint64_t failed;
     uint64_t timed_out;
     uint64_t stopped;
-    uint64_t duration_ms;        /* the total duration of ended executions, excluding pauses */
+    uint64_t duration_ms; /* the total duration of ended executions, excluding pauses */
     uint64_t operations;
     uint64_t written_bytes;
     /* gauge: ApproximateRunningDurableExecutions; 0 until the engine's first step has read the store */
     uint64_t running;
-    uint64_t paused;             /* gauge */
+    uint64_t paused; /* gauge */
 } li_durable_metrics;
 #define LI_DURABLE_METRICS_INIT { sizeof(li_durable_metrics), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 LI_API li_status li_durable_metrics_init(li_durable_metrics *metrics, size_t size);
@@ -251,16 +259,16 @@ enum { LI_DURABLE_JOB_RUNNING = 1, LI_DURABLE_JOB_PAUSED = 2, LI_DURABLE_JOB_DRY
 typedef struct li_durable_job {
     size_t size;
     li_slice function;
-    li_slice version;            /* "$LATEST" or digits; {NULL, 0}: all */
-    li_slice reason;             /* 1024 bytes at most */
-    uint64_t started_before_ms;  /* 0: now */
-    li_slice id;                 /* output only, like the following members except flags */
+    li_slice version;           /* "$LATEST" or digits; {NULL, 0}: all */
+    li_slice reason;            /* 1024 bytes at most */
+    uint64_t started_before_ms; /* 0: now */
+    li_slice id;                /* output only, like the following members except flags */
     uint64_t start_ms;
-    uint64_t end_ms;             /* 0: the job has not ended */
-    uint64_t n_found;            /* the number of executions that the job selected */
+    uint64_t end_ms;  /* 0: the job has not ended */
+    uint64_t n_found; /* the number of executions that the job selected */
     uint64_t n_stopped;
-    uint32_t flags;              /* LI_DURABLE_JOB_RUNNING | … */
-    int32_t status;              /* LI_DURABLE_JOB_IN_PROGRESS, … */
+    uint32_t flags; /* LI_DURABLE_JOB_RUNNING | … */
+    int32_t status; /* LI_DURABLE_JOB_IN_PROGRESS, … */
 } li_durable_job;
 #define LI_DURABLE_JOB_INIT { sizeof(li_durable_job), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, { NULL, 0 }, 0, 0, 0, 0, LI_DURABLE_JOB_RUNNING, 0 }
 LI_API li_status li_durable_job_init(li_durable_job *job, size_t size);
@@ -274,24 +282,25 @@ typedef void (*li_durable_job_told)(void *user, const li_durable_job *job);
  *         LI_E_VALIDATION the reason is too long; LI_E_CONFLICT another job is running for these executions; LI_E_FULL
  *         five jobs are already running; errors of the store.
  * Threads: any. Spec: DUR-97. Since 0.2. */
-LI_API li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, li_durable_job_told told, void *user, li_error *err);
+LI_API li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, li_durable_job_told told,
+                                     void *user, li_error *err);
 
 /* List all jobs, or those of one function, newest first. function is a plain name. Threads: any. Since 0.2. */
-LI_API li_status li_durable_job_each(li_engine *engine, const char *function, size_t function_len, li_durable_job_told told, void *user,
-                                     li_error *err);
+LI_API li_status li_durable_job_each(li_engine *engine, const char *function, size_t function_len,
+                                     li_durable_job_told told, void *user, li_error *err);
 
 /* Cancel a job. The executions that it has already stopped remain stopped. told is called as by li_durable_stop_all.
  * Errors: LI_E_NOT_FOUND; LI_E_STATE the job has already finished; errors of the store. Threads: any. Since 0.2. */
-LI_API li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t job_id_len, li_durable_job_told told, void *user,
-                                       li_error *err);
+LI_API li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t job_id_len,
+                                       li_durable_job_told told, void *user, li_error *err);
 
 /* Complete a callback with a success or a failure, or send a heartbeat for it.
  *   data  the result, which may be any text; or the error, in the form of li_durable_info.error
  * Errors: LI_E_STATE the callback is already closed; LI_E_INVALID the callback does not exist; LI_E_JSON. Threads: any.
  *         Spec: DUR-71 to 75. Since 0.2. */
 enum { LI_DURABLE_SUCCEED = 1, LI_DURABLE_FAIL = 2, LI_DURABLE_HEARTBEAT = 3 };
-LI_API li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t callback_id_len, int32_t what, const char *data,
-                                   size_t len, li_error *err);
+LI_API li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t callback_id_len, int32_t what,
+                                   const char *data, size_t len, li_error *err);
 
 /* The types of history events, with AWS's names. */
 #define LI_DURABLE_EVENT_MAP(X)                                \
@@ -330,33 +339,34 @@ LI_API const char *li_durable_event_name(int32_t kind);
  * 0. */
 typedef struct li_durable_event {
     size_t size;
-    uint64_t time_ms;            /* EventTimestamp, in Unix milliseconds of the engine's clock */
-    uint64_t start_ms;           /* when a completed invocation started, or when a pause or resume was requested */
-    uint64_t seconds;            /* the duration of a wait, a timeout, or the delay before a step is retried */
+    uint64_t time_ms;  /* EventTimestamp, in Unix milliseconds of the engine's clock */
+    uint64_t start_ms; /* when a completed invocation started, or when a pause or resume was requested */
+    uint64_t seconds;  /* the duration of a wait, a timeout, or the delay before a step is retried */
     uint64_t heartbeat_s;
-    li_slice id;                 /* the operation's Id; the next three members describe the operation too */
+    li_slice id; /* the operation's Id; the next three members describe the operation too */
     li_slice name;
     li_slice sub_type;
     li_slice parent_id;
-    li_slice payload;            /* the input or result, or the reason for a pause or resume */
-    li_slice error;              /* in the form of li_durable_info.error */
-    li_slice target;             /* a callback ID, the invoked function, or the request ID of an invocation */
-    li_slice arn;                /* the ARN of the execution that a chained invoke started */
-    li_slice version;            /* the version that a chained invoke ran */
+    li_slice payload; /* the input or result, or the reason for a pause or resume */
+    li_slice error;   /* in the form of li_durable_info.error */
+    li_slice target;  /* a callback ID, the invoked function, or the request ID of an invocation */
+    li_slice arn;     /* the ARN of the execution that a chained invoke started */
+    li_slice version; /* the version that a chained invoke ran */
     li_slice tenant;
-    li_slice trace;              /* the trace header of the start, or of a chained invoke that has its own */
-    li_slice client_context;     /* the client context of the same events, JSON */
-    uint32_t number;             /* EventId, starting at 1 */
-    int32_t kind;                /* LI_DURABLE_* */
-    uint32_t attempt;            /* the attempt of a step that has ended */
-    uint32_t flags;              /* for a pause: LI_DURABLE_TIMEOUT_RUNS; other bits may be set */
+    li_slice trace;          /* the trace header of the start, or of a chained invoke that has its own */
+    li_slice client_context; /* the client context of the same events, JSON */
+    uint32_t number;         /* EventId, starting at 1 */
+    int32_t kind;            /* LI_DURABLE_* */
+    uint32_t attempt;        /* the attempt of a step that has ended */
+    uint32_t flags;          /* for a pause: LI_DURABLE_TIMEOUT_RUNS; other bits may be set */
 } li_durable_event;
 
 /* Read the history of an execution, oldest event first (GetDurableExecutionHistory). each returns non-zero to stop, and
  * must not call the engine.
  * Errors: those of li_durable_get. Threads: any. Spec: DUR-100 to 107. Since 0.2. */
 LI_API li_status li_durable_history(li_engine *engine, const char *arn, size_t arn_len,
-                                    int32_t (*each)(void *user, const li_durable_event *event), void *user, li_error *err);
+                                    int32_t (*each)(void *user, const li_durable_event *event), void *user,
+                                    li_error *err);
 
 /* Replay a history against the current code of a function, to check that the code is safe for suspended executions. The
  * check passes if the handler makes the same calls in the same order. No step runs, no function is invoked, and nothing
@@ -370,8 +380,8 @@ LI_API li_status li_durable_history(li_engine *engine, const char *arn, size_t a
  *         has no data, or the function is not durable; LI_E_NOTSUP the function runs in a process, so use
  *         li_durable_replay_program; those of li_invoke.
  * Threads: any. Since 0.2. */
-LI_API li_status li_durable_replay(li_engine *engine, const char *name, size_t name_len, const char *history, size_t history_len,
-                                   li_error *err);
+LI_API li_status li_durable_replay(li_engine *engine, const char *name, size_t name_len, const char *history,
+                                   size_t history_len, li_error *err);
 
 /* Replay a history against a function that uses one of AWS's durable SDKs. The callback runs the function once, outside
  * the engine.
@@ -384,8 +394,8 @@ LI_API li_status li_durable_replay(li_engine *engine, const char *name, size_t n
  * If run returns an error, the replay ends with that status and err. Errors: those of li_durable_replay. Threads:
  * any. Since 0.2. */
 typedef li_status (*li_durable_program)(void *user, li_slice event, li_slice *answer, li_error *err);
-LI_API li_status li_durable_replay_program(li_engine *engine, const char *name, size_t name_len, const char *history, size_t history_len,
-                                           li_durable_program run, void *user, li_error *err);
+LI_API li_status li_durable_replay_program(li_engine *engine, const char *name, size_t name_len, const char *history,
+                                           size_t history_len, li_durable_program run, void *user, li_error *err);
 
 /* CheckpointDurableExecution and GetDurableExecutionState, which AWS's SDKs call while a function runs. They are for
  * programs that serve the Lambda API. told receives the JSON response, which is valid only during the callback.
@@ -394,11 +404,13 @@ LI_API li_status li_durable_replay_program(li_engine *engine, const char *name, 
  *   marker        empty for the first page
  * Errors: LI_E_INVALID with AWS's message in err; LI_E_JSON; errors of the store, after which nothing has changed.
  * Threads: any. Spec: DUR-40 to 54, DUR-93. Since 0.2. */
-LI_API li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_len, li_slice token, li_slice client_token,
-                                       li_slice updates, void (*told)(void *user, const char *json, size_t len), void *user,
+LI_API li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_len, li_slice token,
+                                       li_slice client_token, li_slice updates,
+                                       void (*told)(void *user, const char *json, size_t len), void *user,
                                        li_error *err);
-LI_API li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, li_slice token, li_slice marker, size_t max_items,
-                                  void (*told)(void *user, const char *json, size_t len), void *user, li_error *err);
+LI_API li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, li_slice token, li_slice marker,
+                                  size_t max_items, void (*told)(void *user, const char *json, size_t len), void *user,
+                                  li_error *err);
 
 #ifdef __cplusplus
 }

@@ -37,21 +37,21 @@ typedef struct li_kafka_access {
     /* BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, CLIENT_CERTIFICATE_TLS_AUTH or SERVER_ROOT_CA_CERTIFICATE;
      * VPC_… is ignored */
     li_slice type;
-    li_slice secret;             /* JSON: username, password; or certificate, privateKey, privateKeyPassword */
+    li_slice secret; /* JSON: username, password; or certificate, privateKey, privateKeyPassword */
 } li_kafka_access;
 
 typedef struct li_kafka_options {
     size_t size;
-    li_slice servers;            /* the bootstrap servers, "HOST:PORT,…"; required */
-    li_slice topic;              /* 1..249 of [a-zA-Z0-9._-]; required */
-    li_slice group;              /* ConsumerGroupId (default: the mapping's UUID) */
-    li_slice cluster_arn;        /* the ARN of an Amazon MSK cluster, for events; empty for a self-managed cluster */
-    li_slice shown_servers;      /* bootstrapServers in events (default: servers) */
+    li_slice servers;              /* the bootstrap servers, "HOST:PORT,…"; required */
+    li_slice topic;                /* 1..249 of [a-zA-Z0-9._-]; required */
+    li_slice group;                /* ConsumerGroupId (default: the mapping's UUID) */
+    li_slice cluster_arn;          /* the ARN of an Amazon MSK cluster, for events; empty for a self-managed cluster */
+    li_slice shown_servers;        /* bootstrapServers in events (default: servers) */
     const li_kafka_access *access; /* SourceAccessConfigurations, an array of n_access */
     size_t n_access;
-    const char *const *settings; /* librdkafka settings, which take precedence: name, value, …, NULL; optional */
+    const char *const *settings;   /* librdkafka settings, which take precedence: name, value, …, NULL; optional */
     const li_allocator *allocator; /* borrowed for the source's life; NULL: malloc */
-    uint64_t leave_ms;           /* how long a batch may go on after its partition is revoked (default: 30000) */
+    uint64_t leave_ms;             /* how long a batch may go on after its partition is revoked (default: 30000) */
 } li_kafka_options;
 #define LI_KAFKA_OPTIONS_INIT                                                                                             \
     { sizeof(li_kafka_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, NULL, 0u, NULL, NULL, 30000u }

@@ -26,27 +26,36 @@
 
 #include <cxxabi.h>
 
-namespace lambdainvoke {
+namespace lambdainvoke
+{
 
 /* A call to the library failed. status() is an LI_E_* code, and what() is the message. */
-class error : public std::runtime_error {
-public:
+class error : public std::runtime_error
+{
+  public:
     explicit error(li_status status, const li_error *detail = nullptr)
         : std::runtime_error(detail && detail->text[0] ? detail->text : li_strerror(status)), status_(status),
           detail_(detail ? detail->detail : 0)
     {
     }
-    li_status status() const noexcept { return status_; }
-    int32_t detail() const noexcept { return detail_; }   /* LI_DETAIL_… */
+    li_status status() const noexcept
+    {
+        return status_;
+    }
+    int32_t detail() const noexcept
+    {
+        return detail_;
+    } /* LI_DETAIL_… */
 
-private:
+  private:
     li_status status_;
     int32_t detail_;
 };
 
 /* The handler failed. what() is the error document that the caller receives. */
-class function_error : public std::runtime_error {
-public:
+class function_error : public std::runtime_error
+{
+  public:
     using std::runtime_error::runtime_error;
 };
 
@@ -57,25 +66,50 @@ inline void check(li_status status, const li_error *detail = nullptr)
 }
 
 /* The optional second parameter of a handler. It is valid while the handler runs. */
-class context {
-public:
-    explicit context(li_invocation *invocation) noexcept : invocation_(invocation) {}
-    std::string_view request_id() const { return li_invocation_get_request_id(invocation_); }
-    uint32_t attempt() const { return li_invocation_get_attempt(invocation_); }
-    std::chrono::milliseconds remaining() const { return std::chrono::milliseconds(li_invocation_remaining_ms(invocation_)); }
-    void log(std::string_view line) const { check(li_invocation_log(invocation_, line.data(), line.size())); }
+class context
+{
+  public:
+    explicit context(li_invocation *invocation) noexcept : invocation_(invocation)
+    {
+    }
+    std::string_view request_id() const
+    {
+        return li_invocation_get_request_id(invocation_);
+    }
+    uint32_t attempt() const
+    {
+        return li_invocation_get_attempt(invocation_);
+    }
+    std::chrono::milliseconds remaining() const
+    {
+        return std::chrono::milliseconds(li_invocation_remaining_ms(invocation_));
+    }
+    void log(std::string_view line) const
+    {
+        check(li_invocation_log(invocation_, line.data(), line.size()));
+    }
     /* On a virtual clock, adds this time to the duration of the invocation. */
-    void simulate(std::chrono::nanoseconds time) const { li_invocation_simulate(invocation_, static_cast<uint64_t>(time.count())); }
-    li_invocation *get() const noexcept { return invocation_; }
+    void simulate(std::chrono::nanoseconds time) const
+    {
+        li_invocation_simulate(invocation_, static_cast<uint64_t>(time.count()));
+    }
+    li_invocation *get() const noexcept
+    {
+        return invocation_;
+    }
 
-private:
+  private:
     li_invocation *invocation_;
 };
 
-namespace internal {
+namespace internal
+{
 
 struct clock_end {
-    void operator()(li_clock *clock) const noexcept { li_clock_free(clock); }
+    void operator()(li_clock *clock) const noexcept
+    {
+        li_clock_free(clock);
+    }
 };
 
 struct engine_end {
@@ -112,12 +146,13 @@ template <class Handler> int32_t run(li_invocation *invocation, void *, void *us
             return li_invocation_respond(invocation, answer.data(), answer.size()) == LI_OK ? LI_DONE : LI_FAILED;
         }
 #ifdef __GLIBCXX__
-    } catch (abi::__forced_unwind &) {   /* pthread_cancel: swallowing it would abort the process */
+    } catch (abi::__forced_unwind &) { /* pthread_cancel: swallowing it would abort the process */
         throw;
 #endif
     } catch (const std::exception &failure) {
         int status = 0;
-        std::unique_ptr<char, decltype(&std::free)> name(abi::__cxa_demangle(typeid(failure).name(), nullptr, nullptr, &status), &std::free);
+        std::unique_ptr<char, decltype(&std::free)> name(
+            abi::__cxa_demangle(typeid(failure).name(), nullptr, nullptr, &status), &std::free);
         li_invocation_fail(invocation, name ? name.get() : "std::exception", failure.what());
     } catch (...) {
         li_invocation_fail(invocation, "exception", "the handler threw an exception that is not a std::exception");
@@ -127,13 +162,18 @@ template <class Handler> int32_t run(li_invocation *invocation, void *, void *us
 
 } // namespace internal
 
-class engine {
-public:
+class engine
+{
+  public:
     /* Creates an engine on a virtual clock, which moves only in advance(). */
-    engine() : engine(default_options()) {}
+    engine() : engine(default_options())
+    {
+    }
 
     /* Creates an engine on the system clock, with this number of worker threads. */
-    explicit engine(uint32_t workers) : engine(default_options(), workers) {}
+    explicit engine(uint32_t workers) : engine(default_options(), workers)
+    {
+    }
 
     /* The same two with options, such as a region, a logger or a persistent queue. Begin with LI_ENGINE_OPTIONS_INIT.
      * If options.clock is set, the engine runs on that clock, which must outlive it. */
@@ -157,17 +197,20 @@ public:
     engine(engine &&) = default;
     engine &operator=(engine &&other) noexcept
     {
-        engine_.swap(other.engine_);   /* the engine must be freed before its clock */
+        engine_.swap(other.engine_); /* the engine must be freed before its clock */
         clock_.swap(other.clock_);
         return *this;
     }
 
     /* Registers a callable that takes the payload, and optionally a context &. It returns the response as JSON, and an
      * exception that it throws becomes a function error. spec has the function's other settings. */
-    template <class Handler> void function(const std::string &name, Handler handler, li_function_spec spec = LI_FUNCTION_SPEC_INIT)
+    template <class Handler>
+    void function(const std::string &name, Handler handler, li_function_spec spec = LI_FUNCTION_SPEC_INIT)
     {
-        static_assert(std::is_invocable_v<Handler &, std::string_view> || std::is_invocable_v<Handler &, std::string_view, context &>,
-                      "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &)");
+        static_assert(
+            std::is_invocable_v<Handler &, std::string_view> ||
+                std::is_invocable_v<Handler &, std::string_view, context &>,
+            "a handler must take (std::string_view payload) or (std::string_view payload, lambdainvoke::context &)");
         li_error detail = LI_ERROR_INIT;
         spec.name = { name.data(), name.size() };
         spec.handler = &internal::run<Handler>;
@@ -180,13 +223,19 @@ public:
     std::string invoke(std::string_view name, std::string_view payload = "{}")
     {
         struct result : li_invoke_result {
-            result() : li_invoke_result(LI_INVOKE_RESULT_INIT) {}
+            result() : li_invoke_result(LI_INVOKE_RESULT_INIT)
+            {
+            }
             result(const result &) = delete;
             result &operator=(const result &) = delete;
-            ~result() { li_invoke_result_fini(this); }
+            ~result()
+            {
+                li_invoke_result_fini(this);
+            }
         } answer;
         li_error detail = LI_ERROR_INIT;
-        check(li_invoke(get(), name.data(), name.size(), payload.data(), payload.size(), nullptr, &answer, &detail), &detail);
+        check(li_invoke(get(), name.data(), name.size(), payload.data(), payload.size(), nullptr, &answer, &detail),
+              &detail);
         std::string text(answer.payload ? answer.payload : "", answer.payload_len);
         if (answer.function_error != LI_FUNCTION_ERROR_NONE)
             throw function_error(text);
@@ -198,7 +247,8 @@ public:
     {
         li_error detail = LI_ERROR_INIT;
         li_id id;
-        check(li_invoke_event(get(), name.data(), name.size(), payload.data(), payload.size(), nullptr, &id, &detail), &detail);
+        check(li_invoke_event(get(), name.data(), name.size(), payload.data(), payload.size(), nullptr, &id, &detail),
+              &detail);
         return id;
     }
 
@@ -212,13 +262,25 @@ public:
     }
 
     /* Advances the virtual clock, and runs everything that becomes due on the way. */
-    void advance(std::chrono::nanoseconds time) { check(li_clock_advance(clock(), static_cast<uint64_t>(time.count()), nullptr)); }
+    void advance(std::chrono::nanoseconds time)
+    {
+        check(li_clock_advance(clock(), static_cast<uint64_t>(time.count()), nullptr));
+    }
 
-    li_engine *get() const noexcept { return engine_.get(); }
-    li_clock *clock() const noexcept { return engine_ ? li_engine_get_clock(get()) : nullptr; }
+    li_engine *get() const noexcept
+    {
+        return engine_.get();
+    }
+    li_clock *clock() const noexcept
+    {
+        return engine_ ? li_engine_get_clock(get()) : nullptr;
+    }
 
-private:
-    static li_engine_options default_options() noexcept { return LI_ENGINE_OPTIONS_INIT; }
+  private:
+    static li_engine_options default_options() noexcept
+    {
+        return LI_ENGINE_OPTIONS_INIT;
+    }
 
     void make(const li_engine_options &options)
     {

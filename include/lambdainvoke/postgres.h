@@ -30,7 +30,8 @@ LI_API const li_part *li_part_postgres(void);
  *   write   called with each chunk of the text; any status other than LI_OK stops the output and is returned
  * Errors: LI_E_INVALID the name is invalid; LI_E_NOMEM. Threads: any. Since 0.2. */
 LI_API li_status li_postgres_schema(const char *schema, size_t schema_len,
-                                    li_status (*write)(void *user, const char *text, size_t text_len), void *user, li_error *err);
+                                    li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+                                    li_error *err);
 
 /* Returns 1 if another server has changed the configuration since this store was opened. li_settings_refresh applies
  * such changes to the running engine, and does not reset this result. store must be open; for another kind of store,
@@ -46,7 +47,8 @@ LI_API int32_t li_postgres_is_changed(const li_store *store);
  *   write  called with each chunk of the text; any status other than LI_OK stops the output and is returned
  * Errors: LI_E_INVALID another kind of store; LI_E_IO or LI_E_UNKNOWN the database does not respond. Threads: any; once
  *         connected, it waits for at most half of ttl. Since 0.2. */
-LI_API li_status li_postgres_cluster(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+LI_API li_status li_postgres_cluster(const li_store *store,
+                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user,
                                      li_error *err);
 
 /* Announce to the other servers that this one is shutting down. It does nothing for another kind of store. Threads:
@@ -55,7 +57,8 @@ LI_API void li_postgres_leave(const li_store *store);
 
 /* Get the metrics of this server's database connections in the Prometheus text format, without querying the database.
  * The arguments are those of li_postgres_cluster. Errors: LI_E_INVALID, LI_E_NOMEM. Since 0.2. */
-LI_API li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len), void *user);
+LI_API li_status li_postgres_metrics(const li_store *store,
+                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user);
 
 /* Move the counters from a store of this process that is being replaced, as li_metrics_continue does for
  * engines. Since 0.2. */
@@ -68,7 +71,8 @@ LI_API void li_postgres_continue(const li_store *store, const li_store *before);
  * Errors: LI_E_NOT_FOUND the database has no queue; LI_E_IO, LI_E_DENIED, LI_E_INVALID, LI_E_NOMEM. Threads: any.
  *         Since 0.2. */
 LI_API li_status li_postgres_export(const char *uri, size_t uri_len,
-                                    li_status (*write)(void *user, const char *text, size_t text_len), void *user, li_error *err);
+                                    li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+                                    li_error *err);
 
 #ifdef __cplusplus
 }

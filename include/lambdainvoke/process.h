@@ -30,7 +30,7 @@ enum {
      * program instead, and an exit status of 128 plus the number of a fatal signal, such as SIGSEGV, is reported as
      * that signal. */
     LI_PROCESS_LAUNCHER = 1,
-    LI_PROCESS_NO_SIGTERM = 2       /* li_process_end only arranges for SIGKILL, because the child is told in another way */
+    LI_PROCESS_NO_SIGTERM = 2 /* li_process_end only arranges for SIGKILL, because the child is told in another way */
 };
 
 /* The options of a child. Its callbacks are called one at a time, from the watching thread or from li_process_read.
@@ -42,16 +42,16 @@ typedef struct li_process_options {
     const char *const *arguments;
     const char *const *environment; /* "NAME=VALUE" strings, ending in NULL; optional. LAMBDAINVOKE_PROCESS is added */
     const char *directory;          /* the working directory (default: that of this process) */
-    uint64_t memory_bytes;          /* the session is killed above this resident size, checked ten times a second; 0: no limit */
+    uint64_t memory_bytes; /* the session is killed above this resident size, checked ten times a second; 0: no limit */
     /* whole lines of both its outputs, as far as they have at most 256 KB; the last one may lack its end. NULL: thrown
      * away */
     void (*on_output)(void *user, const char *text, size_t len);
     /* the last callback, with the exit status or minus the signal; may be NULL */
     void (*on_end)(void *user, int32_t status, int32_t is_out_of_memory);
     void *user;
-    int32_t input;                  /* a descriptor for its standard input, such as a socket; 0: /dev/null */
-    uint32_t reserved;              /* 0 */
-    uint64_t flags;                 /* LI_PROCESS_*. Since 0.3 */
+    int32_t input;     /* a descriptor for its standard input, such as a socket; 0: /dev/null */
+    uint32_t reserved; /* 0 */
+    uint64_t flags;    /* LI_PROCESS_*. Since 0.3 */
 } li_process_options;
 #define LI_PROCESS_OPTIONS_INIT { sizeof(li_process_options), NULL, NULL, NULL, 0u, NULL, NULL, NULL, 0, 0u, 0u }
 LI_API li_status li_process_options_init(li_process_options *options, size_t size);
@@ -80,7 +80,8 @@ LI_API li_status li_processes_clean(li_processes *processes, const char *folder,
  *         descriptors; LI_E_TOO_LARGE the arguments and environment are too large; LI_E_NOMEM, LI_E_IO. After an error,
  *         nothing is running.
  * Threads: any. Since 0.2. */
-LI_API li_status li_process_start(li_processes *processes, const li_process_options *options, li_process **process, li_error *err);
+LI_API li_status li_process_start(li_processes *processes, const li_process_options *options, li_process **process,
+                                  li_error *err);
 
 /* Send SIGTERM to a child's process group, and SIGKILL to whatever remains after grace_ms. This does not wait; on_end
  * reports the exit. If it is called again, the earlier deadline applies. Threads: any. Spec: INV-334. Since 0.2. */
@@ -114,7 +115,8 @@ LI_API int32_t li_process_get_id(const li_process *process);
  *   executor   receives the executor, for li_function_spec.executor or li_executor_register; valid until
  *              li_workers_free
  * Errors: LI_E_NOMEM; LI_E_INVALID arguments is empty. Threads: any. Spec: INV-144, INV-145. Since 0.2. */
-LI_API li_status li_workers_new(li_processes *processes, const char *const *arguments, li_executor *executor, li_error *err);
+LI_API li_status li_workers_new(li_processes *processes, const char *const *arguments, li_executor *executor,
+                                li_error *err);
 /* Free the executor, after li_engine_free. Threads: one. Since 0.2. */
 LI_API void li_workers_free(li_executor *executor);
 

@@ -28,15 +28,15 @@ enum { LI_PROJECT_COMMAND_LINE = 2 };
 
 typedef struct li_project_options {
     size_t size;
-    const char *account;             /* that of the engine; NULL: 000000000000 */
-    const char *region;              /* that of the engine; NULL: us-east-1 */
-    const char *endpoint;            /* the HOST:PORT in queue URLs; NULL: localhost */
-    const char *const *parameters;   /* NAME=VALUE strings, which take precedence over those of samconfig */
+    const char *account;           /* that of the engine; NULL: 000000000000 */
+    const char *region;            /* that of the engine; NULL: us-east-1 */
+    const char *endpoint;          /* the HOST:PORT in queue URLs; NULL: localhost */
+    const char *const *parameters; /* NAME=VALUE strings, which take precedence over those of samconfig */
     size_t n_parameters;
-    const char *config_env;          /* the environment in samconfig; NULL: "default" */
-    const char *env_file;            /* a file as for `sam local --env-vars`; NULL: the one that samconfig names, if any */
-    uint32_t template_flags;         /* LI_TEMPLATE_*. LI_TEMPLATE_OTHER_SERVICES is implied */
-    uint32_t flags;                  /* LI_PROJECT_* */
+    const char *config_env;  /* the environment in samconfig; NULL: "default" */
+    const char *env_file;    /* a file as for `sam local --env-vars`; NULL: the one that samconfig names, if any */
+    uint32_t template_flags; /* LI_TEMPLATE_*. LI_TEMPLATE_OTHER_SERVICES is implied */
+    uint32_t flags;          /* LI_PROJECT_* */
 } li_project_options;
 #define LI_PROJECT_OPTIONS_INIT { sizeof(li_project_options), NULL, NULL, NULL, NULL, 0u, NULL, NULL, 0u, 0u }
 LI_API li_status li_project_options_init(li_project_options *options, size_t size);
@@ -48,7 +48,8 @@ LI_API li_status li_project_options_init(li_project_options *options, size_t siz
  *   project  receives the result, even after LI_E_INVALID, so that you can read its problems
  * Errors: LI_E_INVALID a file is missing or has errors, or no template declares one of the parameters; all errors are
  *         listed as problems, and err has the first; LI_E_NOMEM. Since 0.3. */
-LI_API li_status li_project_read(const char *path, const li_project_options *options, li_project **project, li_error *err);
+LI_API li_status li_project_read(const char *path, const li_project_options *options, li_project **project,
+                                 li_error *err);
 /* Free a project. The resources that it has created stay. NULL is fine. Since 0.3. */
 LI_API void li_project_free(li_project *project);
 
@@ -89,12 +90,12 @@ LI_API li_status li_project_describe(li_project *project, const li_stack *stack,
 /* An error or a warning. It stays valid until the next li_project_apply. */
 typedef struct li_project_problem {
     size_t size;
-    const char *file;                /* "": the problem is not inside a file */
+    const char *file; /* "": the problem is not inside a file */
     const char *text;
-    uint32_t line;                   /* line and column start at 1; 0: not known */
+    uint32_t line; /* line and column start at 1; 0: not known */
     uint32_t column;
-    int32_t is_error;                /* 0: a warning */
-    uint32_t reserved;               /* 0 */
+    int32_t is_error;  /* 0: a warning */
+    uint32_t reserved; /* 0 */
 } li_project_problem;
 
 /* Get the problem, template or path at index i, starting at 0, or NULL after the last. The paths are those of the
@@ -113,18 +114,18 @@ LI_API const char *li_project_get_region(const li_project *project);
 /* Where the code of a function or a layer is. Paths are absolute. A string that does not apply is "". */
 typedef struct li_project_code {
     size_t size;
-    const char *path;                /* the folder or file that the template names, with its symbolic links unresolved */
-    const char *source;              /* the real path of that folder */
+    const char *path;   /* the folder or file that the template names, with its symbolic links unresolved */
+    const char *source; /* the real path of that folder */
     /* the folder to run it from: source for Python and Node, and the output of `sam build` for compiled code */
     const char *folder;
-    const char *packages;            /* dependencies from `sam build`, which follow folder on the module path */
-    const char *zip;                 /* a zip file, instead of a folder */
-    const char *missing;             /* why it cannot run, and what to do */
-    const char *name;                /* the location in a short form, for display */
-    const char *note;                /* advice to display with it */
-    uint64_t modified_ns;            /* of the zip file, in Unix nanoseconds */
-    int32_t is_inline;               /* 1: the template contains the code */
-    int32_t is_unbuilt;              /* 1: it is missing because `sam build` has not built it */
+    const char *packages; /* dependencies from `sam build`, which follow folder on the module path */
+    const char *zip;      /* a zip file, instead of a folder */
+    const char *missing;  /* why it cannot run, and what to do */
+    const char *name;     /* the location in a short form, for display */
+    const char *note;     /* advice to display with it */
+    uint64_t modified_ns; /* of the zip file, in Unix nanoseconds */
+    int32_t is_inline;    /* 1: the template contains the code */
+    int32_t is_unbuilt;   /* 1: it is missing because `sam build` has not built it */
 } li_project_code;
 
 /* Locate the code of a function or a layer, for a `code` callback of li_apply_options.
@@ -132,8 +133,8 @@ typedef struct li_project_code {
  *   path         a folder or zip file to use instead of the template's location; may be NULL
  *   code         receives the result, which stays valid until the next call with this project
  * Errors: LI_E_NOT_FOUND the path does not exist, or is neither a folder nor a zip file. Since 0.3. */
-LI_API li_status li_project_locate_code(li_project *project, const li_template_call *call, const char *input, const char *path,
-                                        const li_project_code **code, li_error *err);
+LI_API li_status li_project_locate_code(li_project *project, const li_template_call *call, const char *input,
+                                        const char *path, const li_project_code **code, li_error *err);
 
 #ifdef __cplusplus
 }

@@ -50,7 +50,8 @@ typedef struct li_runtimes_options {
     void *user;
     /* As can_run of li_executor_ops. It is not called while an attached runtime waits for the function. NULL:
      * always. Since 0.3. */
-    int32_t (*can_run)(void *user, const li_function_info *function, const char *attributes, size_t attributes_len, li_error *why);
+    int32_t (*can_run)(void *user, const li_function_info *function, const char *attributes, size_t attributes_len,
+                       li_error *why);
 } li_runtimes_options;
 #define LI_RUNTIMES_OPTIONS_INIT { sizeof(li_runtimes_options), NULL, NULL, NULL, NULL, NULL, NULL }
 LI_API li_status li_runtimes_options_init(li_runtimes_options *options, size_t size);
@@ -59,7 +60,8 @@ LI_API li_status li_runtimes_options_init(li_runtimes_options *options, size_t s
  * Errors: LI_E_INVALID start or stop is missing; LI_E_CONFLICT the engine already has an executor for "proc:";
  *         LI_E_NOMEM.
  * Threads: any. Since 0.2. */
-LI_API li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options, li_runtimes **runtimes, li_error *err);
+LI_API li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options, li_runtimes **runtimes,
+                                 li_error *err);
 /* Free the runtimes, after li_engine_free. NULL is allowed. A retained runtime stays valid until it is released, and
  * its requests fail. */
 LI_API void li_runtimes_free(li_runtimes *runtimes);
@@ -70,7 +72,8 @@ LI_API void li_runtimes_free(li_runtimes *runtimes);
  *   name     the plain name of the function
  *   runtime  receives a reference that you must release. The runtime keeps working until li_runtimes_free
  * Errors: LI_E_VALIDATION the name is invalid; LI_E_NOMEM. Threads: any. Since 0.2. */
-LI_API li_status li_runtimes_attach(li_runtimes *runtimes, const char *name, size_t name_len, li_runtime **runtime, li_error *err);
+LI_API li_status li_runtimes_attach(li_runtimes *runtimes, const char *name, size_t name_len, li_runtime **runtime,
+                                    li_error *err);
 
 /* Retain or release a runtime. After stop, the requests of a retained runtime get an error that makes its client
  * exit. Threads: any. Since 0.2. */
@@ -102,7 +105,8 @@ LI_API li_status li_runtime_add(li_runtime_request *request, const char *data, s
  *   trailers  the trailers of a chunked body; may be NULL
  *   is_whole  0 if the body was cut off (INV-406)
  * Threads: as for li_runtime_add. The request is invalid afterwards. Since 0.2. */
-LI_API void li_runtime_end(li_runtime_request *request, const li_api_header *trailers, size_t n_trailers, int32_t is_whole);
+LI_API void li_runtime_end(li_runtime_request *request, const li_api_header *trailers, size_t n_trailers,
+                           int32_t is_whole);
 
 /* ---- reports about the runtime's process */
 
@@ -160,7 +164,8 @@ LI_API li_status li_extension_options_init(li_extension_options *options, size_t
  * extensions can register.
  * Errors: LI_E_INVALID it was called before; LI_E_NOMEM. release is not called after an error.
  * Threads: inside start, before you start a process. Spec: INV-430..434, INV-440, INV-441. Since 0.3. */
-LI_API li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li_extension_options *options, li_error *err);
+LI_API li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li_extension_options *options,
+                                           li_error *err);
 /* Send the SHUTDOWN event to the external extensions that have registered for it. Call it once, when the runtime's
  * process has exited or will never start, and keep serving the port until the extensions have exited.
  *   deadline_ms  when you will kill them, in Unix milliseconds

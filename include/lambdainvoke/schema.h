@@ -22,12 +22,12 @@ typedef struct li_schema_data {
     size_t size;
     /* the mapping's SchemaRegistryConfig: JSON with SchemaRegistryURI, EventRecordFormat, AccessConfigs */
     li_slice registry;
-    li_slice data;               /* the original bytes */
+    li_slice data; /* the original bytes */
     const char *source_arn;
-    int32_t is_key;              /* 1 for a key, 0 for a value */
+    int32_t is_key; /* 1 for a key, 0 for a value */
     int32_t reserved;
-    char data_format[16];        /* out: the format of the schema: AVRO, PROTOBUF or JSON */
-    char schema_id[64];          /* out */
+    char data_format[16]; /* out: the format of the schema: AVRO, PROTOBUF or JSON */
+    char schema_id[64];   /* out */
 } li_schema_data;
 
 typedef struct li_schema_decoder {
@@ -38,8 +38,8 @@ typedef struct li_schema_decoder {
      * means that the data does not match its schema.
      * Threads: any, many at once. It must not wait for a server. Required. */
     li_status (*decode)(void *user, li_schema_data *data, const li_writer *out);
-    void *user;                  /* lives as long as the engine */
-    void (*free)(void *user);    /* called when the engine is freed; may be NULL */
+    void *user;               /* lives as long as the engine */
+    void (*free)(void *user); /* called when the engine is freed; may be NULL */
 } li_schema_decoder;
 
 /* Set the engine's decoder, which then stays until the engine is freed.

@@ -28,7 +28,8 @@ LI_API const li_mapping_kinds *li_sources_kinds(void);
  * deleted with the mapping. write is called once, before the function returns.
  * Errors: LI_E_NOT_FOUND the mapping does not exist or has no annotations; LI_E_INVALID; errors of the store. Threads:
  *         any. Since 0.2. */
-LI_API li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_len, li_slice text, li_error *err);
+LI_API li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_len, li_slice text,
+                                     li_error *err);
 LI_API li_status li_mapping_get_annotations(li_engine *engine, const char *uuid, size_t uuid_len,
                                             void (*write)(void *user, const char *text, size_t len), void *user);
 
@@ -40,7 +41,7 @@ typedef struct li_source_wanted {
     /* li_mapping_spec.source_arn up to a '#'. The API puts the topic or queue after the '#', and also in properties. A
      * self-managed Kafka cluster is kafka://HOST:PORT,... */
     const char *arn;
-    li_slice properties;         /* li_mapping_spec.properties; empty: none */
+    li_slice properties; /* li_mapping_spec.properties; empty: none */
 } li_source_wanted;
 
 typedef struct li_source_finder {
@@ -51,8 +52,8 @@ typedef struct li_source_finder {
      * source is added.
      * Threads: any, many at once. It must not wait for a server. Required. */
     li_status (*find)(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err);
-    void *user;                  /* lives as long as the engine */
-    void (*free)(void *user);    /* called when the engine is freed; may be NULL */
+    void *user;               /* lives as long as the engine */
+    void (*free)(void *user); /* called when the engine is freed; may be NULL */
 } li_source_finder;
 
 /* Add a finder, which stays until the engine is freed. An engine has up to 16, and asks them in the order in which they
@@ -63,7 +64,7 @@ LI_API li_status li_source_finder_add(li_engine *engine, const li_source_finder 
 /* What a connector may look up before it logs in to a broker, and the Lambda API when it gets code from
  * S3. Since 0.3. */
 enum {
-    LI_ACCESS_SECRET = 1,        /* the name is a URI of SourceAccessConfigurations, and the result is the secret's value */
+    LI_ACCESS_SECRET = 1, /* the name is a URI of SourceAccessConfigurations, and the result is the secret's value */
     /* the name is the ARN of an MSK cluster, and the result is the JSON response of GetBootstrapBrokers */
     LI_ACCESS_MSK_BROKERS = 2,
     /* the name is a region, and the result is {"token":TEXT,"expires_ms":UNIX_MS}, for IAM authentication */
@@ -81,11 +82,11 @@ typedef void (*li_access_done)(void *done_user, li_status status, const char *te
  * engine has mappings, and must not block. */
 typedef struct li_access_provider {
     size_t size;
-    int32_t (*has)(void *user, int32_t kind, const char *name);  /* returns 1 if get supports this lookup. Required */
+    int32_t (*has)(void *user, int32_t kind, const char *name); /* returns 1 if get supports this lookup. Required */
     /* Starts a lookup, and calls done exactly once, from any thread and possibly before it returns. name is borrowed
      * for the call. Connectors repeat a lookup after a failed login, so do not cache results. Required. */
     void (*get)(void *user, int32_t kind, const char *name, li_access_done done, void *done_user);
-    void *user;                  /* must stay valid until the engine's mappings have been freed */
+    void *user; /* must stay valid until the engine's mappings have been freed */
 } li_access_provider;
 
 /* Set the access provider of an engine. Call it before you connect the engine to brokers.
@@ -100,14 +101,14 @@ typedef struct li_local_stream li_local_stream;
 
 typedef struct li_local_stream_options {
     size_t size;
-    li_slice name;               /* 1..128 of [a-zA-Z0-9_.-]; required */
+    li_slice name; /* 1..128 of [a-zA-Z0-9_.-]; required */
     /* RetentionPeriodHours in milliseconds; older records are deleted, even unread ones (default: one day) */
     uint64_t retention_ms;
     /* of all records (default: 268435456, which stands for the setting limits.local_stream_bytes) */
     uint64_t max_bytes;
     /* ShardCount, 1..1000 (default: 1); 0: the count with which it was last created, even in a previous run */
     uint32_t n_shards;
-    uint32_t reserved;           /* 0 */
+    uint32_t reserved; /* 0 */
 } li_local_stream_options;
 #define LI_LOCAL_STREAM_OPTIONS_INIT \
     { sizeof(li_local_stream_options), { NULL, 0 }, 86400000u, 268435456u, 1u, 0u }
@@ -118,37 +119,38 @@ LI_API li_status li_local_stream_options_init(li_local_stream_options *options, 
  * Errors: LI_E_CONFLICT the stream exists, and *stream receives it; LI_E_VALIDATION the name or a value is invalid;
  *         LI_E_FULL limits.local_streams is reached; LI_E_NOMEM; errors of the store.
  * Threads: any. Since 0.2. */
-LI_API li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **stream,
-                                     li_error *err);
+LI_API li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options,
+                                     li_local_stream **stream, li_error *err);
 
 /* Find a stream or topic by its name. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
 LI_API li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_len, li_local_stream **stream);
 
 typedef struct li_local_stream_info {
     size_t size;
-    const char *name, *arn;      /* valid as long as the stream */
+    const char *name, *arn; /* valid as long as the stream */
     uint64_t n_records, n_bytes;
-    uint32_t n_shards;           /* the number of open shards */
-    int32_t is_log;              /* 1: it is a Kafka topic */
-    uint64_t n_unread;           /* records that a mapping has not finished, or that no mapping has read. Since 0.3 */
-    uint64_t retention_ms;       /* Since 0.3 */
-    uint64_t created_ms;         /* when it was created in this run, in Unix milliseconds. Since 0.3 */
+    uint32_t n_shards;     /* the number of open shards */
+    int32_t is_log;        /* 1: it is a Kafka topic */
+    uint64_t n_unread;     /* records that a mapping has not finished, or that no mapping has read. Since 0.3 */
+    uint64_t retention_ms; /* Since 0.3 */
+    uint64_t created_ms;   /* when it was created in this run, in Unix milliseconds. Since 0.3 */
 } li_local_stream_info;
 
 /* List all streams and topics, newest first, and return their number. each may call the engine. Threads:
  * any. Since 0.2. */
-LI_API size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li_local_stream_info *info), void *user);
+LI_API size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li_local_stream_info *info),
+                                   void *user);
 
 /* Describe one stream. info->size must be set. Errors: LI_E_INVALID. Threads: any. Since 0.3. */
 LI_API li_status li_local_stream_describe(li_local_stream *stream, li_local_stream_info *info);
 
 typedef struct li_local_shard {
     size_t size;
-    uint32_t low, high;          /* its range of hash keys, inclusive; these are the highest 32 bits of Kinesis's 128 */
-    int32_t parents[2];          /* the numbers of the shards that it was split or merged from; -1: none */
+    uint32_t low, high; /* its range of hash keys, inclusive; these are the highest 32 bits of Kinesis's 128 */
+    int32_t parents[2]; /* the numbers of the shards that it was split or merged from; -1: none */
     int32_t is_closed;
     uint32_t reserved;
-    uint64_t last_sequence;      /* none of its records has a higher sequence number */
+    uint64_t last_sequence; /* none of its records has a higher sequence number */
 } li_local_shard;
 
 /* Describe a shard by its number. shard->size must be set. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.3. */
@@ -165,16 +167,16 @@ LI_API const char *li_local_stream_get_arn(const li_local_stream *stream);
  * records to make room.
  * Errors: LI_E_VALIDATION the key is invalid; LI_E_TOO_LARGE the record exceeds 10 MiB or max_bytes; LI_E_FULL the
  *         stream is full of unread records; LI_E_NOMEM. Threads: any, also inside a handler. Since 0.2. */
-LI_API li_status li_local_stream_put(li_local_stream *stream, const char *key, size_t key_len, const char *data, size_t data_len,
-                                     char sequence[24]);
+LI_API li_status li_local_stream_put(li_local_stream *stream, const char *key, size_t key_len, const char *data,
+                                     size_t data_len, char sequence[24]);
 
 /* The parameters and results of PutRecord. Since 0.3. */
 typedef struct li_local_record {
     size_t size;
-    li_slice key, data;          /* as for li_local_stream_put */
-    int64_t hash_key;            /* the highest 32 bits of ExplicitHashKey; -1: the key selects the shard */
-    char sequence[24];           /* out: SequenceNumber */
-    uint32_t shard;              /* out: the number of its shard */
+    li_slice key, data; /* as for li_local_stream_put */
+    int64_t hash_key;   /* the highest 32 bits of ExplicitHashKey; -1: the key selects the shard */
+    char sequence[24];  /* out: SequenceNumber */
+    uint32_t shard;     /* out: the number of its shard */
     uint32_t reserved;
 } li_local_record;
 #define LI_LOCAL_RECORD_INIT { sizeof(li_local_record), { NULL, 0 }, { NULL, 0 }, -1, "", 0u, 0u }
@@ -200,18 +202,19 @@ enum { LI_VIEW_NEW_AND_OLD_IMAGES = 0, LI_VIEW_NEW_IMAGE = 1, LI_VIEW_OLD_IMAGE 
 
 typedef struct li_local_table_options {
     size_t size;
-    li_slice name;               /* of the table: 1..255 of [a-zA-Z0-9_.-]; required */
+    li_slice name; /* of the table: 1..255 of [a-zA-Z0-9_.-]; required */
     /* the name of that attribute, up to 255 bytes. Without it, each change must have its keys */
     li_slice partition_key;
-    li_slice sort_key;           /* optional */
-    int32_t view_type;           /* StreamViewType: LI_VIEW_* */
-    uint32_t is_change;          /* 1: give an existing stream these keys and this view type; 0: fail with LI_E_CONFLICT */
+    li_slice sort_key;  /* optional */
+    int32_t view_type;  /* StreamViewType: LI_VIEW_* */
+    uint32_t is_change; /* 1: give an existing stream these keys and this view type; 0: fail with LI_E_CONFLICT */
 } li_local_table_options;
 #define LI_LOCAL_TABLE_OPTIONS_INIT { sizeof(li_local_table_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, 0u }
 LI_API li_status li_local_table_options_init(li_local_table_options *options, size_t size);
 
 /* Create the stream of a table. Errors and threads: as for li_local_stream_new. Since 0.3. */
-LI_API li_status li_local_table_new(li_engine *engine, const li_local_table_options *options, li_local_stream **stream, li_error *err);
+LI_API li_status li_local_table_new(li_engine *engine, const li_local_table_options *options, li_local_stream **stream,
+                                    li_error *err);
 
 /* Find the stream of a table by the table's name. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.3. */
 LI_API li_status li_local_table_get(li_engine *engine, const char *name, size_t name_len, li_local_stream **stream);
@@ -222,10 +225,10 @@ LI_API li_status li_local_table_get(li_engine *engine, const char *name, size_t 
 typedef struct li_local_change {
     size_t size;
     li_slice new_image, old_image;
-    li_slice keys;               /* default: the key attributes of the image */
-    uint32_t is_expired;         /* 1: Time to Live has removed the item, which the record's userIdentity says */
+    li_slice keys;       /* default: the key attributes of the image */
+    uint32_t is_expired; /* 1: Time to Live has removed the item, which the record's userIdentity says */
     uint32_t reserved;
-    char sequence[24];           /* out: SequenceNumber */
+    char sequence[24]; /* out: SequenceNumber */
 } li_local_change;
 #define LI_LOCAL_CHANGE_INIT { sizeof(li_local_change), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, 0u, "" }
 LI_API li_status li_local_change_init(li_local_change *change, size_t size);
@@ -240,15 +243,16 @@ LI_API li_status li_local_table_put(li_local_stream *stream, li_local_change *ch
  *
  * li_local_log_new creates a topic in the same way as li_local_stream_new creates a stream. n_shards is the number of
  * partitions, which is fixed. A topic cannot be split or merged, and the following functions do not accept a stream. */
-LI_API li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **log, li_error *err);
+LI_API li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **log,
+                                  li_error *err);
 
 /* Append a record to a partition.
  *   key, value  any bytes, up to 10 MiB together; NULL is Kafka's null
  *   offset      receives the record's offset; may be NULL
  * Errors: LI_E_NOT_FOUND the partition does not exist; LI_E_TOO_LARGE and LI_E_FULL as for li_local_stream_put;
  *         LI_E_NOMEM. Threads: any. Since 0.2. */
-LI_API li_status li_local_log_put(li_local_stream *log, uint32_t partition, const char *key, size_t key_len, const char *value,
-                                  size_t value_len, uint64_t *offset);
+LI_API li_status li_local_log_put(li_local_stream *log, uint32_t partition, const char *key, size_t key_len,
+                                  const char *value, size_t value_len, uint64_t *offset);
 
 /* Revoke a partition from the mappings that read it, as in a rebalance of their consumer group, or assign it to them
  * again. They then resume at their committed offset. Records that they finish within grace_ms are committed; with 0,
@@ -268,13 +272,13 @@ typedef struct li_local_fifo li_local_fifo;
 
 typedef struct li_local_fifo_options {
     size_t size;
-    li_slice name;                   /* up to 80 of [a-zA-Z0-9_-], followed by ".fifo"; required */
-    uint64_t visibility_timeout_ms;  /* default 30000; at least the timeout of the functions that read it */
-    uint64_t max_messages;           /* a send beyond this fails with LI_E_FULL (default: 100000) */
-    uint64_t max_receive_count;      /* maxReceiveCount of the redrive policy; 0: no limit */
+    li_slice name;                  /* up to 80 of [a-zA-Z0-9_-], followed by ".fifo"; required */
+    uint64_t visibility_timeout_ms; /* default 30000; at least the timeout of the functions that read it */
+    uint64_t max_messages;          /* a send beyond this fails with LI_E_FULL (default: 100000) */
+    uint64_t max_receive_count;     /* maxReceiveCount of the redrive policy; 0: no limit */
     /* the name of another local FIFO queue; without one, messages beyond max_receive_count are deleted */
     li_slice dead_letter_queue;
-    uint64_t delay_ms;               /* DelaySeconds in milliseconds, up to 900000 */
+    uint64_t delay_ms; /* DelaySeconds in milliseconds, up to 900000 */
 } li_local_fifo_options;
 #define LI_LOCAL_FIFO_OPTIONS_INIT { sizeof(li_local_fifo_options), { NULL, 0 }, 30000u, 100000u, 0u, { NULL, 0 }, 0u }
 LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size_t size);
@@ -284,7 +288,8 @@ LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size
  * Errors: LI_E_CONFLICT the name is taken (*queue is the queue that has it); LI_E_VALIDATION name or range;
  *         LI_E_NOT_FOUND dead-letter queue; LI_E_FULL limits.local_queues; LI_E_NOMEM; the errors of the store.
  *         Threads: any. Since 0.2. */
-LI_API li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **queue, li_error *err);
+LI_API li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **queue,
+                                   li_error *err);
 
 /* Look up a FIFO queue. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len, li_local_fifo **queue);
@@ -306,11 +311,11 @@ typedef struct li_local_fifo_message {
     li_id id;
     li_slice group, body;
     uint64_t sent_ms, receive_count;
-    int32_t is_out;              /* 1: it is in flight */
+    int32_t is_out; /* 1: it is in flight */
     uint32_t reserved;
     li_slice duplicate;
-    const li_record_attribute *attributes;   /* MessageAttributes */
-    size_t n_attributes;         /* up to 10 */
+    const li_record_attribute *attributes; /* MessageAttributes */
+    size_t n_attributes;                   /* up to 10 */
 } li_local_fifo_message;
 LI_API li_status li_local_fifo_peek(li_local_fifo *queue, size_t index, li_local_fifo_message *message);
 
@@ -321,7 +326,8 @@ LI_API li_status li_local_fifo_peek(li_local_fifo *queue, size_t index, li_local
 LI_API li_status li_local_fifo_put(li_local_fifo *queue, const li_local_fifo_message *message, li_id *id);
 
 /* List all FIFO queues, newest first, and return their number. each may call the engine. Threads: any. Since 0.2. */
-LI_API size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name), void *user);
+LI_API size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name),
+                                 void *user);
 
 /* The number of messages, including those in flight. Threads: any. Since 0.2. */
 LI_API uint64_t li_local_fifo_count(li_local_fifo *queue);

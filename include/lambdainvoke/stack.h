@@ -27,27 +27,27 @@ typedef struct li_stack li_stack;
  * until the next callback. */
 typedef struct li_stack_code {
     size_t size;
-    const char *previous;        /* set by the library: the version from the last apply, or "" */
+    const char *previous; /* set by the library: the version from the last apply, or "" */
     /* a text that changes when the code does; NULL: the template's inline code, or else its code location */
     const char *version;
     /* the package, needed only if version differs from previous; empty: a placeholder that holds the version */
     li_slice zip;
-    const char *description;     /* for li_stack_resource; may be NULL */
+    const char *description; /* for li_stack_resource; may be NULL */
 } li_stack_code;
 
 /* A resource of a stack, or an output of its templates. Its strings are never NULL, and are borrowed for the
  * callback. */
 typedef struct li_stack_resource {
     size_t size;
-    const char *call;            /* the name of the li_template_call that created it, or "Output" */
+    const char *call; /* the name of the li_template_call that created it, or "Output" */
     const char *logical_id;
-    const char *input;           /* that call's JSON, with local URLs, current versions and resolved references */
+    const char *input; /* that call's JSON, with local URLs, current versions and resolved references */
     /* a function's CodeSha256, a layer version's ARN, a mapping's UUID, a trigger's ID, a version, or "" */
     const char *id;
-    const char *url;             /* the path of a function URL, or "" */
-    const char *description;     /* from li_stack_code, or "" */
-    int32_t is_changed;          /* 1: an apply after the first has just changed this function, or something that invokes it */
-    uint32_t reserved;           /* 0 */
+    const char *url;         /* the path of a function URL, or "" */
+    const char *description; /* from li_stack_code, or "" */
+    int32_t is_changed; /* 1: an apply after the first has just changed this function, or something that invokes it */
+    uint32_t reserved;  /* 0 */
 } li_stack_resource;
 
 /* A flag of li_apply_options: the other services have lost their state, so create the resources there again. */
@@ -59,8 +59,8 @@ enum { LI_APPLY_LOCAL_EVENTS = 2 };
 
 typedef struct li_apply_options {
     size_t size;
-    const char *url;             /* where clients reach the Lambda API (default: http://localhost) */
-    const char *variables;       /* overrides of environment variables in JSON, as for `sam local --env-vars`; may be NULL */
+    const char *url;       /* where clients reach the Lambda API (default: http://localhost) */
+    const char *variables; /* overrides of environment variables in JSON, as for `sam local --env-vars`; may be NULL */
     /* The following callbacks may be NULL. Each runs on the thread of li_template_apply. */
     /* Says where the code of a function or a layer is. input is the call's JSON. An error fails that resource. */
     li_status (*code)(void *user, const li_template_call *call, const char *input, li_stack_code *code, li_error *err);
@@ -73,14 +73,15 @@ typedef struct li_apply_options {
      * endpoint, LI_E_CONFLICT if the resource exists, and LI_E_IO or LI_E_TIMEOUT if the endpoint is down. If the stack
      * was saved by release 0.2 with undelivered events for a queue, the callback and user of the first apply are also
      * used later, on any thread, for SendMessage. */
-    li_status (*service)(void *user, const char *service, const char *operation, const char *input, const li_writer *output, li_error *err);
+    li_status (*service)(void *user, const char *service, const char *operation, const char *input,
+                         const li_writer *output, li_error *err);
     /* Receives each error, warning and notice. level is LI_LOG_ERROR, LI_LOG_WARN or LI_LOG_INFO. call belongs to the
      * template with that index; it is NULL for a resource that was removed. A warning is reported once for each
      * stack. */
     void (*report)(void *user, int32_t level, size_t index, const li_template_call *call, const char *text);
     void *user;
-    uint32_t flags;              /* LI_APPLY_* */
-    uint32_t reserved;           /* 0 */
+    uint32_t flags;    /* LI_APPLY_* */
+    uint32_t reserved; /* 0 */
     /* Returns whether you have a copy of a layer that is not in the templates. Any other such layer is left out, with a
      * warning. */
     int32_t (*has_layer)(void *user, const char *arn);
@@ -102,7 +103,8 @@ LI_API void li_stack_free(li_stack *stack);
  *   options    may be NULL
  * Errors: LI_E_INVALID resources failed; each was reported, and err has the first; LI_E_NOMEM.
  * Threads: one at a time for each stack, and not inside a handler. Since 0.3. */
-LI_API li_status li_template_apply(li_stack *stack, const li_template *const *templates, size_t n, const li_apply_options *options, li_error *err);
+LI_API li_status li_template_apply(li_stack *stack, const li_template *const *templates, size_t n,
+                                   const li_apply_options *options, li_error *err);
 
 /* Return 1 if the last apply left work undone because the endpoint of another service was down. Apply the templates
  * again later. Since 0.3. */
@@ -110,7 +112,8 @@ LI_API int32_t li_stack_is_pending(const li_stack *stack);
 
 /* Call each() for every resource, oldest first, and then for every output.
  * Errors: LI_E_NOMEM. Threads: not during li_template_apply. Since 0.3. */
-LI_API li_status li_stack_each(const li_stack *stack, void (*each)(void *user, const li_stack_resource *resource), void *user);
+LI_API li_status li_stack_each(const li_stack *stack, void (*each)(void *user, const li_stack_resource *resource),
+                               void *user);
 
 /* Write the state of a stack as JSON, for li_stack_new. It includes the functions' environment variables.
  * Errors: those of the writer; LI_E_NOMEM. Threads: not during li_template_apply. Since 0.3. */

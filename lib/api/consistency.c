@@ -20,7 +20,8 @@ static int use_of(const lii_route *route)
     if (has_prefix(route->path, "/_"))
         is_settings = lii_word_place(admin_settings, ' ', lii_slice(route->operation, LI_Z)) >= 0;
     else
-        is_settings = has_prefix(route->path, "/20") && !has_prefix(route->operation, "Invoke") && !strstr(route->operation, "Durable");
+        is_settings = has_prefix(route->path, "/20") && !has_prefix(route->operation, "Invoke") &&
+                      !strstr(route->operation, "Durable");
     if (!is_settings)
         return strstr(route->path, "/functions/{}") ? LII_USES_FUNCTION : LII_USES_NOTHING;
     return strcmp(route->method, "GET") == 0 && has_prefix(route->path, "/_") ? LII_READS_SETTINGS : LII_LOCKS_SETTINGS;
@@ -39,7 +40,8 @@ static int lacks_function(const lii_request *request)
     li_function_info info = { .size = sizeof info };
     li_slice name = request->parts[0], qualifier = request->qualifier;
 
-    return li_function_describe(request->engine, name.ptr, name.len, qualifier.ptr, qualifier.len, &info, NULL) == LI_E_NOT_FOUND;
+    return li_function_describe(request->engine, name.ptr, name.len, qualifier.ptr, qualifier.len, &info, NULL) ==
+           LI_E_NOT_FOUND;
 }
 
 li_status lii_request_enter(lii_request *request, int use, li_error *err)

@@ -50,12 +50,9 @@ void lii_reply_refusal(lii_request *request, int32_t status, const char *why)
     static const struct {
         int32_t status;
         const char *code;
-    } codes[] = { { 408, "RequestTimeoutException" },
-                  { 413, "RequestEntityTooLargeException" },
-                  { 429, "TooManyRequestsException" },
-                  { 431, "RequestHeaderFieldsTooLargeException" },
-                  { 503, "ServiceUnavailableException" },
-                  { 0, "InvalidRequestContentException" } };
+    } codes[] = { { 408, "RequestTimeoutException" },     { 413, "RequestEntityTooLargeException" },
+                  { 429, "TooManyRequestsException" },    { 431, "RequestHeaderFieldsTooLargeException" },
+                  { 503, "ServiceUnavailableException" }, { 0, "InvalidRequestContentException" } };
     size_t i = 0;
 
     while (codes[i].status != 0 && codes[i].status != status)
@@ -66,7 +63,9 @@ void lii_reply_refusal(lii_request *request, int32_t status, const char *why)
 
 li_status li_api_refuse(li_api *api, int32_t status, const char *why, li_api_respond respond, void *user)
 {
-    static const li_api_request none = { .size = sizeof none, .method = { "", 0 }, .target = { "", 0 }, .body = { "", 0 } };
+    static const li_api_request none = {
+        .size = sizeof none, .method = { "", 0 }, .target = { "", 0 }, .body = { "", 0 }
+    };
     lii_request *request = lii_request_new(api, &none, respond, user);
 
     if (!request)

@@ -12,21 +12,25 @@ enum { HEADERS_MAX = 40, XML_DEPTH_MAX = 8 };
 typedef struct waiting {
     li_trigger_answered done;
     void *state;
-    int wants_json;              /* SQS and SNS respond to a form with JSON if Accept asks for it */
+    int wants_json; /* SQS and SNS respond to a form with JSON if Accept asks for it */
 } waiting;
 
 /* ---- XML of the query protocol as JSON */
 
 static void write_xml_text(lii_buf *out, const char *p, const char *end)
 {
-    static const char *const entities[][2] = { { "&lt;", "<" }, { "&gt;", ">" }, { "&amp;", "&" }, { "&quot;", "\"" }, { "&apos;", "'" } };
+    static const char *const entities[][2] = {
+        { "&lt;", "<" }, { "&gt;", ">" }, { "&amp;", "&" }, { "&quot;", "\"" }, { "&apos;", "'" }
+    };
     const char *mark;
     size_t i;
 
     lii_buf_add_byte(out, '"');
     for (; (mark = memchr(p, '&', (size_t)(end - p))) != NULL; p = mark + (i < 5 ? strlen(entities[i][0]) : 1)) {
         lii_json_escape(out, p, (size_t)(mark - p));
-        for (i = 0; i < 5 && ((size_t)(end - mark) < strlen(entities[i][0]) || memcmp(mark, entities[i][0], strlen(entities[i][0])) != 0); i++)
+        for (i = 0; i < 5 && ((size_t)(end - mark) < strlen(entities[i][0]) ||
+                              memcmp(mark, entities[i][0], strlen(entities[i][0])) != 0);
+             i++)
             ;
         lii_json_escape(out, i < 5 ? entities[i][1] : "&", 1);
     }
@@ -38,8 +42,11 @@ static void write_xml_text(lii_buf *out, const char *p, const char *end)
  * element. */
 static const char *list_of(li_slice name)
 {
-    static const char *const lists[][2] = { { "SendMessageBatchResultEntry", "Successful" }, { "BatchResultErrorEntry", "Failed" },
-                                            { "Message", "messages" }, { "Attribute", "Attributes" }, { "member", "member" } };
+    static const char *const lists[][2] = { { "SendMessageBatchResultEntry", "Successful" },
+                                            { "BatchResultErrorEntry", "Failed" },
+                                            { "Message", "messages" },
+                                            { "Attribute", "Attributes" },
+                                            { "member", "member" } };
     size_t i;
 
     for (i = 0; i < sizeof lists / sizeof *lists; i++)
@@ -69,7 +76,8 @@ static const char *write_elements(lii_buf *out, const char *p, const char *end, 
     int n = 0;
 
     lii_buf_add_byte(out, '{');
-    while (depth < XML_DEPTH_MAX && has_children(p, end) && (close = skip_to(p = skip_to(p, end, '<'), end, '>')) < end) {
+    while (depth < XML_DEPTH_MAX && has_children(p, end) &&
+           (close = skip_to(p = skip_to(p, end, '<'), end, '>')) < end) {
         for (name_end = ++p; name_end < close && *name_end != ' ' && *name_end != '/'; name_end++)
             ;
         list = close[-1] != '/' && has_children(close, end) ? list_of(lii_piece(p, (size_t)(name_end - p))) : NULL;
@@ -113,7 +121,10 @@ void lii_integration_xml_to_json(lii_buf *out, li_slice xml)
 static void responded(void *user, const li_api_response *response)
 {
     waiting w = *(waiting *)user;
-    li_trigger_answer answer = { .size = sizeof answer, .verdict = "ok", .status = response->status, .body = response->body.ptr,
+    li_trigger_answer answer = { .size = sizeof answer,
+                                 .verdict = "ok",
+                                 .status = response->status,
+                                 .body = response->body.ptr,
                                  .body_len = response->body.len };
     int converts = w.wants_json && response->body.len > 0 && response->body.ptr[0] == '<';
     li_trigger_header headers[HEADERS_MAX];
@@ -123,8 +134,9 @@ static void responded(void *user, const li_api_response *response)
     lii_free(&lii_malloc_allocator, user);
     for (i = 0; i < response->n_headers && i < HEADERS_MAX; i++) {
         headers[i].name = lii_measured(response->headers[i].name);
-        headers[i].value = converts && strcasecmp(headers[i].name.ptr, "content-type") == 0 ? LII_S("application/json")
-                                                                                           : lii_measured(response->headers[i].value);
+        headers[i].value = converts && strcasecmp(headers[i].name.ptr, "content-type") == 0
+                               ? LII_S("application/json")
+                               : lii_measured(response->headers[i].value);
     }
     answer.headers = headers;
     answer.n_headers = i;
@@ -168,11 +180,14 @@ static void write_form(const lii_request *client, const li_http_occurrence *requ
     }
     if (mark - request->target.ptr > 1 && form->len > 0 && !lii_memmem(form->data, form->len, "&QueueUrl=", 10)) {
         lii_buf_addf(form, "&QueueUrl=https%%3A%%2F%%2Fsqs.%s.amazonaws.com", li_engine_get_region(client->engine));
-        lii_percent_encode(form, lii_piece(request->target.ptr, (size_t)(mark - request->target.ptr) - (mark[-1] == '/')), LII_UNRESERVED);
+        lii_percent_encode(form,
+                           lii_piece(request->target.ptr, (size_t)(mark - request->target.ptr) - (mark[-1] == '/')),
+                           LII_UNRESERVED);
     }
 }
 
-static size_t list_headers(const li_http_occurrence *request, int is_form, const char *authorization, li_api_header *headers)
+static size_t list_headers(const li_http_occurrence *request, int is_form, const char *authorization,
+                           li_api_header *headers)
 {
     size_t i, n = 0;
 
@@ -190,11 +205,16 @@ static size_t list_headers(const li_http_occurrence *request, int is_form, const
     return n;
 }
 
-li_status lii_integration_send(void *user, const char *service, const li_http_occurrence *request, li_trigger_answered done, void *state)
+li_status lii_integration_send(void *user, const char *service, const li_http_occurrence *request,
+                               li_trigger_answered done, void *state)
 {
     const lii_request *client = user;
-    int is_form = (strcmp(service, "sqs") == 0 || strcmp(service, "sns") == 0) && !find_header(request, "X-Amz-Target").ptr;
-    li_api_request given = { .size = sizeof given, .method = request->method, .target = request->target, .body = request->body,
+    int is_form = (strcmp(service, "sqs") == 0 || strcmp(service, "sns") == 0) &&
+                  !find_header(request, "X-Amz-Target").ptr;
+    li_api_request given = { .size = sizeof given,
+                             .method = request->method,
+                             .target = request->target,
+                             .body = request->body,
                              .flags = LI_API_OF_HOST };
     waiting *w = lii_alloc(&lii_malloc_allocator, sizeof *w);
     li_api_header headers[HEADERS_MAX];
@@ -204,7 +224,8 @@ li_status lii_integration_send(void *user, const char *service, const li_http_oc
     lii_buf form;
 
     /* Only the scope is read, which names the service. */
-    snprintf(authorization, sizeof authorization, "AWS4-HMAC-SHA256 Credential=apigateway/20150101/%s/%.40s/aws4_request, SignedHeaders=host, Signature=0",
+    snprintf(authorization, sizeof authorization,
+             "AWS4-HMAC-SHA256 Credential=apigateway/20150101/%s/%.40s/aws4_request, SignedHeaders=host, Signature=0",
              li_engine_get_region(client->engine), service);
     given.headers = headers;
     given.n_headers = list_headers(request, is_form, authorization, headers);
@@ -223,7 +244,8 @@ li_status lii_integration_send(void *user, const char *service, const li_http_oc
     if (route && strcmp(service, "execute-api") != 0)
         route->run(sent);
     else if (sent)
-        lii_reply_error(sent, 501, "NotImplemented", NULL, "An integration with the service %.40s is not supported.", service);
+        lii_reply_error(sent, 501, "NotImplemented", NULL, "An integration with the service %.40s is not supported.",
+                        service);
     else
         lii_free(&lii_malloc_allocator, w);
     lii_buf_fini(&form);

@@ -10,18 +10,18 @@ enum { ITEMS_MAX = 2048, SHOWN_MAX = 4096 };
 
 /* Where something stands. It is written out only where something is wrong. */
 typedef struct place {
-    const struct place *in;      /* NULL: the request */
-    const char *name;            /* of a member */
-    int item;                    /* of a list, from 1 on; -1: of a map, by its name; 0: it is a member of an object */
+    const struct place *in; /* NULL: the request */
+    const char *name;       /* of a member */
+    int item;               /* of a list, from 1 on; -1: of a map, by its name; 0: it is a member of an object */
 } place;
 
 typedef struct checker {
     lii_request *request;
-    lii_buf found;               /* the violations, one after the other */
+    lii_buf found; /* the violations, one after the other */
     int n;
-    const char *wrong_type;      /* what would be right: the request cannot be read at all then, */
-    const char *wrong_name;      /* for this member */
-    char at[200];                /* the path of what was wrong last */
+    const char *wrong_type; /* what would be right: the request cannot be read at all then, */
+    const char *wrong_name; /* for this member */
+    char at[200];           /* the path of what was wrong last */
 } checker;
 
 static void write_place(checker *c, const place *at)
@@ -91,7 +91,8 @@ static void violate(checker *c, const place *at, const cJSON *item, const char *
     lii_buf_add_z(&c->found, what);
 }
 
-static void check_range(checker *c, const place *at, const cJSON *item, const char *of, int64_t value, int64_t low, int64_t high)
+static void check_range(checker *c, const place *at, const cJSON *item, const char *of, int64_t value, int64_t low,
+                        int64_t high)
 {
     char what[100];
 
@@ -136,8 +137,10 @@ static int has_form(const checker *c, const lii_member *m, const char *text)
 
 static void write_form(const lii_member *m, char *out, size_t size)
 {
-    snprintf(out, size, m->type == LII_WORD_MEMBER ? "Member must satisfy enum value set: [%s]"
-                                                   : "Member must satisfy regular expression pattern: %s", m->of);
+    snprintf(out, size,
+             m->type == LII_WORD_MEMBER ? "Member must satisfy enum value set: [%s]"
+                                        : "Member must satisfy regular expression pattern: %s",
+             m->of);
 }
 
 static void check_text(checker *c, const place *at, const cJSON *item, const lii_member *m)
@@ -167,11 +170,14 @@ static int check_texts(checker *c, const place *at, const cJSON *list, const lii
     if (is_valid)
         return 1;
     if (m->high > 0)
-        snprintf(lengths, sizeof lengths, "Member must have length less than or equal to %lld, Member must have length greater than or equal to %lld, ",
-                 (long long)m->high, (long long)m->low);
+        snprintf(
+            lengths, sizeof lengths,
+            "Member must have length less than or equal to %lld, Member must have length greater than or equal to %lld, ",
+            (long long)m->high, (long long)m->low);
     if (m->of)
         write_form(m, form, sizeof form);
-    snprintf(what, sizeof what, "Member must satisfy constraint: [%s%s%sMember must not be null]", lengths, form, m->of ? ", " : "");
+    snprintf(what, sizeof what, "Member must satisfy constraint: [%s%s%sMember must not be null]", lengths, form,
+             m->of ? ", " : "");
     violate(c, at, list, what);
     return 1;
 }
@@ -180,10 +186,10 @@ static void check_object(checker *c, const place *at, const cJSON *object, const
 
 static void check_one(checker *c, const place *at, const cJSON *item, const lii_member *m)
 {
-    static const char *const right[] = { NULL, "a string", "a string",
-                                         "a whole number", "true or false", "an object", "a list", "an object", "a number" };
-    int is_right = m->type <= LII_WORD_MEMBER     ? cJSON_IsString(item)
-                   : m->type == LII_WHOLE_MEMBER  ? cJSON_IsNumber(item) && item->valuedouble == floor(item->valuedouble)
+    static const char *const right[] = { NULL,        "a string", "a string",  "a whole number", "true or false",
+                                         "an object", "a list",   "an object", "a number" };
+    int is_right = m->type <= LII_WORD_MEMBER    ? cJSON_IsString(item)
+                   : m->type == LII_WHOLE_MEMBER ? cJSON_IsNumber(item) && item->valuedouble == floor(item->valuedouble)
                    : m->type == LII_NUMBER_MEMBER ? cJSON_IsNumber(item)
                    : m->type == LII_BOOL_MEMBER   ? cJSON_IsBool(item)
                    : m->type == LII_LIST_MEMBER   ? cJSON_IsArray(item)
@@ -203,7 +209,10 @@ static void check_one(checker *c, const place *at, const cJSON *item, const lii_
     if (m->type <= LII_WORD_MEMBER) {
         check_text(c, at, item, m);
     } else if (m->type == LII_WHOLE_MEMBER || m->type == LII_NUMBER_MEMBER) {
-        check_range(c, at, item, "value", item->valuedouble > (double)m->high ? INT64_MAX : item->valuedouble < (double)m->low ? INT64_MIN : m->low,
+        check_range(c, at, item, "value",
+                    item->valuedouble > (double)m->high  ? INT64_MAX
+                    : item->valuedouble < (double)m->low ? INT64_MIN
+                                                         : m->low,
                     m->low, m->high);
     } else if (m->type == LII_OBJECT_MEMBER) {
         check_object(c, at, item, m->inner);
@@ -263,7 +272,8 @@ int lii_members_check(lii_request *request, const cJSON *object, const lii_membe
     checker c = { .request = request };
 
     if (cJSON_GetArraySize(object) > ITEMS_MAX) {
-        lii_reply_error(request, 400, "SerializationException", "User", "The request body can have at most %d fields.", ITEMS_MAX);
+        lii_reply_error(request, 400, "SerializationException", "User", "The request body can have at most %d fields.",
+                        ITEMS_MAX);
         return -1;
     }
     lii_buf_init(&c.found, &lii_malloc_allocator);
@@ -273,7 +283,8 @@ int lii_members_check(lii_request *request, const cJSON *object, const lii_membe
     if (c.wrong_type)
         lii_reply_error(request, 400, "SerializationException", "User", "%s must be %s", c.wrong_name, c.wrong_type);
     else if (c.n > 0)
-        lii_reply_error(request, 400, "ValidationException", NULL, "%d validation error%s detected: %s", c.n, c.n > 1 ? "s" : "",
+        lii_reply_error(request, 400, "ValidationException", NULL, "%d validation error%s detected: %s", c.n,
+                        c.n > 1 ? "s" : "",
                         c.found.status == LI_OK ? c.found.data : "out of memory while listing them");
     lii_buf_fini(&c.found);
     return c.wrong_type || c.n > 0 ? -1 : 0;

@@ -15,7 +15,7 @@ static const char chunk_table[] = "package", info_table[] = "package-info";
 
 typedef struct package_info {
     char name[LII_SHELF_NAME];
-    unsigned long long size, is_complete, unused_since_ms;       /* 0: it is used */
+    unsigned long long size, is_complete, unused_since_ms; /* 0: it is used */
 } package_info;
 
 static void read_package_info(void *user, const char *data, size_t len)
@@ -36,7 +36,8 @@ static li_status find_package(const li_store *store, const char *name, package_i
 }
 
 /* value.ptr NULL removes the row. */
-static li_status write_package_row(const li_store *store, const char *table, const char *key, li_slice value, li_error *err)
+static li_status write_package_row(const li_store *store, const char *table, const char *key, li_slice value,
+                                   li_error *err)
 {
     const li_store_change change = { lii_slice(table, LI_Z), lii_slice(key, LI_Z), value, value.ptr == NULL, 0 };
 
@@ -68,8 +69,8 @@ li_status lii_packages_put(const li_store *store, const char *name, const char *
     snprintf(info.name, sizeof info.name, "%s", name);
     status = write_package_info(store, &info, err);
     for (at = 0; status == LI_OK && at < len; at += PACKAGE_CHUNK)
-        status = write_package_row(store, chunk_table, chunk_key(name, at, key), lii_slice(data + at, len - at < PACKAGE_CHUNK ? len - at : PACKAGE_CHUNK),
-                                   err);
+        status = write_package_row(store, chunk_table, chunk_key(name, at, key),
+                                   lii_slice(data + at, len - at < PACKAGE_CHUNK ? len - at : PACKAGE_CHUNK), err);
     info.is_complete = 1;
     return status == LI_OK ? write_package_info(store, &info, err) : status;
 }
@@ -88,7 +89,8 @@ li_status lii_packages_get(const li_store *store, const char *name, lii_buf *out
     li_status status = find_package(store, name, &info);
 
     for (at = 0; status == LI_OK && at < info.size; at += PACKAGE_CHUNK)
-        status = store->ops->get(store->self, lii_slice(chunk_table, LI_Z), lii_slice(chunk_key(name, at, key), LI_Z), add_chunk, out);
+        status = store->ops->get(store->self, lii_slice(chunk_table, LI_Z), lii_slice(chunk_key(name, at, key), LI_Z),
+                                 add_chunk, out);
     if (status == LI_OK)
         status = out->status != LI_OK ? out->status : out->len - before == info.size ? LI_OK : LI_E_CORRUPT;
     if (status != LI_OK)
@@ -137,7 +139,8 @@ static void remove_package(const li_store *store, package_info *info)
         write_package_row(store, info_table, info->name, none, NULL);
 }
 
-void lii_packages_collect(const li_store *store, uint64_t now_ms, int (*is_used)(void *user, const char *name), void *user)
+void lii_packages_collect(const li_store *store, uint64_t now_ms, int (*is_used)(void *user, const char *name),
+                          void *user)
 {
     package_info info;
     lii_buf all;

@@ -18,7 +18,8 @@ li_status lii_packages_get(const li_store *store, const char *name, lii_buf *out
 li_status lii_packages_claim(const li_store *store, const char *name, size_t *len);
 /* Notes the packages for which is_used returns 0, and removes those that were unused ten minutes ago too. Servers that
  * have not seen a change yet can still fetch the old code meanwhile. */
-void lii_packages_collect(const li_store *store, uint64_t now_ms, int (*is_used)(void *user, const char *name), void *user);
-uint64_t lii_packages_bytes(const li_store *store);      /* of those that are used */
+void lii_packages_collect(const li_store *store, uint64_t now_ms, int (*is_used)(void *user, const char *name),
+                          void *user);
+uint64_t lii_packages_bytes(const li_store *store); /* of those that are used */
 
 #endif

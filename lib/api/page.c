@@ -19,8 +19,10 @@ int lii_page_of(lii_request *request, lii_page *page, const char *name, const ch
     if (max < 0)
         return -1;
     if (lii_request_query(request, "Marker", marker, sizeof marker) < 0 ||
-        (marker[0] && (strncmp(marker, list, len) != 0 || marker[len] != '/' || strlen(marker + len + 1) >= sizeof page->after))) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The Marker is not valid for this list.");
+        (marker[0] &&
+         (strncmp(marker, list, len) != 0 || marker[len] != '/' || strlen(marker + len + 1) >= sizeof page->after))) {
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "The Marker is not valid for this list.");
         return -1;
     }
     page->is_behind = !marker[0];

@@ -8,10 +8,10 @@
 typedef struct lii_page {
     lii_json_writer w;
     long max, n;
-    int is_behind;               /* the item that the page before ended with was passed */
+    int is_behind; /* the item that the page before ended with was passed */
     int has_more;
-    const char *list;            /* the marker of one list is none of another */
-    char after[170], last[170];  /* keys */
+    const char *list;           /* the marker of one list is none of another */
+    char after[170], last[170]; /* keys */
 } lii_page;
 
 /* Begin the page that a request asks for; highest: of MaxItems. 0, or -1: answered. */

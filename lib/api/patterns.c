@@ -5,9 +5,9 @@
 
 typedef struct lii_pattern {
     struct lii_pattern *next;
-    const char *pattern;         /* static */
+    const char *pattern; /* static */
     lii_regex regex;
-    uint32_t *scratch;           /* unused: several threads match at once, so each match has its own */
+    uint32_t *scratch; /* unused: several threads match at once, so each match has its own */
 } lii_pattern;
 
 /* The matcher has neither lookaround nor Unicode properties. The last equivalent accepts every character beyond
@@ -51,8 +51,9 @@ int lii_pattern_fits(li_api *api, const char *pattern, const char *text)
         if (!found)
             return 0;
         found->next = first;
-        while (!atomic_compare_exchange_weak_explicit(&api->patterns, &found->next, found, memory_order_release, memory_order_relaxed))
-            ;                    /* another thread has added a pattern */
+        while (!atomic_compare_exchange_weak_explicit(&api->patterns, &found->next, found, memory_order_release,
+                                                      memory_order_relaxed))
+            ; /* another thread has added a pattern */
     }
     scratch = lii_calloc(&lii_malloc_allocator, LII_REGEX_SCRATCH(found->regex.n_steps), sizeof *scratch);
     fits = scratch && lii_regex_matches(&found->regex, lii_slice(text, LI_Z), scratch);

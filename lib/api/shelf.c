@@ -17,7 +17,7 @@ typedef struct entry {
     size_t len;
     int32_t is_marked;
     char name[LII_SHELF_NAME];
-    char data[];                 /* in memory alone */
+    char data[]; /* in memory alone */
 } entry;
 
 /* Whether there is a path of this name. */
@@ -51,7 +51,8 @@ static int is_ours(const char *name, size_t len)
 {
     static const char signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-    return (len == 47 && strspn(name, signs) == 43 && memcmp(name + 43, ".zip", 4) == 0) || (len == 11 && memcmp(name, "layers.json", 11) == 0);
+    return (len == 47 && strspn(name, signs) == 43 && memcmp(name + 43, ".zip", 4) == 0) ||
+           (len == 11 && memcmp(name, "layers.json", 11) == 0);
 }
 
 typedef struct takeover {
@@ -156,7 +157,8 @@ static int write_file(lii_shelf *shelf, const char *name, const char *data, size
 
 static li_status refuse_full(const lii_shelf *shelf, const char *name, li_error *err)
 {
-    return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, name, LI_Z, "the total code storage is limited to %llu bytes", (unsigned long long)shelf->limit);
+    return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, name, LI_Z, "the total code storage is limited to %llu bytes",
+                    (unsigned long long)shelf->limit);
 }
 
 /* The total is that of the last lii_shelf_collect, plus what this server has added since. */
@@ -263,7 +265,8 @@ int lii_shelf_has(lii_shelf *shelf, const char *name, size_t *len)
 {
     size_t ignored;
 
-    return shelf->shared.ops ? lii_packages_claim(&shelf->shared, name, len ? len : &ignored) == LI_OK : has_entry(shelf, name, len);
+    return shelf->shared.ops ? lii_packages_claim(&shelf->shared, name, len ? len : &ignored) == LI_OK
+                             : has_entry(shelf, name, len);
 }
 
 int lii_shelf_has_kept(lii_shelf *shelf, const char *name)

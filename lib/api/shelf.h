@@ -17,14 +17,14 @@
 enum { LII_SHELF_NAME = 72 };
 
 typedef struct lii_shelf {
-    char *directory;             /* NULL: in memory */
-    li_store shared;             /* ops NULL: this is no cluster. In a cluster, files has only the names of the last sweep */
+    char *directory; /* NULL: in memory */
+    li_store shared; /* ops NULL: this is no cluster. In a cluster, files has only the names of the last sweep */
     lii_io io;
-    uint64_t limit;              /* bytes in all */
+    uint64_t limit; /* bytes in all */
     struct {
         pthread_mutex_t lock;
         uint64_t bytes;
-        lii_table files;         /* by name: what lies in memory, or how long the file is */
+        lii_table files; /* by name: what lies in memory, or how long the file is */
     } locked;
 } lii_shelf;
 
@@ -41,7 +41,7 @@ li_status lii_shelf_replace(lii_shelf *shelf, const char *name, const char *data
 li_status lii_shelf_get(lii_shelf *shelf, const char *name, lii_buf *out); /* appended. LI_E_NOT_FOUND */
 /* Whether a file is there, for a change that is about to use it. len: of its bytes; may be NULL. */
 int lii_shelf_has(lii_shelf *shelf, const char *name, size_t *len);
-int lii_shelf_has_kept(lii_shelf *shelf, const char *name);     /* after a sweep; never asks a database */
+int lii_shelf_has_kept(lii_shelf *shelf, const char *name); /* after a sweep; never asks a database */
 /* Remove all that was not marked since the last time. In a cluster, lii_shelf_collect then does so in the database. */
 void lii_shelf_mark(lii_shelf *shelf, const char *name);
 void lii_shelf_sweep(lii_shelf *shelf);

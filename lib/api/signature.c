@@ -44,8 +44,10 @@ static int read_header(const lii_request *request, li_slice given, lii_signature
     li_slice date = lii_request_header(request, "X-Amz-Date");
 
     snprintf(s->time, sizeof s->time, "%.*s", (int)(date.len < 20 ? date.len : 0), date.ptr ? date.ptr : "");
-    return given.len > 17 && memcmp(given.ptr, "AWS4-HMAC-SHA256 ", 17) == 0 && read_part(given, "Credential=", s->credential, sizeof s->credential) &&
-           read_part(given, "SignedHeaders=", s->headers, sizeof s->headers) && read_part(given, "Signature=", s->hex, sizeof s->hex);
+    return given.len > 17 && memcmp(given.ptr, "AWS4-HMAC-SHA256 ", 17) == 0 &&
+           read_part(given, "Credential=", s->credential, sizeof s->credential) &&
+           read_part(given, "SignedHeaders=", s->headers, sizeof s->headers) &&
+           read_part(given, "Signature=", s->hex, sizeof s->hex);
 }
 
 static int read_query(const lii_request *request, lii_signature *s)
@@ -118,28 +120,35 @@ const char *lii_signature_refusal(lii_request *request, const char *service, con
     memset(&s, 0, sizeof s);
     if (!given.ptr && !has_query)
         return refuse(code, "MissingAuthenticationTokenException", "Missing Authentication Token");
-    if ((given.ptr && has_query) || !(has_query ? read_query(request, &s) : read_header(request, given, &s)) || !strchr(s.credential, '/'))
-        return refuse(code, "IncompleteSignatureException",
-                      "The request signature does not conform to AWS standards. It must use AWS4-HMAC-SHA256 with Credential, "
-                      "SignedHeaders, Signature and X-Amz-Date, in the Authorization header or the query.");
+    if ((given.ptr && has_query) || !(has_query ? read_query(request, &s) : read_header(request, given, &s)) ||
+        !strchr(s.credential, '/'))
+        return refuse(
+            code, "IncompleteSignatureException",
+            "The request signature does not conform to AWS standards. It must use AWS4-HMAC-SHA256 with Credential, "
+            "SignedHeaders, Signature and X-Amz-Date, in the Authorization header or the query.");
     slash = strchr(s.credential, '/');
-    snprintf(scope, sizeof scope, "/%.8s/%s/%.40s/aws4_request", s.time, li_engine_get_region(request->engine), service);
+    snprintf(scope, sizeof scope, "/%.8s/%s/%.40s/aws4_request", s.time, li_engine_get_region(request->engine),
+             service);
     if (strcmp(slash, scope) != 0)
-        return refuse(code, "InvalidSignatureException", "Credential should be scoped to the date of the request, to this region and to the service.");
+        return refuse(code, "InvalidSignatureException",
+                      "Credential should be scoped to the date of the request, to this region and to the service.");
     if (!is_now(&s, o->signature_skew_s ? (int64_t)o->signature_skew_s : SKEW_S))
-        return refuse(code, "InvalidSignatureException", "Signature expired, or the client's clock differs from the server's by more than "
+        return refuse(code, "InvalidSignatureException",
+                      "Signature expired, or the client's clock differs from the server's by more than "
                       "the allowed skew (default: 5 minutes).");
     if (!covers(request, &s))
         return refuse(code, "InvalidSignatureException", "SignedHeaders must include host and all x-amz-* headers.");
     is_known = o->secret(o->user, lii_slice(s.credential, (size_t)(slash - s.credential)), secret, sizeof secret);
-    is_good = lii_signature_matches(request, &s, secret);     /* of an unknown key, too: so that it takes as long */
+    is_good = lii_signature_matches(request, &s, secret); /* of an unknown key, too: so that it takes as long */
     lii_explicit_bzero(secret, sizeof secret);
     if (!is_known)
         return refuse(code, "UnrecognizedClientException", "The security token included in the request is invalid.");
-    return is_good ? NULL
-                   : refuse(code, "InvalidSignatureException",
-                            "The request signature we calculated does not match the signature you provided. Check your AWS Secret Access Key "
-                            "and signing method.");
+    return is_good
+               ? NULL
+               : refuse(
+                     code, "InvalidSignatureException",
+                     "The request signature we calculated does not match the signature you provided. Check your AWS Secret Access Key "
+                     "and signing method.");
 }
 
 int lii_signature_is_built(void)

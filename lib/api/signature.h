@@ -4,16 +4,16 @@
 
 #include "api/request.h"
 
-enum { LII_SECRET = 128 };       /* bytes of one, with its NUL */
+enum { LII_SECRET = 128 }; /* bytes of one, with its NUL */
 
 /* What a client says of its signature. */
 typedef struct lii_signature {
-    char credential[300];        /* KEY/DATE/REGION/SERVICE/aws4_request */
-    char headers[2000];          /* names, divided by ; */
+    char credential[300]; /* KEY/DATE/REGION/SERVICE/aws4_request */
+    char headers[2000];   /* names, divided by ; */
     char hex[65];
-    char time[20];               /* 20260101T000000Z */
+    char time[20]; /* 20260101T000000Z */
     int32_t is_query;
-    uint32_t expires_s;          /* of one in the query */
+    uint32_t expires_s; /* of one in the query */
 } lii_signature;
 
 /* Whether a request was signed so with this secret; in constant time. */

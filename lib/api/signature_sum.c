@@ -66,7 +66,7 @@ static char *canonical_pair(li_slice pair)
     }
     lii_free(&lii_malloc_allocator, room);
     if (out.status != LI_OK)
-        lii_buf_fini(&out);      /* what is there has no end */
+        lii_buf_fini(&out); /* what is there has no end */
     return lii_buf_take(&out, NULL);
 }
 
@@ -229,7 +229,7 @@ int lii_signature_matches(const lii_request *request, const lii_signature *s, co
     int same;
 
     lii_buf_init(&canonical, &lii_malloc_allocator);
-    canonical.limit = CANONICAL_MAX;             /* a client may name a long header many times */
+    canonical.limit = CANONICAL_MAX; /* a client may name a long header many times */
     lii_buf_init(&text, &lii_malloc_allocator);
     add_request(&canonical, request, s);
     lii_buf_addf(&text, "AWS4-HMAC-SHA256\n%s\n%s\n", s->time, scope);

@@ -19,10 +19,10 @@ void lii_unpack_remove(const char *path)
 
 typedef struct writer {
     const char *root;
-    char path[PATH];             /* of the entry that is being written */
+    char path[PATH]; /* of the entry that is being written */
     int file;
-    int failed;                  /* a number of errno.h: the package is not to blame */
-    lii_buf links;               /* path and target, each ending in NUL: they are made when all files are there */
+    int failed;    /* a number of errno.h: the package is not to blame */
+    lii_buf links; /* path and target, each ending in NUL: they are made when all files are there */
 } writer;
 
 static int set_path(writer *w, const char *name)
@@ -137,7 +137,8 @@ static li_status fill(const char *root, const char *zip, size_t len, li_error *e
 
 li_status lii_unpack_failed(int error, li_error *err)
 {
-    return lii_fail(err, lii_io_status(error), LI_DETAIL_NONE, "code", LI_Z, "Code cannot be unpacked: %s", strerror(error));
+    return lii_fail(err, lii_io_status(error), LI_DETAIL_NONE, "code", LI_Z, "Code cannot be unpacked: %s",
+                    strerror(error));
 }
 
 li_status lii_unpack(const char *path, const char *zip, size_t len, li_error *err)

@@ -19,24 +19,24 @@ enum { PLACE = 3000, PATH = 4096 };
 static const char prefix[] = "lambdainvoke-code-";
 
 struct lii_unpacked {
-    _Atomic unsigned n_users;    /* the API, and each li_api_code */
+    _Atomic unsigned n_users; /* the API, and each li_api_code */
     char *directory;
     struct {
         pthread_mutex_t lock;
-        char place[PLACE];       /* the folder of this process; "": none yet */
-        int fd;                  /* of it; locked as long as we live */
-        lii_table codes;         /* by name */
+        char place[PLACE]; /* the folder of this process; "": none yet */
+        int fd;            /* of it; locked as long as we live */
+        lii_table codes;   /* by name */
     } locked;
 };
 
 struct li_api_code {
     lii_unpacked *all;
-    char name[LII_SHELF_NAME];   /* that of its zip */
+    char name[LII_SHELF_NAME]; /* that of its zip */
     char path[PATH];
-    unsigned n_users;            /* under all->locked.lock */
-    int is_unwanted;             /* the same: it goes with the last user */
+    unsigned n_users; /* under all->locked.lock */
+    int is_unwanted;  /* the same: it goes with the last user */
     struct {
-        pthread_mutex_t lock;    /* held while it is unpacked: others wait for that */
+        pthread_mutex_t lock; /* held while it is unpacked: others wait for that */
         int is_there;
     } files;
 };
@@ -49,7 +49,8 @@ static void remove_if_left(void *directory, const char *name)
     char path[PATH];
     int fd;
 
-    if (strncmp(name, prefix, sizeof prefix - 1) != 0 || snprintf(path, sizeof path, "%s/%s", (const char *)directory, name) >= (int)sizeof path)
+    if (strncmp(name, prefix, sizeof prefix - 1) != 0 ||
+        snprintf(path, sizeof path, "%s/%s", (const char *)directory, name) >= (int)sizeof path)
         return;
     fd = lii_os_lock_folder(path);
     if (fd >= 0) {
@@ -68,7 +69,10 @@ static li_status make_place_locked(lii_unpacked *all, li_error *err)
     if (!LII_OS_CAN_UNPACK)
         return lii_os_lacks(err, "unpacking a code package", "run the function from its source folder");
     temporary = lii_os_variable("TMPDIR");
-    got = lii_os_resolve(all->directory[0] ? all->directory : temporary && temporary[0] ? temporary : "/tmp", directory, sizeof directory);
+    got = lii_os_resolve(all->directory[0]           ? all->directory
+                         : temporary && temporary[0] ? temporary
+                                                     : "/tmp",
+                         directory, sizeof directory);
     free(temporary);
     if (got < 0)
         return lii_unpack_failed(-got, err);
@@ -185,7 +189,8 @@ static li_status take_locked(lii_unpacked *all, const char *name, li_api_code **
 
 static li_status refuse_unknown(li_slice hash, li_error *err)
 {
-    return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, "code", LI_Z, "No code package with the hash %.*s is stored", LII_TEXT(hash));
+    return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, "code", LI_Z, "No code package with the hash %.*s is stored",
+                    LII_TEXT(hash));
 }
 
 /* Who comes meanwhile waits until it is done. */
@@ -201,7 +206,8 @@ static li_status unpack_once(li_api *api, li_api_code *code, li_error *err)
         lii_buf_init(&zip, &lii_malloc_allocator);
         status = lii_shelf_get(&api->shelf, code->name, &zip);
         status = status == LI_OK ? lii_unpack(code->path, zip.data, zip.len, err)
-                                 : lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "Code cannot be read: %s", li_strerror(status));
+                                 : lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "Code cannot be read: %s",
+                                            li_strerror(status));
         lii_buf_fini(&zip);
         code->files.is_there = status == LI_OK;
     }
@@ -224,7 +230,8 @@ li_status li_api_code_open(li_api *api, const char *sha256, size_t len, li_api_c
     snprintf(text, sizeof text, "%.47s", strlen(arn) < sizeof text ? arn : "");
     status = lii_looks_like_arn(arn, LI_Z) ? lii_layer_hash(api, arn, text) : LI_OK;
     if (status != LI_OK)
-        return lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "The layer %s cannot be read: %s", arn, li_strerror(status));
+        return lii_fail(err, status, LI_DETAIL_NONE, "code", LI_Z, "The layer %s cannot be read: %s", arn,
+                        li_strerror(status));
     lii_code_name(text, name);
     /* a folder that is there needs no database */
     if (api->shelf.shared.ops ? !text[0] : !lii_shelf_has(&api->shelf, name, NULL))

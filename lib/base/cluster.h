@@ -18,46 +18,46 @@ typedef struct lii_cluster_queue {
     const char *name;
     uint64_t max_messages;
     uint64_t max_bytes;
-    uint64_t retention_ms;       /* 0: no limit */
+    uint64_t retention_ms; /* 0: no limit */
     int is_fifo;
 } lii_cluster_queue;
 
 enum {
     LII_CLUSTER_SEND = 1,
     LII_CLUSTER_DELETE = 2,
-    LII_CLUSTER_HIDE = 3,        /* set the visibility timeout to delay_ms */
-    LII_CLUSTER_UNCOUNT = 4      /* take the last receive off the receive count, once */
+    LII_CLUSTER_HIDE = 3,   /* set the visibility timeout to delay_ms */
+    LII_CLUSTER_UNCOUNT = 4 /* take the last receive off the receive count, once */
 };
 
 /* A send, or a change of received messages. It is borrowed, with all that it points to, until it has its result. */
 typedef struct lii_cluster_change {
     lii_cluster_queue queue;
-    int kind;                    /* LII_CLUSTER_* */
-    int is_held;                 /* HIDE: as in lii_cluster_receive */
-    uint64_t delay_ms;           /* SEND, HIDE */
-    li_slice row;                /* SEND: the message, in the format of backend/queue/local_message.c */
-    li_slice group;              /* SEND to a FIFO queue */
-    li_slice deduplication_id;   /* likewise; may be empty */
-    li_id id;                    /* SEND; out: the ID of the first message, if this one is a duplicate */
-    uint64_t sequence;           /* SEND, out */
+    int kind;                  /* LII_CLUSTER_* */
+    int is_held;               /* HIDE: as in lii_cluster_receive */
+    uint64_t delay_ms;         /* SEND, HIDE */
+    li_slice row;              /* SEND: the message, in the format of backend/queue/local_message.c */
+    li_slice group;            /* SEND to a FIFO queue */
+    li_slice deduplication_id; /* likewise; may be empty */
+    li_id id;                  /* SEND; out: the ID of the first message, if this one is a duplicate */
+    uint64_t sequence;         /* SEND, out */
     const li_id *receipts;
     size_t n_receipts;
-    size_t n_found;              /* out: the receipts that were valid */
-    void (*done)(struct lii_cluster_change *change, li_status status);       /* NULL: submit waits, and returns the result */
+    size_t n_found;                                                    /* out: the receipts that were valid */
+    void (*done)(struct lii_cluster_change *change, li_status status); /* NULL: submit waits, and returns the result */
 } lii_cluster_change;
 
 typedef struct lii_cluster_receive {
     size_t max;
     uint64_t timeout_ms;
-    uint64_t max_receive_count;              /* 0: no redrive */
-    const lii_cluster_queue *dead_letter;    /* may be NULL */
-    li_slice arn;                            /* of the queue, for its dead letters */
-    int is_held;                             /* this server processes the messages, so they become visible as soon as it is gone */
+    uint64_t max_receive_count;           /* 0: no redrive */
+    const lii_cluster_queue *dead_letter; /* may be NULL */
+    li_slice arn;                         /* of the queue, for its dead letters */
+    int is_held; /* this server processes the messages, so they become visible as soon as it is gone */
 } lii_cluster_receive;
 
 typedef struct lii_cluster_message {
     li_slice row;
-    li_id receipt;               /* all zero if it was not received */
+    li_id receipt; /* all zero if it was not received */
     uint64_t sequence;
     uint64_t receive_count;
     uint64_t first_received_ms;
@@ -79,9 +79,11 @@ typedef struct lii_cluster_ops {
     li_status (*submit)(void *self, lii_cluster_change *change);
     /* Waits until all submitted changes have their result. */
     void (*flush)(void *self);
-    li_status (*receive)(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how, lii_cluster_each each, void *user);
+    li_status (*receive)(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how,
+                         lii_cluster_each each, void *user);
     /* Skips the oldest messages, and shows up to max of the others. */
-    li_status (*peek)(void *self, const lii_cluster_queue *queue, size_t skip, size_t max, lii_cluster_each each, void *user);
+    li_status (*peek)(void *self, const lii_cluster_queue *queue, size_t skip, size_t max, lii_cluster_each each,
+                      void *user);
     li_status (*count)(void *self, const lii_cluster_queue *queue, lii_cluster_counts *counts);
     /* When the next hidden message can be received; UINT64_MAX: none is hidden. */
     uint64_t (*next_visible_ms)(void *self, const lii_cluster_queue *queue);
@@ -90,7 +92,8 @@ typedef struct lii_cluster_ops {
     uint64_t (*watch)(void *self, const lii_cluster_queue *queue, void (*on_ready)(void *user), void *user);
     li_status (*purge)(void *self, const lii_cluster_queue *queue, int with_deduplication_ids);
     /* Moves the visible messages whose source ARN is `source`, or all if that is empty. */
-    li_status (*move)(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source, uint64_t *n_moved);
+    li_status (*move)(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source,
+                      uint64_t *n_moved);
 
     /* Takes the lease of a mapping, unless a running server has it. *lease is 0 then. No clock ends a lease: it lasts
      * until its server gives it up or is gone. */
@@ -105,7 +108,7 @@ typedef struct lii_cluster_ops {
 } lii_cluster_ops;
 
 typedef struct lii_cluster {
-    const lii_cluster_ops *ops;  /* NULL: the engine is not part of a cluster */
+    const lii_cluster_ops *ops; /* NULL: the engine is not part of a cluster */
     void *self;
 } lii_cluster;
 

@@ -43,7 +43,10 @@ char *lii_file_read(const char *path, size_t *len, const char **why)
         return NULL;
     text = size > FILE_MAX ? NULL : malloc((size_t)size + 1);
     n = text ? lii_file_read_start(path, text, (size_t)size) : 0;
-    *why = size > FILE_MAX ? "the file is larger than the limit of 16 MB" : !text ? "out of memory" : n < 0 ? strerror((int)-n) : NULL;
+    *why = size > FILE_MAX ? "the file is larger than the limit of 16 MB"
+           : !text         ? "out of memory"
+           : n < 0         ? strerror((int)-n)
+                           : NULL;
     if (!text || n < 0) {
         free(text);
         return NULL;
@@ -59,8 +62,8 @@ int lii_file_begins_with(const char *path, const char *prefix)
     char start[64];
     uint64_t size;
 
-    return len <= sizeof start && !size_of_regular(path, &size) && lii_file_read_start(path, start, len) == (int64_t)len &&
-           memcmp(start, prefix, len) == 0;
+    return len <= sizeof start && !size_of_regular(path, &size) &&
+           lii_file_read_start(path, start, len) == (int64_t)len && memcmp(start, prefix, len) == 0;
 }
 
 int lii_file_exists(const char *path, lii_file_info *info)

@@ -18,7 +18,7 @@ typedef struct lii_file_info {
 char *lii_file_read(const char *path, size_t *len, const char **why);
 /* Read at most len bytes. Returns how many, or a negative number of errno.h. */
 int64_t lii_file_read_start(const char *path, void *data, size_t len);
-int lii_file_begins_with(const char *path, const char *prefix);         /* a prefix of at most 64 bytes */
+int lii_file_begins_with(const char *path, const char *prefix); /* a prefix of at most 64 bytes */
 /* Returns 1 if the path exists. info may be NULL. */
 int lii_file_exists(const char *path, lii_file_info *info);
 /* Call each() with the name of every entry of a folder that ends in suffix. */

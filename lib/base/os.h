@@ -124,7 +124,7 @@ typedef struct lii_os_counter {
 
 int lii_os_counter_init(lii_os_counter *counter);
 void lii_os_counter_fini(lii_os_counter *counter);
-void lii_os_counter_wait(lii_os_counter *counter, uint32_t seen);       /* while the value is `seen`; it may return early */
+void lii_os_counter_wait(lii_os_counter *counter, uint32_t seen); /* while the value is `seen`; it may return early */
 void lii_os_counter_increment(lii_os_counter *counter);
 
 /* ---- the process (os_process.c) */
@@ -133,10 +133,10 @@ void lii_os_counter_increment(lii_os_counter *counter);
  * out of memory. */
 const volatile unsigned char *lii_fork_mark(void);
 
-int lii_os_random(void *out, size_t len);        /* at most 256 bytes */
+int lii_os_random(void *out, size_t len); /* at most 256 bytes */
 uint64_t lii_os_process_id(void);
-uint64_t lii_os_peak_bytes(void);                /* of resident memory; 0: unknown */
-int lii_os_has_arm_crc(void);                    /* whether this is a 64-bit ARM processor with the CRC-32C instructions */
+uint64_t lii_os_peak_bytes(void); /* of resident memory; 0: unknown */
+int lii_os_has_arm_crc(void);     /* whether this is a 64-bit ARM processor with the CRC-32C instructions */
 /* A copy of an environment variable in UTF-8, which the caller frees. NULL: it is not set, or out of memory. */
 char *lii_os_variable(const char *name);
 
@@ -144,17 +144,17 @@ char *lii_os_variable(const char *name);
 
 /* fd is readable from a signal, or from the time that is set, until it is drained. */
 typedef struct lii_os_wakeup {
-    int fd;                      /* -1: closed, and only lii_os_wakeup_open may be called */
+    int fd; /* -1: closed, and only lii_os_wakeup_open may be called */
     int event;
-    int timer;                   /* on Linux */
-    struct lii_os_alarm *alarm;  /* on other POSIX systems */
+    int timer;                  /* on Linux */
+    struct lii_os_alarm *alarm; /* on other POSIX systems */
 } lii_os_wakeup;
 
-int lii_os_wakeup_open(lii_os_wakeup *wakeup);   /* it begins signalled */
+int lii_os_wakeup_open(lii_os_wakeup *wakeup); /* it begins signalled */
 void lii_os_wakeup_signal(lii_os_wakeup *wakeup);
-void lii_os_wakeup_set(lii_os_wakeup *wakeup, uint64_t in_ns);          /* 0: never */
+void lii_os_wakeup_set(lii_os_wakeup *wakeup, uint64_t in_ns); /* 0: never */
 void lii_os_wakeup_drain(lii_os_wakeup *wakeup);
-void lii_os_wakeup_close(lii_os_wakeup *wakeup);                        /* also in a child of fork */
+void lii_os_wakeup_close(lii_os_wakeup *wakeup); /* also in a child of fork */
 
 /* ---- files (os_file.c, os_windows.c). Paths are UTF-8, and a file is a descriptor of the C library. */
 
@@ -172,9 +172,9 @@ void lii_os_wakeup_close(lii_os_wakeup *wakeup);                        /* also 
 enum { LII_OS_FILE = 1, LII_OS_FOLDER, LII_OS_PIPE, LII_OS_SPECIAL };
 
 typedef struct lii_os_info {
-    int type;                    /* LII_OS_FILE, and so on */
-    unsigned mode;               /* the permission bits */
-    int is_unlinked;             /* it is open, but has no name any more */
+    int type;        /* LII_OS_FILE, and so on */
+    unsigned mode;   /* the permission bits */
+    int is_unlinked; /* it is open, but has no name any more */
     uint64_t size;
     uint64_t modified_ns;
 } lii_os_info;
@@ -192,40 +192,40 @@ int lii_os_rename(const char *from, const char *to);
 int lii_os_link(const char *from, const char *to);
 int lii_os_unlink(const char *path);
 int lii_os_mkdir(const char *path, unsigned mode);
-int lii_os_readlink(const char *path, char *out, size_t size);          /* the length; no NUL is added */
+int lii_os_readlink(const char *path, char *out, size_t size); /* the length; no NUL is added */
 
-int lii_os_name_exists(const char *path);        /* 1 also for a symbolic link that leads nowhere */
+int lii_os_name_exists(const char *path); /* 1 also for a symbolic link that leads nowhere */
 /* Call each() with the name of every entry of a folder. */
 int lii_os_list(const char *folder, void (*each)(void *user, const char *name), void *user);
 /* The absolute path without symbolic links, with forward slashes. */
 int lii_os_resolve(const char *path, char *out, size_t size);
 int lii_os_is_absolute(const char *path);
-const char *lii_os_last_separator(const char *path);                    /* NULL: there is none */
+const char *lii_os_last_separator(const char *path); /* NULL: there is none */
 
 /* Wait until the data, or the entries of a folder, are on the storage medium itself. */
 int lii_os_sync(int file);
 int lii_os_sync_folder(const char *path);
-void lii_os_start_sync(int file);                /* a hint, which does not wait */
-int lii_os_reserve(int file, uint64_t at, uint64_t len);                /* allocates blocks, and keeps the size */
+void lii_os_start_sync(int file);                        /* a hint, which does not wait */
+int lii_os_reserve(int file, uint64_t at, uint64_t len); /* allocates blocks, and keeps the size */
 int lii_os_disk_space(int file, uint64_t *total, uint64_t *available);
 
 /* Lock a file until this opening of it is closed, or the process ends. -EAGAIN: another opening has the lock, in any
  * process. */
 int lii_os_lock(int file);
-int lii_os_is_locked(const char *path);                                 /* by lii_os_lock */
-int lii_os_is_byte_locked(const char *path, uint64_t at);               /* as SQLite locks */
+int lii_os_is_locked(const char *path);                   /* by lii_os_lock */
+int lii_os_is_byte_locked(const char *path, uint64_t at); /* as SQLite locks */
 
-void *lii_os_map(int file, size_t len);          /* shared and writable; NULL: it failed */
+void *lii_os_map(int file, size_t len); /* shared and writable; NULL: it failed */
 void lii_os_unmap(void *at, size_t len);
 
 /* ---- unpacked code (os_folder.c), which only POSIX systems have */
 
 int lii_os_symlink(const char *target, const char *path);
-int lii_os_temporary_folder(char *pattern);      /* as mkdtemp */
+int lii_os_temporary_folder(char *pattern); /* as mkdtemp */
 /* Returns a descriptor that holds the lock. It fails if another opening has the lock, or if the folder has been
  * removed. */
 int lii_os_lock_folder(const char *path);
-void lii_os_remove_tree(const char *path);       /* symbolic links are not followed */
+void lii_os_remove_tree(const char *path); /* symbolic links are not followed */
 
 /* ---- strings (os_text.c). These do what the GNU functions of their names do. */
 

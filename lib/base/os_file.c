@@ -59,7 +59,10 @@ int lii_os_truncate(int file, uint64_t len)
 
 static int describe_file(const struct stat *st, lii_os_info *info)
 {
-    info->type = S_ISREG(st->st_mode) ? LII_OS_FILE : S_ISDIR(st->st_mode) ? LII_OS_FOLDER : S_ISFIFO(st->st_mode) ? LII_OS_PIPE : LII_OS_SPECIAL;
+    info->type = S_ISREG(st->st_mode)    ? LII_OS_FILE
+                 : S_ISDIR(st->st_mode)  ? LII_OS_FOLDER
+                 : S_ISFIFO(st->st_mode) ? LII_OS_PIPE
+                                         : LII_OS_SPECIAL;
     info->mode = st->st_mode & 0777;
     info->is_unlinked = st->st_nlink == 0;
     info->size = (uint64_t)st->st_size;
@@ -178,7 +181,7 @@ int lii_os_sync_folder(const char *path)
         return -errno;
     got = result_of(sync_everything(fd));
     close(fd);
-    return got == -EINVAL ? 0 : got;         /* a file system that has no such call keeps its directories by itself */
+    return got == -EINVAL ? 0 : got; /* a file system that has no such call keeps its directories by itself */
 }
 
 #ifdef LII_OS_LINUX

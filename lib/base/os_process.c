@@ -20,7 +20,8 @@
 
 li_status lii_os_lacks(li_error *err, const char *feature, const char *advice)
 {
-    return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, "%s is not supported on " LII_OS_NAME "; %s", feature, advice);
+    return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, "%s is not supported on " LII_OS_NAME "; %s", feature,
+                     advice);
 }
 
 int lii_os_has_arm_crc(void)
@@ -74,7 +75,7 @@ const volatile unsigned char *lii_fork_mark(void)
 #endif
     if (atomic_compare_exchange_strong(&current_mark, &mark, page))
         return page;
-    munmap(page, 1);             /* another thread was faster */
+    munmap(page, 1); /* another thread was faster */
     return mark;
 }
 

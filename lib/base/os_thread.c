@@ -20,8 +20,9 @@ uint64_t lii_os_after_ms(uint64_t ms)
 
 static struct timespec timespec_of(uint64_t ns)
 {
-    const uint64_t seconds = ns / LI_SECOND_NS;  /* time_t may have 32 bits */
-    struct timespec t = { .tv_sec = (time_t)(seconds < INT32_MAX ? seconds : INT32_MAX), .tv_nsec = (long)(ns % LI_SECOND_NS) };
+    const uint64_t seconds = ns / LI_SECOND_NS; /* time_t may have 32 bits */
+    struct timespec t = { .tv_sec = (time_t)(seconds < INT32_MAX ? seconds : INT32_MAX),
+                          .tv_nsec = (long)(ns % LI_SECOND_NS) };
 
     return t;
 }
@@ -89,7 +90,8 @@ enum { STACK_BYTES_MIN = 8 << 20 };
 #ifdef LII_OS_WINDOWS
 #define create_without_signals pthread_create
 #else
-static int create_without_signals(pthread_t *thread, const pthread_attr_t *attributes, void *(*main)(void *), void *argument)
+static int create_without_signals(pthread_t *thread, const pthread_attr_t *attributes, void *(*main)(void *),
+                                  void *argument)
 {
     sigset_t most, before;
     int failed;
@@ -128,7 +130,7 @@ int lii_spawn(pthread_t *thread, void *(*main)(void *), void *argument)
 
 #ifdef LII_OS_LINUX
 
-enum { PRIVATE_WAIT = 128, PRIVATE_WAKE = 129 };  /* of linux/futex.h, which musl does not have */
+enum { PRIVATE_WAIT = 128, PRIVATE_WAKE = 129 }; /* of linux/futex.h, which musl does not have */
 
 int lii_os_counter_init(lii_os_counter *counter)
 {
@@ -158,7 +160,8 @@ int lii_os_counter_init(lii_os_counter *counter)
 {
     atomic_init(&counter->value, 0);
     atomic_init(&counter->n_waiting, 0);
-    return pthread_mutex_init(&counter->lock, NULL) != 0 || pthread_cond_init(&counter->changed, NULL) != 0 ? -ENOMEM : 0;
+    return pthread_mutex_init(&counter->lock, NULL) != 0 || pthread_cond_init(&counter->changed, NULL) != 0 ? -ENOMEM
+                                                                                                            : 0;
 }
 
 void lii_os_counter_fini(lii_os_counter *counter)
@@ -194,6 +197,6 @@ void lii_os_counter_wait(lii_os_counter *counter, uint32_t seen)
 void lii_os_counter_increment(lii_os_counter *counter)
 {
     atomic_fetch_add(&counter->value, 1);
-    if (atomic_load(&counter->n_waiting) > 0)    /* a thread that comes later sees the new value, and does not wait */
+    if (atomic_load(&counter->n_waiting) > 0) /* a thread that comes later sees the new value, and does not wait */
         wake_waiting(counter);
 }

@@ -18,7 +18,8 @@ int lii_os_wakeup_open(lii_os_wakeup *wakeup)
     wakeup->fd = epoll_create1(EPOLL_CLOEXEC);
     wakeup->event = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
     wakeup->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-    if (wakeup->fd >= 0 && wakeup->event >= 0 && wakeup->timer >= 0 && epoll_ctl(wakeup->fd, EPOLL_CTL_ADD, wakeup->event, &readable) == 0 &&
+    if (wakeup->fd >= 0 && wakeup->event >= 0 && wakeup->timer >= 0 &&
+        epoll_ctl(wakeup->fd, EPOLL_CTL_ADD, wakeup->event, &readable) == 0 &&
         epoll_ctl(wakeup->fd, EPOLL_CTL_ADD, wakeup->timer, &readable) == 0)
         return 0;
     failed = -errno;
@@ -35,7 +36,8 @@ void lii_os_wakeup_signal(lii_os_wakeup *wakeup)
 
 void lii_os_wakeup_set(lii_os_wakeup *wakeup, uint64_t in_ns)
 {
-    struct itimerspec when = { .it_value = { .tv_sec = (time_t)(in_ns / LI_SECOND_NS), .tv_nsec = (long)(in_ns % LI_SECOND_NS) } };
+    struct itimerspec when = { .it_value = { .tv_sec = (time_t)(in_ns / LI_SECOND_NS),
+                                             .tv_nsec = (long)(in_ns % LI_SECOND_NS) } };
 
     timerfd_settime(wakeup->timer, 0, &when, NULL);
 }
@@ -65,13 +67,13 @@ void lii_os_wakeup_close(lii_os_wakeup *wakeup)
 #include <unistd.h>
 
 struct lii_os_alarm {
-    const volatile unsigned char *mark;  /* 0 in a child of fork, which does not have the thread */
+    const volatile unsigned char *mark; /* 0 in a child of fork, which does not have the thread */
     pthread_t thread;
     int pipe_in;
-    pthread_mutex_t lock;                /* guards the rest */
+    pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t changed;
-    uint64_t due_ns;                     /* LI_NEVER: it is not set */
-    int is_readable;                     /* the pipe holds one byte, and never more */
+    uint64_t due_ns; /* LI_NEVER: it is not set */
+    int is_readable; /* the pipe holds one byte, and never more */
     int is_closing;
 };
 

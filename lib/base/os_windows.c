@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <wchar.h>
 
-BOOLEAN NTAPI SystemFunction036(PVOID data, ULONG len);         /* RtlGenRandom */
+BOOLEAN NTAPI SystemFunction036(PVOID data, ULONG len); /* RtlGenRandom */
 
 enum { WIDE_SIZE = 4200, SHARE_ALL = FILE_SHARE_READ | FILE_SHARE_WRITE | FILE_SHARE_DELETE, TRANSFER_MAX = 1 << 30 };
 
@@ -30,15 +30,31 @@ static int last_failure(void)
         DWORD windows;
         int posix;
     } errors[] = {
-        { ERROR_FILE_NOT_FOUND, ENOENT },      { ERROR_PATH_NOT_FOUND, ENOENT },     { ERROR_INVALID_NAME, ENOENT },
-        { ERROR_INVALID_DRIVE, ENOENT },       { ERROR_BAD_NETPATH, ENOENT },        { ERROR_BAD_PATHNAME, ENOENT },
-        { ERROR_DIRECTORY, ENOTDIR },          { ERROR_FILE_EXISTS, EEXIST },        { ERROR_ALREADY_EXISTS, EEXIST },
-        { ERROR_ACCESS_DENIED, EACCES },       { ERROR_WRITE_PROTECT, EROFS },       { ERROR_SHARING_VIOLATION, EBUSY },
-        { ERROR_LOCK_VIOLATION, EAGAIN },      { ERROR_DISK_FULL, ENOSPC },          { ERROR_HANDLE_DISK_FULL, ENOSPC },
-        { ERROR_NOT_ENOUGH_MEMORY, ENOMEM },   { ERROR_OUTOFMEMORY, ENOMEM },        { ERROR_TOO_MANY_OPEN_FILES, EMFILE },
-        { ERROR_INVALID_HANDLE, EBADF },       { ERROR_NOT_SUPPORTED, ENOTSUP },     { ERROR_INVALID_FUNCTION, ENOTSUP },
-        { ERROR_DIR_NOT_EMPTY, ENOTEMPTY },    { ERROR_INSUFFICIENT_BUFFER, ENAMETOOLONG },
-        { ERROR_FILENAME_EXCED_RANGE, ENAMETOOLONG }, { ERROR_NO_UNICODE_TRANSLATION, EILSEQ },
+        { ERROR_FILE_NOT_FOUND, ENOENT },
+        { ERROR_PATH_NOT_FOUND, ENOENT },
+        { ERROR_INVALID_NAME, ENOENT },
+        { ERROR_INVALID_DRIVE, ENOENT },
+        { ERROR_BAD_NETPATH, ENOENT },
+        { ERROR_BAD_PATHNAME, ENOENT },
+        { ERROR_DIRECTORY, ENOTDIR },
+        { ERROR_FILE_EXISTS, EEXIST },
+        { ERROR_ALREADY_EXISTS, EEXIST },
+        { ERROR_ACCESS_DENIED, EACCES },
+        { ERROR_WRITE_PROTECT, EROFS },
+        { ERROR_SHARING_VIOLATION, EBUSY },
+        { ERROR_LOCK_VIOLATION, EAGAIN },
+        { ERROR_DISK_FULL, ENOSPC },
+        { ERROR_HANDLE_DISK_FULL, ENOSPC },
+        { ERROR_NOT_ENOUGH_MEMORY, ENOMEM },
+        { ERROR_OUTOFMEMORY, ENOMEM },
+        { ERROR_TOO_MANY_OPEN_FILES, EMFILE },
+        { ERROR_INVALID_HANDLE, EBADF },
+        { ERROR_NOT_SUPPORTED, ENOTSUP },
+        { ERROR_INVALID_FUNCTION, ENOTSUP },
+        { ERROR_DIR_NOT_EMPTY, ENOTEMPTY },
+        { ERROR_INSUFFICIENT_BUFFER, ENAMETOOLONG },
+        { ERROR_FILENAME_EXCED_RANGE, ENAMETOOLONG },
+        { ERROR_NO_UNICODE_TRANSLATION, EILSEQ },
     };
     DWORD error = GetLastError();
     size_t i;
@@ -61,7 +77,9 @@ static int outcome_of(BOOL is_done)
 static BOOL widen_path(const char *path, wchar_t out[WIDE_SIZE])
 {
     wchar_t given[WIDE_SIZE], full[WIDE_SIZE - 16];
-    DWORD len = MultiByteToWideChar(CP_UTF8, MB_ERR_INVALID_CHARS, path, -1, given, WIDE_SIZE) ? GetFullPathNameW(given, WIDE_SIZE - 16, full, NULL) : 0;
+    DWORD len = MultiByteToWideChar(CP_UTF8, MB_ERR_INVALID_CHARS, path, -1, given, WIDE_SIZE)
+                    ? GetFullPathNameW(given, WIDE_SIZE - 16, full, NULL)
+                    : 0;
     int is_device, is_share;
 
     if (len >= WIDE_SIZE - 16)
@@ -108,7 +126,7 @@ int lii_os_open(const char *path, int flags, unsigned mode)
     HANDLE handle = open_handle(path, access, creation, FILE_ATTRIBUTE_NORMAL);
     int file;
 
-    (void)mode;                  /* a new file inherits the access control list of its folder */
+    (void)mode; /* a new file inherits the access control list of its folder */
     if (handle == INVALID_HANDLE_VALUE)
         return last_failure();
     file = _open_osfhandle((intptr_t)handle, O_NOINHERIT);
@@ -138,7 +156,9 @@ int64_t lii_os_pwrite(int file, const void *data, size_t len, uint64_t at)
     OVERLAPPED position = position_of(at);
     DWORD n = 0;
 
-    return WriteFile(handle_of(file), data, len < TRANSFER_MAX ? (DWORD)len : TRANSFER_MAX, &n, &position) ? (int64_t)n : last_failure();
+    return WriteFile(handle_of(file), data, len < TRANSFER_MAX ? (DWORD)len : TRANSFER_MAX, &n, &position)
+               ? (int64_t)n
+               : last_failure();
 }
 
 int lii_os_truncate(int file, uint64_t len)
@@ -161,7 +181,9 @@ static int describe_handle(HANDLE handle, lii_os_info *info)
     info->type = found.dwFileAttributes & FILE_ATTRIBUTE_DIRECTORY ? LII_OS_FOLDER : LII_OS_FILE;
     info->is_unlinked = found.nNumberOfLinks == 0;
     info->size = (uint64_t)found.nFileSizeHigh << 32 | found.nFileSizeLow;
-    info->modified_ns = (((uint64_t)found.ftLastWriteTime.dwHighDateTime << 32 | found.ftLastWriteTime.dwLowDateTime) - TICKS_TO_1970) * 100;
+    info->modified_ns =
+        (((uint64_t)found.ftLastWriteTime.dwHighDateTime << 32 | found.ftLastWriteTime.dwLowDateTime) - TICKS_TO_1970) *
+        100;
     return 0;
 }
 
@@ -209,7 +231,8 @@ int lii_os_link(const char *from, const char *to)
 {
     wchar_t wide_from[WIDE_SIZE], wide_to[WIDE_SIZE];
 
-    return outcome_of(widen_path(from, wide_from) && widen_path(to, wide_to) && CreateHardLinkW(wide_to, wide_from, NULL));
+    return outcome_of(widen_path(from, wide_from) && widen_path(to, wide_to) &&
+                      CreateHardLinkW(wide_to, wide_from, NULL));
 }
 
 int lii_os_unlink(const char *path)
@@ -412,7 +435,8 @@ char *lii_os_variable(const char *name)
     char *copy = NULL;
     int size;
 
-    if (value && MultiByteToWideChar(CP_UTF8, 0, name, -1, wide_name, WIDE_SIZE) && GetEnvironmentVariableW(wide_name, NULL, 0) > 0) {
+    if (value && MultiByteToWideChar(CP_UTF8, 0, name, -1, wide_name, WIDE_SIZE) &&
+        GetEnvironmentVariableW(wide_name, NULL, 0) > 0) {
         GetEnvironmentVariableW(wide_name, value, VALUE_SIZE);
         size = WideCharToMultiByte(CP_UTF8, 0, value, -1, NULL, 0, NULL, NULL);
         if (size > 0 && (copy = malloc((size_t)size)) != NULL)

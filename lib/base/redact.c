@@ -59,7 +59,8 @@ static int has_word(li_slice secret, const char *word, size_t len, int is_last)
     size_t i;
 
     for (i = 0; i + len <= secret.len; i++)
-        if ((i == 0 || !is_word_byte(secret.ptr[i - 1]) || (i >= 3 && secret.ptr[i - 3] == '%')) && strncasecmp(secret.ptr + i, word, len) == 0 &&
+        if ((i == 0 || !is_word_byte(secret.ptr[i - 1]) || (i >= 3 && secret.ptr[i - 3] == '%')) &&
+            strncasecmp(secret.ptr + i, word, len) == 0 &&
             (i + len == secret.len || !is_word_byte(secret.ptr[i + len]) || is_last || len >= CUT_WORD))
             return 1;
     return 0;
@@ -76,7 +77,8 @@ static size_t shown_at(const char *text, size_t at, li_slice secret, int has_del
     while (n < secret.len && text[at + n] != '\0' && text[at + n] == secret.ptr[n])
         n++;
     if (((n == secret.len && !is_word_byte(text[at + n])) || text[at + n] == '\0' || n >= CUT_WORD) &&
-        (has_delimiter || (at > 0 && is_one_of(text[at - 1], ":=\"'")) || (at > 1 && text[at - 1] == ' ' && text[at - 2] == '=')))
+        (has_delimiter || (at > 0 && is_one_of(text[at - 1], ":=\"'")) ||
+         (at > 1 && text[at - 1] == ' ' && text[at - 2] == '=')))
         return n;
     for (n = 0; is_word_byte(text[at + n]);)
         n++;
@@ -149,7 +151,8 @@ static int contains(li_slice name, const char *part)
 
 static int is_secret_name(li_slice name)
 {
-    static const char *const secrets[] = { "pass", "pwd", "secret", "token", "key", "credential", "signature", "jaas", "properties" };
+    static const char *const secrets[] = { "pass",       "pwd",       "secret", "token",     "key",
+                                           "credential", "signature", "jaas",   "properties" };
     static const char *const harmless[] = { "file", "location", "sslkey", "secretsmanager" };
     int is_secret = 0;
     size_t i;

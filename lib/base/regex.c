@@ -50,9 +50,9 @@ static int takes(const lii_regex *regex, const lii_regex_step *step, unsigned ch
 
 typedef struct matcher {
     const lii_regex_step *steps;
-    uint32_t *seen;              /* for each step, the round in which it was last reached */
-    uint32_t *stack;             /* each step pushes at most two others */
-    uint32_t *waiting;           /* the TAKE steps that wait for the next byte */
+    uint32_t *seen;    /* for each step, the round in which it was last reached */
+    uint32_t *stack;   /* each step pushes at most two others */
+    uint32_t *waiting; /* the TAKE steps that wait for the next byte */
     uint32_t n_waiting, round;
     int is_at_end;
 } matcher;
@@ -116,9 +116,9 @@ int lii_regex_matches(const lii_regex *regex, li_slice text, uint32_t *scratch)
 typedef struct finder {
     const lii_regex *regex;
     size_t at, len, n_slots;
-    uint32_t *seen;              /* for each step, 1 + the position at which it was last reached */
-    uint32_t *stack;             /* pairs: a step to visit, or RESTORE + a slot and its earlier value */
-    uint32_t *waiting, *end;     /* the paths at a TAKE or MATCH step: each is the step and its slots */
+    uint32_t *seen;          /* for each step, 1 + the position at which it was last reached */
+    uint32_t *stack;         /* pairs: a step to visit, or RESTORE + a slot and its earlier value */
+    uint32_t *waiting, *end; /* the paths at a TAKE or MATCH step: each is the step and its slots */
     int64_t *budget;
 } finder;
 
@@ -164,8 +164,8 @@ static void add_paths(finder *f, uint32_t first, uint32_t *slots)
     }
 }
 
-int lii_regex_find(const lii_regex *regex, li_slice text, size_t from, uint32_t slots[2 * LII_REGEX_GROUPS], uint32_t *scratch,
-                   int64_t *budget)
+int lii_regex_find(const lii_regex *regex, li_slice text, size_t from, uint32_t slots[2 * LII_REGEX_GROUPS],
+                   uint32_t *scratch, int64_t *budget)
 {
     size_t n = regex->n_steps, n_slots = 2 * (size_t)regex->n_groups;
     uint32_t *first = scratch + 5 * n + 2, *spare = first + n * (1 + n_slots), start[2 * LII_REGEX_GROUPS];

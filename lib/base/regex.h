@@ -19,11 +19,11 @@ void lii_byte_set_invert(lii_byte_set *set);
 int lii_byte_set_add_class(lii_byte_set *set, char letter);
 
 enum {
-    LII_REGEX_TAKE,              /* consumes a byte of its set, and goes on with the following step */
-    LII_REGEX_FORK,              /* goes on with both next and other, and prefers next */
-    LII_REGEX_BEGIN,             /* goes on only at the start of the text */
-    LII_REGEX_END,               /* goes on only at its end */
-    LII_REGEX_SAVE,              /* records the position in the capture slot that set names */
+    LII_REGEX_TAKE,  /* consumes a byte of its set, and goes on with the following step */
+    LII_REGEX_FORK,  /* goes on with both next and other, and prefers next */
+    LII_REGEX_BEGIN, /* goes on only at the start of the text */
+    LII_REGEX_END,   /* goes on only at its end */
+    LII_REGEX_SAVE,  /* records the position in the capture slot that set names */
     LII_REGEX_MATCH
 };
 
@@ -41,11 +41,11 @@ typedef struct lii_regex {
     lii_regex_step *steps;
     lii_byte_set *sets;
     unsigned n_steps;
-    int is_search;               /* a match may begin anywhere in the text, and not only at its start */
-    int is_utf8;                 /* a step consumes a whole character, and tests its first byte */
+    int is_search; /* a match may begin anywhere in the text, and not only at its start */
+    int is_utf8;   /* a step consumes a whole character, and tests its first byte */
     lii_regex_range *ranges;
-    unsigned n_groups;           /* including group 0, the whole match */
-    unsigned work;               /* how many steps and characters the compiler handled */
+    unsigned n_groups; /* including group 0, the whole match */
+    unsigned work;     /* how many steps and characters the compiler handled */
 } lii_regex;
 
 #define LII_REGEX_SCRATCH(n_steps) (5 * (n_steps) + 1)
@@ -61,14 +61,15 @@ enum { LII_REGEX_GROUPS = 10 }; /* later groups match, but are not captured */
  * Group i is text[slots[2 * i]] up to text[slots[2 * i + 1]], or LII_REGEX_UNSET. Each step that is visited is
  * subtracted from *budget. Returns 1 for a match, 0 for none, and -1 if the budget is used up. scratch has
  * LII_REGEX_FIND_SCRATCH(regex) elements. */
-int lii_regex_find(const lii_regex *regex, li_slice text, size_t from, uint32_t slots[2 * LII_REGEX_GROUPS], uint32_t *scratch,
-                   int64_t *budget);
+int lii_regex_find(const lii_regex *regex, li_slice text, size_t from, uint32_t slots[2 * LII_REGEX_GROUPS],
+                   uint32_t *scratch, int64_t *budget);
 
 /* Compiles a pattern in the syntax that Java and ECMAScript share. With is_whole, the pattern must match the whole
  * text. *scratch is large enough for both matchers, and is freed with the rest. Errors: LI_E_INVALID the pattern is
  * malformed; LI_E_NOTSUP it has a back reference, lookaround, a word boundary, a Unicode property, a possessive count
  * or a flag other than a leading (?i) or (?s), or it is too large; LI_E_NOMEM. */
-li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int is_whole, lii_regex *regex, uint32_t **scratch);
+li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int is_whole, lii_regex *regex,
+                            uint32_t **scratch);
 void lii_regex_free(const li_allocator *allocator, lii_regex *regex, uint32_t *scratch);
 
 #endif

@@ -55,7 +55,8 @@ static unsigned add(reader *r, lii_regex_step step, const lii_byte_set *set)
         fail(r, LI_E_NOTSUP);
     r->steps.len = r->n * sizeof step;
     r->sets.len = r->n * sizeof none;
-    if (lii_buf_add(&r->steps, &step, sizeof step) != LI_OK || lii_buf_add(&r->sets, set ? set : &none, sizeof none) != LI_OK)
+    if (lii_buf_add(&r->steps, &step, sizeof step) != LI_OK ||
+        lii_buf_add(&r->sets, set ? set : &none, sizeof none) != LI_OK)
         fail(r, LI_E_NOMEM);
     return r->status == LI_OK ? r->n++ : 0;
 }
@@ -316,7 +317,8 @@ static void read_flags(reader *r)
     r->c += n + 1;
 }
 
-li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int is_whole, lii_regex *regex, uint32_t **scratch)
+li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int is_whole, lii_regex *regex,
+                            uint32_t **scratch)
 {
     reader r = { .c = pattern.len ? pattern.ptr : "", .n_groups = 1 };
 
@@ -333,8 +335,14 @@ li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int
     if (is_whole)
         add_plain(&r, LII_REGEX_END, 0);
     add_plain(&r, LII_REGEX_MATCH, 0);
-    *regex = (lii_regex){ (void *)r.steps.data, (void *)r.sets.data, r.n, !is_whole, 1, (void *)r.ranges.data,
-                          r.n_groups < LII_REGEX_GROUPS ? r.n_groups : LII_REGEX_GROUPS, r.work };
+    *regex = (lii_regex){ (void *)r.steps.data,
+                          (void *)r.sets.data,
+                          r.n,
+                          !is_whole,
+                          1,
+                          (void *)r.ranges.data,
+                          r.n_groups < LII_REGEX_GROUPS ? r.n_groups : LII_REGEX_GROUPS,
+                          r.work };
     *scratch = r.status == LI_OK ? lii_alloc(allocator, LII_REGEX_FIND_SCRATCH(regex) * sizeof **scratch) : NULL;
     if (*scratch)
         return LI_OK;

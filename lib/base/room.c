@@ -8,7 +8,8 @@ static int is_over(uint64_t have, uint64_t more, uint64_t most)
     return more > most || have > most - more;
 }
 
-li_status lii_room_for(const li_queue_host *host, uint64_t events, uint64_t bytes, uint64_t more, uint64_t more_bytes, li_error *err)
+li_status lii_room_for(const li_queue_host *host, uint64_t events, uint64_t bytes, uint64_t more, uint64_t more_bytes,
+                       li_error *err)
 {
     if (is_over(events, more, host->max_events))
         return lii_error(err, LI_E_FULL, LI_DETAIL_QUEUE_FULL, "limits.queued_events",

@@ -6,6 +6,7 @@
 #include <lambdainvoke/queue.h>
 
 /* events and bytes are in the queue, more and more_bytes would come. LI_E_FULL, and err names the limit. */
-li_status lii_room_for(const li_queue_host *host, uint64_t events, uint64_t bytes, uint64_t more, uint64_t more_bytes, li_error *err);
+li_status lii_room_for(const li_queue_host *host, uint64_t events, uint64_t bytes, uint64_t more, uint64_t more_bytes,
+                       li_error *err);
 
 #endif

@@ -36,9 +36,9 @@ void lii_zip_add(lii_zip *zip, const char *name, li_slice content, int is_execut
     uint32_t crc = lii_crc32(content.ptr, content.len);
 
     add_little_endian(&zip->directory, 0x02014b50, 4);
-    add_little_endian(&zip->directory, 0x0314, 2);       /* made on Unix */
+    add_little_endian(&zip->directory, 0x0314, 2); /* made on Unix */
     add_file_header(&zip->directory, crc, content.len, strlen(name));
-    add_little_endian(&zip->directory, 0, 6);            /* no comment */
+    add_little_endian(&zip->directory, 0, 6); /* no comment */
     add_little_endian(&zip->directory, (is_executable ? 0100755u : 0100644u) << 16, 4);
     add_little_endian(&zip->directory, zip->out.len, 4);
     lii_buf_add_z(&zip->directory, name);

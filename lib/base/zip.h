@@ -5,7 +5,7 @@
 #include "base/buf.h"
 
 typedef struct lii_zip {
-    lii_buf out;                 /* the archive, after lii_zip_end */
+    lii_buf out; /* the archive, after lii_zip_end */
     lii_buf directory;
     size_t n_files;
 } lii_zip;

@@ -25,8 +25,11 @@ typedef struct request {
 
 static int read_options(request *r, int argc, char **argv)
 {
-    const cli_option options[] = { CLI_SERVER_OPTIONS(r->server), { "payload", &r->payload, NULL }, { "error", &r->error, NULL },
-                                   { "heartbeat", NULL, &r->is_heartbeat }, { NULL, NULL, NULL } };
+    const cli_option options[] = { CLI_SERVER_OPTIONS(r->server),
+                                   { "payload", &r->payload, NULL },
+                                   { "error", &r->error, NULL },
+                                   { "heartbeat", NULL, &r->is_heartbeat },
+                                   { NULL, NULL, NULL } };
     int first, c;
 
     memset(r, 0, sizeof *r);
@@ -81,7 +84,8 @@ void cli_print_time(double seconds)
 
 static int list(const request *r)
 {
-    char *path = r->n_words == 2 ? cli_path("durable", "/_lambdainvoke/executions?function=", r->words[1], NULL) : strdup("/_lambdainvoke/executions");
+    char *path = r->n_words == 2 ? cli_path("durable", "/_lambdainvoke/executions?function=", r->words[1], NULL)
+                                 : strdup("/_lambdainvoke/executions");
     lii_json_value all, key, one;
     cli_reply reply;
     size_t at = 0;
@@ -129,8 +133,10 @@ static int read_history(const request *r, lii_buf *out)
 
     cli_history_begin(out);
     do {
-        status = ask(r, "GET", cli_path("durable", EXECUTION, r->words[1], "/history?IncludeExecutionData=true&Marker=", marker,
-                                        "&MaxItems=1000", NULL), NULL, 0, &reply);
+        status = ask(r, "GET",
+                     cli_path("durable", EXECUTION, r->words[1], "/history?IncludeExecutionData=true&Marker=", marker,
+                              "&MaxItems=1000", NULL),
+                     NULL, 0, &reply);
         if (status == CLI_OK) {
             status = add_page(out, &reply, marker);
             free(reply.text);
@@ -144,7 +150,8 @@ static int print_head(const request *r)
     lii_json_value root;
     cli_reply reply;
 
-    if (ask(r, "GET", cli_path("durable", EXECUTION, r->words[1], "?IncludeExecutionData=false", NULL), NULL, 0, &reply) != CLI_OK)
+    if (ask(r, "GET", cli_path("durable", EXECUTION, r->words[1], "?IncludeExecutionData=false", NULL), NULL, 0,
+            &reply) != CLI_OK)
         return CLI_FAILED;
     if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) == 0) {
         root = lii_json_root(reply.body, reply.body_len);
@@ -195,7 +202,9 @@ static int send(const request *r)
     char *body = r->error ? write_error(r->error, &len) : NULL;
     cli_reply reply;
 
-    status = ask(r, "POST", cli_path("durable", is_answer ? "/2025-12-01/durable-execution-callbacks/" : EXECUTION, r->words[1], "/", what, NULL),
+    status = ask(r, "POST",
+                 cli_path("durable", is_answer ? "/2025-12-01/durable-execution-callbacks/" : EXECUTION, r->words[1],
+                          "/", what, NULL),
                  body ? body : r->payload, len, &reply);
     if (status == CLI_OK)
         free(reply.text);
@@ -213,7 +222,8 @@ static int replay(const request *r)
     int status = cli_history_read(r->words[1], &history);
 
     if (status == CLI_OK)
-        status = ask(r, "POST", cli_path("durable", "/_lambdainvoke/functions/", r->words[2], "/replay", NULL), history.data, history.len, &reply);
+        status = ask(r, "POST", cli_path("durable", "/_lambdainvoke/functions/", r->words[2], "/replay", NULL),
+                     history.data, history.len, &reply);
     lii_buf_fini(&history);
     if (status != CLI_OK)
         return status;
@@ -250,27 +260,34 @@ static int read_arn(request *r)
 
 static int run(int argc, char **argv)
 {
-    static const struct { const char *verb; int least, most, has_arn; int (*run)(const request *r); } verbs[] = {
-        { "list", 1, 2, 0, list }, { "show", 2, 2, 1, show }, { "export", 2, 2, 1, show }, { "stop", 2, 2, 1, send }, { "pause", 2, 2, 1, send },
-        { "resume", 2, 2, 1, send }, { "answer", 2, 2, 0, send }, { "replay", 3, 3, 0, replay }
-    };
+    static const struct {
+        const char *verb;
+        int least, most, has_arn;
+        int (*run)(const request *r);
+    } verbs[] = { { "list", 1, 2, 0, list },   { "show", 2, 2, 1, show },    { "export", 2, 2, 1, show },
+                  { "stop", 2, 2, 1, send },   { "pause", 2, 2, 1, send },   { "resume", 2, 2, 1, send },
+                  { "answer", 2, 2, 0, send }, { "replay", 3, 3, 0, replay } };
     request r;
     size_t i;
 
     if (read_options(&r, argc, argv) != CLI_OK)
         return CLI_USAGE;
-    if (r.n_words > 0 && strcmp(r.words[0], "answer") != 0 && (r.payload || r.is_heartbeat || (r.error && strcmp(r.words[0], "stop") != 0)))
-        return cli_usage("durable", r.error ? "--error applies only to `answer` and `stop`" : "--payload and --heartbeat apply only to `answer`", NULL);
+    if (r.n_words > 0 && strcmp(r.words[0], "answer") != 0 &&
+        (r.payload || r.is_heartbeat || (r.error && strcmp(r.words[0], "stop") != 0)))
+        return cli_usage("durable",
+                         r.error ? "--error applies only to `answer` and `stop`"
+                                 : "--payload and --heartbeat apply only to `answer`",
+                         NULL);
     for (i = 0; r.n_words > 0 && i < sizeof verbs / sizeof verbs[0]; i++)
         if (strcmp(r.words[0], verbs[i].verb) == 0 && r.n_words >= verbs[i].least && r.n_words <= verbs[i].most)
             return verbs[i].has_arn && read_arn(&r) != CLI_OK ? CLI_FAILED : verbs[i].run(&r);
-    return cli_usage("durable", "expected a subcommand",
-                     "list [FUNCTION], show ARN, answer CALLBACK_ID, stop ARN, pause ARN, resume ARN, export ARN or replay FILE FUNCTION");
+    return cli_usage(
+        "durable", "expected a subcommand",
+        "list [FUNCTION], show ARN, answer CALLBACK_ID, stop ARN, pause ARN, resume ARN, export ARN or replay FILE FUNCTION");
 }
 
 const cli_command cli_durable = {
-    "durable", "SUBCOMMAND [argument ...] [option ...]",
-    "inspect, control and replay durable executions",
+    "durable", "SUBCOMMAND [argument ...] [option ...]", "inspect, control and replay durable executions",
     "Works with the durable executions of a running lambdainvoked. list and replay need a server with --admin.\n"
     "\n"
     "  list [FUNCTION]       print the status, start time and ARN of the newest 1000 executions\n"
@@ -285,9 +302,7 @@ const cli_command cli_durable = {
     "\n"
     "  --payload TEXT        answer: the callback's result (default: empty)\n"
     "  --error TEXT          answer: fail the callback with this message; stop: the reason for stopping\n"
-    "  --heartbeat           answer: only send a heartbeat, and leave the callback open\n"
-    CLI_SERVER_HELP
-    "\n"
+    "  --heartbeat           answer: only send a heartbeat, and leave the callback open\n" CLI_SERVER_HELP "\n"
     "Example:\n"
     "  lambdainvoke durable export \"$arn\" >order.json && lambdainvoke durable replay order.json Order\n"
     "\n"

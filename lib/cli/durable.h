@@ -29,6 +29,6 @@ void cli_print_text(lii_json_value text, int width);
 void cli_print_lines(lii_json_value text, int column, int most);
 /* Signs that steer a terminal become question marks. */
 void cli_tame(char *text);
-void cli_print_time(double seconds);                     /* 2027-01-05 12:00:00 */
+void cli_print_time(double seconds); /* 2027-01-05 12:00:00 */
 
 #endif

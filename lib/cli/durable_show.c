@@ -14,21 +14,21 @@ enum { NAME = 18, KIND = 8, BAR = 26 };
 
 typedef struct operation operation;
 struct operation {
-    operation *inside, *last_inside, *next;              /* its children, in the order of their start, and the next one beside it */
+    operation *inside, *last_inside, *next; /* its children, in the order of their start, and the next one beside it */
     lii_json_value id, name, callback, error;
-    const char *kind, *state;            /* "Step" and what came last: "Started", "Failed" */
-    double start, end, due;              /* seconds; due 0: nothing is awaited */
+    const char *kind, *state; /* "Step" and what came last: "Started", "Failed" */
+    double start, end, due;   /* seconds; due 0: nothing is awaited */
     int depth, attempts;
 };
 
 typedef struct line {
-    operation *operations, top;          /* of top only its children count */
+    operation *operations, top; /* of top only its children count */
     size_t n;
     lii_table by_id;
-    double start, last, end;             /* of the execution, of what is known, and of what is shown */
-    double paused;                       /* since then; 0: it is not */
-    lii_json_value error, turn_error;    /* of the execution, of its last turn */
-    int is_over;                         /* the execution has ended, and with it what was open */
+    double start, last, end;          /* of the execution, of what is known, and of what is shown */
+    double paused;                    /* since then; 0: it is not */
+    lii_json_value error, turn_error; /* of the execution, of its last turn */
+    int is_over;                      /* the execution has ended, and with it what was open */
     int deepest;
 } line;
 
@@ -38,7 +38,13 @@ static double number(lii_json_value v)
 }
 
 /* Types of events are made of a kind of operations and what happened to one. */
-static const struct { const char *kind, *shown; } kinds[] = { { "Step", "step" }, { "Wait", "wait" }, { "Callback", "callback" }, { "ChainedInvoke", "invoke" }, { "Context", "child" } };
+static const struct {
+    const char *kind, *shown;
+} kinds[] = { { "Step", "step" },
+              { "Wait", "wait" },
+              { "Callback", "callback" },
+              { "ChainedInvoke", "invoke" },
+              { "Context", "child" } };
 
 static operation *find(line *l, lii_json_value event, const char *kind)
 {
@@ -52,7 +58,7 @@ static operation *find(line *l, lii_json_value event, const char *kind)
     o->id = id;
     o->name = cli_member(event, "Name");
     if (o->name.type != LII_JSON_STRING)
-        o->name = cli_member(event, "SubType");          /* "Parallel": better than an id */
+        o->name = cli_member(event, "SubType"); /* "Parallel": better than an id */
     o->kind = kind;
     o->start = number(cli_member(event, "EventTimestamp"));
     o->depth = above ? above->depth + 1 : 0;
@@ -85,7 +91,7 @@ static void take(line *l, lii_json_value event)
         l->paused = strcmp(type, "ExecutionPaused") == 0 ? at : 0;
         l->is_over = strcmp(type, "ExecutionStarted") != 0 && strcmp(type, "ExecutionResumed") != 0 && l->paused == 0;
     }
-    l->turn_error = cli_member(cli_member(details, "Error"), "Payload");     /* it is forgotten with the next event */
+    l->turn_error = cli_member(cli_member(details, "Error"), "Payload"); /* it is forgotten with the next event */
     if (strcmp(type, "InvocationCompleted") != 0)
         l->turn_error.type = LII_JSON_NONE;
     for (i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
@@ -93,14 +99,19 @@ static void take(line *l, lii_json_value event)
             o = find(l, event, kinds[i].shown);
     if (!o)
         return;
-    o->state = strstr(type, "Succeeded") ? "done" : strstr(type, "Failed") ? "failed" : strstr(type, "TimedOut") ? "timed out"
-               : strstr(type, "Stopped") ? "stopped" : strstr(type, "Cancelled") ? "cancelled" : "";
+    o->state = strstr(type, "Succeeded")   ? "done"
+               : strstr(type, "Failed")    ? "failed"
+               : strstr(type, "TimedOut")  ? "timed out"
+               : strstr(type, "Stopped")   ? "stopped"
+               : strstr(type, "Cancelled") ? "cancelled"
+                                           : "";
     retry = cli_member(details, "RetryDetails");
-    seconds = number(cli_member(retry, "NextAttemptDelaySeconds")) + number(cli_member(details, o->kind[0] == 'w' ? "Duration" : "Timeout"));
+    seconds = number(cli_member(retry, "NextAttemptDelaySeconds")) +
+              number(cli_member(details, o->kind[0] == 'w' ? "Duration" : "Timeout"));
     o->attempts = (int)number(cli_member(retry, "CurrentAttempt"));
     o->end = at;
     if (o->state[0] == '\0' || number(cli_member(retry, "NextAttemptDelaySeconds")) > 0)
-        o->end = 0;                      /* it goes on */
+        o->end = 0; /* it goes on */
     o->due = o->end == 0 && seconds > 0 ? at + seconds : 0;
     o->error = cli_member(cli_member(details, "Error"), "Payload");
     if (cli_member(details, "CallbackId").ptr)
@@ -109,7 +120,10 @@ static void take(line *l, lii_json_value event)
 
 static void print_span(double seconds)
 {
-    static const struct { double unit; const char *name; } units[] = { { 86400, "d" }, { 3600, "h" }, { 60, "min" }, { 1, "s" } };
+    static const struct {
+        double unit;
+        const char *name;
+    } units[] = { { 86400, "d" }, { 3600, "h" }, { 60, "min" }, { 1, "s" } };
     size_t i = 0;
 
     while (i < 3 && seconds < units[i].unit)
@@ -117,8 +131,9 @@ static void print_span(double seconds)
     if (seconds < 1)
         printf("%.0f ms", seconds * 1000);
     else
-        printf("%.*f %s", seconds / units[i].unit < 10 && seconds != (double)(long)(seconds / units[i].unit) * units[i].unit, seconds / units[i].unit,
-               units[i].name);
+        printf("%.*f %s",
+               seconds / units[i].unit < 10 && seconds != (double)(long)(seconds / units[i].unit) * units[i].unit,
+               seconds / units[i].unit, units[i].name);
 }
 
 static int column(const line *l, double at)
@@ -151,8 +166,9 @@ static void print_type(lii_json_value type, int room)
 {
     const char *dot;
 
-    while (type.type == LII_JSON_STRING && type.len > (uint32_t)room + 2 && (dot = memchr(type.ptr + 1, '.', type.len - 3)) != NULL) {
-        type.len -= (uint32_t)(dot - type.ptr);          /* it stands for the opening quote */
+    while (type.type == LII_JSON_STRING && type.len > (uint32_t)room + 2 &&
+           (dot = memchr(type.ptr + 1, '.', type.len - 3)) != NULL) {
+        type.len -= (uint32_t)(dot - type.ptr); /* it stands for the opening quote */
         type.ptr = dot;
     }
     cli_print_text(type, room);
@@ -185,7 +201,7 @@ static void print_error(lii_json_value error, int most)
     const uint32_t n = sizeof id - 1 + UUID;
 
     if (message.len > n + 1 && memcmp(message.ptr, id, sizeof id - 1) == 0 && message.ptr[n] == ' ') {
-        message.ptr += n;                /* it is known, and would fill the line; the blank stands for the opening quote */
+        message.ptr += n; /* it is known, and would fill the line; the blank stands for the opening quote */
         message.len -= n;
     }
     cli_print_text(type, 78);
@@ -205,7 +221,8 @@ static int print_errors(const line *l)
     for (i = l->n; i-- > 0 && n < MOST;) {
         lii_json_value message = cli_member(l->operations[i].error, "ErrorMessage");
 
-        if (message.type != LII_JSON_STRING || (message.len == last.len && memcmp(message.ptr, last.ptr, last.len) == 0))
+        if (message.type != LII_JSON_STRING ||
+            (message.len == last.len && memcmp(message.ptr, last.ptr, last.len) == 0))
             continue;
         said[n++] = &l->operations[i];
         last = message;

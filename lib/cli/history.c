@@ -26,7 +26,7 @@ static lii_json_value next_of(lii_json_value page)
 {
     lii_json_value next = cli_member(page, "NextMarker");
 
-    next = next.type == LII_JSON_STRING ? next : cli_member(page, "NextToken");       /* so the AWS CLI calls its own */
+    next = next.type == LII_JSON_STRING ? next : cli_member(page, "NextToken"); /* so the AWS CLI calls its own */
     return next.type == LII_JSON_STRING && next.len > 2 ? next : (lii_json_value){ NULL, 0, LII_JSON_NONE };
 }
 
@@ -79,7 +79,8 @@ static int say_wrong(const char *name, const char *text, size_t len, size_t at, 
         return cli_fail(command, "%s is truncated: its JSON ends unexpectedly", name);
     for (i = 0; i < at; i++)
         line += text[i] == '\n';
-    return cli_fail(command, "%s: not JSON at byte %zu (line %u, column %u): %s", name, at + wrong->offset, line, (unsigned)wrong->column, wrong->reason);
+    return cli_fail(command, "%s: not JSON at byte %zu (line %u, column %u): %s", name, at + wrong->offset, line,
+                    (unsigned)wrong->column, wrong->reason);
 }
 
 static int join(const char *name, const char *text, size_t len, lii_buf *out)
@@ -95,13 +96,15 @@ static int join(const char *name, const char *text, size_t len, lii_buf *out)
     for (at = 0; at < len; at += n) {
         n = len - at;
         if (lii_json_check(text + at, n, LII_JSON_DEPTH, &wrong) != 0) {
-            n = wrong.offset;            /* another document may begin there */
+            n = wrong.offset; /* another document may begin there */
             if (n == 0 || lii_json_check(text + at, n, LII_JSON_DEPTH, NULL) != 0)
                 return say_wrong(name, text, len, at, &wrong);
         }
         if (!add_document(out, lii_json_root(text + at, n), &next))
-            return cli_fail(command, "%s is not an execution history: save one with `aws lambda get-durable-execution-history --include-execution-data`",
-                            name);
+            return cli_fail(
+                command,
+                "%s is not an execution history: save one with `aws lambda get-durable-execution-history --include-execution-data`",
+                name);
     }
     return cli_history_end(out, next);
 }

@@ -21,13 +21,13 @@ typedef struct importer {
     li_store store;
     li_queue_host queue_host;
     li_store_host store_host;
-    lii_table known;             /* ids of events, and tables and keys of settings: value is the key */
-    lii_buf bytes;               /* of the events in hand */
+    lii_table known; /* ids of events, and tables and keys of settings: value is the key */
+    lii_buf bytes;   /* of the events in hand */
     li_queue_event events[AT_ONCE];
     li_slice records[AT_ONCE];
     int32_t outcomes[AT_ONCE];
     size_t n;
-    li_status told;              /* by the last put or resolve */
+    li_status told; /* by the last put or resolve */
     li_status status;
     uint64_t n_events, n_settings, n_known;
     li_error err;
@@ -47,13 +47,14 @@ static void wake(void *engine, uint32_t lane)
     (void)engine, (void)lane;
 }
 
-static li_status key_told(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id, uint64_t accepted_ms)
+static li_status key_told(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id,
+                          uint64_t accepted_ms)
 {
     (void)engine, (void)lane, (void)key, (void)key_len, (void)id, (void)accepted_ms;
     return LI_OK;
 }
 
-static uint64_t keys_since(void *engine)         /* none is too old: only an engine knows its window */
+static uint64_t keys_since(void *engine) /* none is too old: only an engine knows its window */
 {
     (void)engine;
     return 0;
@@ -113,7 +114,7 @@ static void know_lane(void *user, uint32_t lane, const char *name, size_t name_l
 
 typedef struct old_notes {
     importer *m;
-    lii_buf keys;                /* of 16 bytes each */
+    lii_buf keys; /* of 16 bytes each */
 } old_notes;
 
 static int32_t know_note(void *user, li_slice key, li_slice value)
@@ -153,10 +154,12 @@ static li_status resolve(importer *m, size_t i)
 {
     const li_queue_ops *ops = m->queue.ops;
     li_lease lease;
-    li_status status = ops->take_id(m->queue.self, m->events[i].header.lane, &m->events[i].header.id, UINT64_MAX, &lease);
+    li_status status =
+        ops->take_id(m->queue.self, m->events[i].header.lane, &m->events[i].header.id, UINT64_MAX, &lease);
 
     if (status == LI_OK)
-        status = ops->resolve(m->queue.self, lease.token, m->outcomes[i], m->records[i].ptr, m->records[i].len, told, m);
+        status =
+            ops->resolve(m->queue.self, lease.token, m->outcomes[i], m->records[i].ptr, m->records[i].len, told, m);
     if (status == LI_OK)
         ops->flush(m->queue.self);
     return status == LI_OK ? m->told : status;
@@ -220,7 +223,8 @@ static int read_bytes(importer *m, lii_json_value object, const char *name, size
     digits = lii_json_get(object, name_64, strlen(name_64));
     *at = m->bytes.len;
     *len = 0;
-    if ((text.type != LII_JSON_STRING && digits.type != LII_JSON_STRING) || lii_buf_reserve(&m->bytes, text.len + digits.len + 1) != LI_OK)
+    if ((text.type != LII_JSON_STRING && digits.type != LII_JSON_STRING) ||
+        lii_buf_reserve(&m->bytes, text.len + digits.len + 1) != LI_OK)
         return -1;
     if (text.type == LII_JSON_STRING)
         *len = lii_json_unescape(text.ptr + 1, text.len - 2, m->bytes.data + *at);
@@ -250,7 +254,8 @@ static int take_event(importer *m, lii_json_value event)
     lii_json_text(lii_json_get(event, "requestId", 9), id, sizeof id - 1);
     if (li_id_parse(id, LI_Z, &e->header.id) != LI_OK || read_bytes(m, event, "function", &at, &len) != 0 || len == 0)
         return -1;
-    if (m->queue.ops->lane(m->queue.self, m->bytes.data + at, len, &e->header.lane, NULL) != LI_OK || read_bytes(m, event, "payload", &payload, &len) != 0)
+    if (m->queue.ops->lane(m->queue.self, m->bytes.data + at, len, &e->header.lane, NULL) != LI_OK ||
+        read_bytes(m, event, "payload", &payload, &len) != 0)
         return -1;
     e->header.payload_len = (uint32_t)len;
     read_bytes(m, event, "tail", &tail, &len);
@@ -318,13 +323,14 @@ static int take_line(void *user, const char *line, size_t len, size_t line_numbe
         if (event.type == LII_JSON_OBJECT) {
             failed = take_event(m, event);
         } else if (setting.type == LII_JSON_OBJECT) {
-            m->status = put_events(m);           /* they have the buffer */
+            m->status = put_events(m); /* they have the buffer */
             failed = take_setting(m, setting);
             lii_buf_clear(&m->bytes);
         }
     }
     if (failed)
-        return cli_fail("queue", "line %zu: %s", line_number, bad.reason ? bad.reason : "a required field is missing or invalid");
+        return cli_fail("queue", "line %zu: %s", line_number,
+                        bad.reason ? bad.reason : "a required field is missing or invalid");
     if (m->status == LI_OK && (m->n == AT_ONCE || m->bytes.len > 8 << 20))
         m->status = put_events(m);
     return m->status == LI_OK ? CLI_OK : cli_fail("queue", "%s", m->err.text[0] ? m->err.text : li_strerror(m->status));
@@ -336,9 +342,18 @@ static li_status attach(importer *m, const char *uri)
 
     if (status != LI_OK)
         return status;
-    m->queue_host = (li_queue_host){ .size = sizeof(li_queue_host), .allocator = &lii_malloc_allocator, .now_ms = now_ms, .wake = wake,
-                                     .engine = m, .max_events = UINT64_MAX, .max_bytes = UINT64_MAX, .key = key_told, .keys_since = keys_since };
-    m->store_host = (li_store_host){ .size = sizeof(li_store_host), .allocator = &lii_malloc_allocator, .now_ms = now_ms, .engine = m };
+    m->queue_host = (li_queue_host){ .size = sizeof(li_queue_host),
+                                     .allocator = &lii_malloc_allocator,
+                                     .now_ms = now_ms,
+                                     .wake = wake,
+                                     .engine = m,
+                                     .max_events = UINT64_MAX,
+                                     .max_bytes = UINT64_MAX,
+                                     .key = key_told,
+                                     .keys_since = keys_since };
+    m->store_host = (li_store_host){
+        .size = sizeof(li_store_host), .allocator = &lii_malloc_allocator, .now_ms = now_ms, .engine = m
+    };
     status = m->queue.ops->open(m->queue.self, &m->queue_host, &m->err);
     if (status == LI_OK && (status = m->store.ops->open(m->store.self, &m->store_host, &m->err)) != LI_OK)
         m->queue.ops->close(m->queue.self);
@@ -376,7 +391,7 @@ int queue_import(const char *uri, char **files, int n_files)
     }
     lii_table_fini(&m.known);
     lii_buf_fini(&m.bytes);
-    printf("%llu events and %llu settings imported, %llu already existed\n", (unsigned long long)m.n_events, (unsigned long long)m.n_settings,
-           (unsigned long long)m.n_known);
+    printf("%llu events and %llu settings imported, %llu already existed\n", (unsigned long long)m.n_events,
+           (unsigned long long)m.n_settings, (unsigned long long)m.n_known);
     return exit_status;
 }

@@ -19,7 +19,7 @@ static int is_turn(uint32_t c)
 /* The sign at p, len bytes, and how many columns it takes; -1: it is not for terminals. */
 static int measure(const char *p, size_t n, size_t *len)
 {
-    static locale_t signs;               /* of a language that has all: a name looks the same with LANG=C */
+    static locale_t signs; /* of a language that has all: a name looks the same with LANG=C */
     const unsigned char *b = (const unsigned char *)p;
     uint32_t c = b[0];
     locale_t before;
@@ -93,7 +93,7 @@ void cli_print_text(lii_json_value text, int width)
     char *out = plain(text, &len);
 
     n = fit(out, len, most, &columns);
-    if (n < len && most > 10) {          /* what counts them stays: parallel-bran..17 */
+    if (n < len && most > 10) { /* what counts them stays: parallel-bran..17 */
         while (digits < 5 && out[len - 1 - (size_t)digits] >= '0' && out[len - 1 - (size_t)digits] <= '9')
             digits++;
         n = fit(out, len, most - 2 - digits, &columns);

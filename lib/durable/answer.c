@@ -24,11 +24,13 @@ static li_status no_callback(li_slice id, li_error *err)
 
 static li_status too_late(li_slice id, li_error *err)
 {
-    return lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, id.ptr, id.len, "The callback is either timed out or already completed");
+    return lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, id.ptr, id.len,
+                    "The callback is either timed out or already completed");
 }
 
 /* The execution of an id, locked, and its operation. */
-static lii_live *open_operation(lii_durables *r, li_slice callback, int8_t type, lii_operation **o, li_status *status, li_error *err)
+static lii_live *open_operation(lii_durables *r, li_slice callback, int8_t type, lii_operation **o, li_status *status,
+                                li_error *err)
 {
     char bytes[1024];
     size_t len = callback.len <= sizeof bytes ? lii_base64_read(callback.ptr, callback.len, bytes) : SIZE_MAX;
@@ -45,11 +47,14 @@ static lii_live *open_operation(lii_durables *r, li_slice callback, int8_t type,
         return l;
     if (l)
         lii_live_close(l);
-    *status = l || *status == LI_E_NOT_FOUND ? no_callback(callback, err) : lii_fail(err, *status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(*status));
+    *status = l || *status == LI_E_NOT_FOUND
+                  ? no_callback(callback, err)
+                  : lii_fail(err, *status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(*status));
     return NULL;
 }
 
-li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int32_t kind, li_slice payload, li_slice error, li_error *err)
+li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int32_t kind, li_slice payload,
+                            li_slice error, li_error *err)
 {
     uint64_t now_ms = li_engine_now_ms(r->engine);
     li_durable_event e;
@@ -61,7 +66,8 @@ li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int
     if (!l)
         return status;
     do {
-        if (l->x.status != LI_DURABLE_RUNNING || !o->is_open || (o->due_ms && o->due_ms <= now_ms) || (o->heartbeat_ms && o->heartbeat_ms <= now_ms)) {
+        if (l->x.status != LI_DURABLE_RUNNING || !o->is_open || (o->due_ms && o->due_ms <= now_ms) ||
+            (o->heartbeat_ms && o->heartbeat_ms <= now_ms)) {
             has_news = l->x.status == LI_DURABLE_RUNNING && l->x.n_news_of_others > 0;
             pthread_mutex_unlock(&l->lock);
             /* it was written, and whoever did that may not have learned it, or have died: nobody else wakes it */
@@ -79,26 +85,30 @@ li_status lii_operation_end(lii_durables *r, li_slice callback, int8_t type, int
     } while (status == LI_E_CONFLICT);
     pthread_mutex_unlock(&l->lock);
     if (status == LI_OK)
-        lii_live_wake(l);                /* for a heartbeat as well: its timer has moved */
+        lii_live_wake(l); /* for a heartbeat as well: its timer has moved */
     lii_live_release(l);
     return status;
 }
 
-li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t callback_id_len, int32_t what, const char *data, size_t len,
-                            li_error *err)
+li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t callback_id_len, int32_t what,
+                            const char *data, size_t len, li_error *err)
 {
-    static const int32_t kinds[] = { 0, LI_DURABLE_CALLBACK_SUCCEEDED, LI_DURABLE_CALLBACK_FAILED, LII_EVENT_HEARTBEAT };
+    static const int32_t kinds[] = { 0, LI_DURABLE_CALLBACK_SUCCEEDED, LI_DURABLE_CALLBACK_FAILED,
+                                     LII_EVENT_HEARTBEAT };
     li_slice id = lii_slice(callback_id, callback_id_len), given = lii_slice(data, len), none = { NULL, 0 };
     lii_durables *r = lii_durables_get(engine);
 
     if (!r || what < LI_DURABLE_SUCCEED || what > LI_DURABLE_HEARTBEAT)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s", r ?
-                        "invalid type of callback response" : "durable functions are not enabled; call li_durable_add for this engine");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s",
+                        r ? "invalid type of callback response"
+                          : "durable functions are not enabled; call li_durable_add for this engine");
     if (given.len > LII_PAYLOAD_MOST)
-        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "a callback result must have at most %d bytes", LII_PAYLOAD_MOST);
+        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, NULL, 0, "a callback result must have at most %d bytes",
+                        LII_PAYLOAD_MOST);
     if (what == LI_DURABLE_FAIL && !given.ptr)
         given = LII_S("{}");
     if (what == LI_DURABLE_FAIL && lii_error_check(given, err) != LI_OK)
         return LI_E_JSON;
-    return lii_operation_end(r, id, LII_TYPE_CALLBACK, kinds[what], what == LI_DURABLE_SUCCEED ? given : none, what == LI_DURABLE_FAIL ? given : none, err);
+    return lii_operation_end(r, id, LII_TYPE_CALLBACK, kinds[what], what == LI_DURABLE_SUCCEED ? given : none,
+                             what == LI_DURABLE_FAIL ? given : none, err);
 }

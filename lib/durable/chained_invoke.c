@@ -8,15 +8,15 @@
 /* A chained invoke that was made, until its end is written. Its execution may leave memory meanwhile, and has other
  * turns: registry->calls knows what is out. */
 typedef struct call {
-    lii_timer timer;                     /* what could not be done now is done again */
+    lii_timer timer; /* what could not be done now is done again */
     lii_durables *registry;
     li_id execution;
-    li_id request;                       /* its invocation, when it is somebody's work */
-    uint32_t number;                     /* of the operation */
-    int32_t kind;                        /* how it ended, with one of these texts, if that could not be written; 0: it has to be made again */
-    li_slice payload, error;             /* in said */
+    li_id request;   /* its invocation, when it is somebody's work */
+    uint32_t number; /* of the operation */
+    int32_t kind; /* how it ended, with one of these texts, if that could not be written; 0: it has to be made again */
+    li_slice payload, error; /* in said */
     lii_buf said;
-    char id[];                           /* of the operation, as of a callback */
+    char id[]; /* of the operation, as of a callback */
 } call;
 
 /* Whether a name says which version or alias it means. A function may be called function, and its account can stand
@@ -28,11 +28,13 @@ static int has_qualifier(li_slice name)
 
     if (!colon || before + 1 == name.len)
         return 0;
-    return colon[1] == '$' || !((before >= 8 && memcmp(colon - 8, "function", 8) == 0) ||
-                                (before >= 12 && strspn(colon - 12, "0123456789") == 12 && (before == 12 || colon[-13] == ':')));
+    return colon[1] == '$' ||
+           !((before >= 8 && memcmp(colon - 8, "function", 8) == 0) ||
+             (before >= 12 && strspn(colon - 12, "0123456789") == 12 && (before == 12 || colon[-13] == ':')));
 }
 
-li_status lii_target_name(lii_durables *r, lii_update *u, char arn[LI_DURABLE_ARN_SIZE], char version[24], int is_foreign, li_error *err)
+li_status lii_target_name(lii_durables *r, lii_update *u, char arn[LI_DURABLE_ARN_SIZE], char version[24],
+                          int is_foreign, li_error *err)
 {
     li_error why = LI_ERROR_INIT;
     li_function_info info;
@@ -41,16 +43,18 @@ li_status lii_target_name(lii_durables *r, lii_update *u, char arn[LI_DURABLE_AR
     li_id id;
 
     if (u->function.len == 0)
-        return LI_OK;                    /* the rules say it */
+        return LI_OK; /* the rules say it */
     info.size = sizeof info;
     status = li_function_describe(r->engine, u->function.ptr, u->function.len, NULL, 0, &info, &why);
     if (why.detail == LI_DETAIL_OTHER_ACCOUNT || why.detail == LI_DETAIL_OTHER_REGION)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, u->function.ptr, u->function.len, "Cannot start a CHAINED_INVOKE on a function in another %s.",
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, u->function.ptr, u->function.len,
+                        "Cannot start a CHAINED_INVOKE on a function in another %s.",
                         why.detail == LI_DETAIL_OTHER_ACCOUNT ? "account" : "region");
     if (status == LI_E_VALIDATION || status == LI_E_INVALID)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, u->function.ptr, u->function.len, "Invalid function ARN '%.*s'", LII_TEXT(u->function));
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, u->function.ptr, u->function.len,
+                        "Invalid function ARN '%.*s'", LII_TEXT(u->function));
     if (status != LI_OK)
-        return LI_OK;                    /* it is said when it is invoked (DUR-82) */
+        return LI_OK; /* it is said when it is invoked (DUR-82) */
     memset(&head, 0, sizeof head);
     memcpy(head.function, info.name, sizeof head.function);
     memcpy(head.version, info.full_version, sizeof info.full_version);
@@ -92,21 +96,23 @@ static void put_off(call *c)
     lii_durables *r = c->registry;
 
     if (lii_timer_set(r->engine, &c->timer, lii_engine_now_ns(r->engine) + LII_RETRY_MS * LI_MS_NS) != LI_OK)
-        call_free(c);                    /* the next start of the engine finds it */
+        call_free(c); /* the next start of the engine finds it */
 }
 
 /* Its end, for its execution. When the store fails now the answer is kept: the function does not run once more for
  * that, unless there is no memory for it. */
 static void end_call(call *c, int32_t kind, li_slice payload, li_slice error)
 {
-    li_status status = lii_operation_end(c->registry, lii_slice(c->id, LI_Z), LII_TYPE_CHAINED_INVOKE, kind, payload, error, NULL);
+    li_status status =
+        lii_operation_end(c->registry, lii_slice(c->id, LI_Z), LII_TYPE_CHAINED_INVOKE, kind, payload, error, NULL);
     li_slice said = error.ptr ? error : payload;
 
     if (!lii_will_pass(status)) {
         call_free(c);
         return;
     }
-    if (!c->kind && lii_buf_add(&c->said, said.ptr ? said.ptr : "", said.len) == LI_OK && lii_buf_add_byte(&c->said, '\0') == LI_OK) {
+    if (!c->kind && lii_buf_add(&c->said, said.ptr ? said.ptr : "", said.len) == LI_OK &&
+        lii_buf_add_byte(&c->said, '\0') == LI_OK) {
         c->kind = kind;
         c->error = lii_slice(error.ptr ? c->said.data : NULL, error.len);
         c->payload = lii_slice(payload.ptr ? c->said.data : NULL, payload.len);
@@ -184,17 +190,18 @@ static void answered(void *user, li_status status, const li_invoke_result *resul
 {
     call *c = user;
     li_slice payload = { NULL, 0 }, error = { NULL, 0 };
-    char missing[sizeof ((li_error *)0)->subject + 40] = "";
+    char missing[sizeof((li_error *)0)->subject + 40] = "";
     lii_json_writer w;
     lii_buf text;
 
-    if (lii_will_pass(status)) {         /* it has not run */
+    if (lii_will_pass(status)) { /* it has not run */
         put_off(c);
         return;
     }
     lii_buf_init(&text, c->registry->allocator);
     if (status == LI_OK && result->function_error == LI_FUNCTION_ERROR_NONE && result->payload_len > LII_PAYLOAD_MOST) {
-        error = LII_S("{\"ErrorMessage\":\"CHAINED_INVOKE output payload size must be less than or equal to 1048576 bytes.\"}");
+        error = LII_S(
+            "{\"ErrorMessage\":\"CHAINED_INVOKE output payload size must be less than or equal to 1048576 bytes.\"}");
     } else if (status == LI_OK && result->function_error == LI_FUNCTION_ERROR_NONE) {
         payload = lii_slice(result->payload, result->payload_len);
     } else if (status == LI_OK) {
@@ -204,12 +211,17 @@ static void answered(void *user, li_status status, const li_invoke_result *resul
         lii_json_open(&w, '{');
         lii_json_member_string(&w, "ErrorType", code_of(status), LI_Z);
         if (err && err->detail == LI_DETAIL_FUNCTION_NOT_FOUND)
-            snprintf(missing, sizeof missing, "Function not found: %s%s", err->subject, has_qualifier(lii_slice(err->subject, LI_Z)) ? "" : ":$LATEST");
-        lii_json_member_string(&w, "ErrorMessage", missing[0] ? missing : err && err->text[0] ? err->text : li_strerror(status), LI_Z);
+            snprintf(missing, sizeof missing, "Function not found: %s%s", err->subject,
+                     has_qualifier(lii_slice(err->subject, LI_Z)) ? "" : ":$LATEST");
+        lii_json_member_string(&w, "ErrorMessage",
+                               missing[0]            ? missing
+                               : err && err->text[0] ? err->text
+                                                     : li_strerror(status),
+                               LI_Z);
         lii_json_close(&w, '}');
         error = lii_slice(text.data, text.len);
     }
-    if (lii_is_without_code(c->registry, error))         /* written as invoked by nobody */
+    if (lii_is_without_code(c->registry, error)) /* written as invoked by nobody */
         end_call(c, LII_EVENT_INVOKED, payload, payload);
     else
         end_call(c, error.ptr ? LI_DURABLE_INVOKE_FAILED : LI_DURABLE_INVOKE_SUCCEEDED, payload, error);
@@ -227,7 +239,8 @@ static li_status invoke_plain(call *c, const lii_operation *o, li_slice trace, l
     /* it would have an execution by now, if its name had said more (DUR-81) */
     if (li_function_describe(r->engine, o->called->target.ptr, o->called->target.len, NULL, 0, &info, NULL) == LI_OK &&
         (info.flags & LI_FUNCTION_DURABLE) && !has_qualifier(o->called->target))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "You cannot invoke a durable function using an unqualified ARN.");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "You cannot invoke a durable function using an unqualified ARN.");
     options.trace = trace;
     options.client_context = o->called->context;
     if (o->called->tenant.len > 0 && (info.flags & LI_FUNCTION_PER_TENANT))
@@ -239,7 +252,8 @@ static li_status invoke_plain(call *c, const lii_operation *o, li_slice trace, l
         status = lii_tenant_keep(r, &c->request, o->called->tenant);
     }
     if (status == LI_OK)
-        status = li_invoke_begin(r->engine, o->called->target.ptr, o->called->target.len, o->called->input.ptr, o->called->input.len, &options, answered, c);
+        status = li_invoke_begin(r->engine, o->called->target.ptr, o->called->target.len, o->called->input.ptr,
+                                 o->called->input.len, &options, answered, c);
     return status;
 }
 
@@ -254,18 +268,19 @@ static void note_begun(lii_live *live, li_slice id)
     if (o && o->is_open && !o->called->host.len) {
         e = lii_event_of(o, LII_EVENT_INVOKED, li_engine_now_ms(live->registry->engine));
         e.version = lii_slice(live->registry->host, LI_Z);
-        lii_live_add(live, &e, NULL);    /* if not, it is looked after once more */
+        lii_live_add(live, &e, NULL); /* if not, it is looked after once more */
     }
     pthread_mutex_unlock(&live->lock);
 }
 
 /* A durable one begins once, by the id that was written before. */
-static li_status invoke_durable(lii_live *live, const lii_operation *o, li_slice callback, li_slice trace, li_error *err)
+static li_status invoke_durable(lii_live *live, const lii_operation *o, li_slice callback, li_slice trace,
+                                li_error *err)
 {
     lii_durables *r = live->registry;
 
     li_durable_options options = LI_DURABLE_OPTIONS_INIT;
-    char parent[sizeof ((lii_head *)0)->parent];
+    char parent[sizeof((lii_head *)0)->parent];
     li_status status;
     lii_live *there;
     li_id id;
@@ -274,25 +289,27 @@ static li_status invoke_durable(lii_live *live, const lii_operation *o, li_slice
         return LI_E_INVALID;
     there = lii_live_open(r, &id, &status);
     if (there) {
-        int has_ended = there->x.status != LI_DURABLE_RUNNING, is_refused = there->is_beginning || lii_was_refused(&there->x);
+        int has_ended = there->x.status != LI_DURABLE_RUNNING,
+            is_refused = there->is_beginning || lii_was_refused(&there->x);
         /* whoever began it takes it back, unless that was in another life, or at a host that has died */
-        int is_left = is_refused && !there->is_beginning && (!r->host[0] || li_engine_now_ms(r->engine) >= there->x.end_ms + LII_YOUNG_MS);
+        int is_left = is_refused && !there->is_beginning &&
+                      (!r->host[0] || li_engine_now_ms(r->engine) >= there->x.end_ms + LII_YOUNG_MS);
 
         pthread_mutex_unlock(&there->lock);
-        if (is_refused) {                /* its event was, and its rows are still to be taken back: then it begins anew */
+        if (is_refused) { /* its event was, and its rows are still to be taken back: then it begins anew */
             if (is_left)
                 lii_take_back(there);
             lii_live_release(there);
             return LI_E_BUSY;
         }
         if (has_ended)
-            lii_live_ended(there);       /* says it again */
+            lii_live_ended(there); /* says it again */
         else if (r->host[0] && lii_recover_one(r, &id, 1) == LI_OK)
             note_begun(live, o->id);
         lii_live_release(there);
         return LI_OK;
     }
-    if (status != LI_E_NOT_FOUND)        /* it has begun, and cannot be read */
+    if (status != LI_E_NOT_FOUND) /* it has begun, and cannot be read */
         return lii_fail(err, status, LI_DETAIL_NONE, o->called->arn.ptr, o->called->arn.len, "%s", li_strerror(status));
     memcpy(parent, callback.ptr, callback.len);
     parent[callback.len] = '\0';
@@ -309,7 +326,8 @@ lii_operation *lii_call_next(const lii_execution *x, uint32_t from)
     lii_operation *o, *found = NULL;
 
     for (o = x->open; o; o = o->next_open)
-        if (o->type == LII_TYPE_CHAINED_INVOKE && !o->is_called && o->number >= from && (!found || o->number < found->number))
+        if (o->type == LII_TYPE_CHAINED_INVOKE && !o->is_called && o->number >= from &&
+            (!found || o->number < found->number))
             found = o;
     return found;
 }
@@ -328,11 +346,12 @@ static int may_call(lii_live *live, const lii_operation *o)
 
     if (!r->host[0] || o->called->arn.ptr || lii_slice_is(o->called->host, r->host))
         return 1;
-    if (o->called->host.len > 0 && lii_store_get(r->engine, LII_S(LII_HOSTS), o->called->host, ignore, NULL) != LI_E_NOT_FOUND)
+    if (o->called->host.len > 0 &&
+        lii_store_get(r->engine, LII_S(LII_HOSTS), o->called->host, ignore, NULL) != LI_E_NOT_FOUND)
         return 0;
     e = lii_event_of(o, LII_EVENT_INVOKED, li_engine_now_ms(r->engine));
     e.version = lii_slice(r->host, LI_Z);
-    return lii_live_add(live, &e, NULL) == LI_OK;        /* another may have been first */
+    return lii_live_add(live, &e, NULL) == LI_OK; /* another may have been first */
 }
 
 /* The next one that was not made in this life, copied: its texts stay where they are while the execution is in memory.
@@ -359,7 +378,8 @@ static call *next_call(lii_live *live, lii_operation *out, lii_buf *trace, int *
         }
     }
     if (c) {
-        li_slice own = found->called->trace, last = live->trace.len > 0 ? lii_slice(live->trace.data, live->trace.len) : live->x.trace;
+        li_slice own = found->called->trace,
+                 last = live->trace.len > 0 ? lii_slice(live->trace.data, live->trace.len) : live->x.trace;
 
         *out = *found;
         lii_buf_clear(trace);
@@ -389,11 +409,12 @@ static void invoke_all(lii_timer *timer)
         li_slice chain = lii_slice(trace.len > 0 ? trace.data : NULL, trace.len);
         li_error err = LI_ERROR_INIT;
 
-        status = o.called->arn.ptr ? invoke_durable(live, &o, lii_slice(c->id, LI_Z), chain, &err) : invoke_plain(c, &o, chain, &err);
+        status = o.called->arn.ptr ? invoke_durable(live, &o, lii_slice(c->id, LI_Z), chain, &err)
+                                   : invoke_plain(c, &o, chain, &err);
         if (status != LI_OK)
             answered(c, status, NULL, &err);
         else if (o.called->arn.ptr)
-            call_free(c);                /* what was begun says itself how it ends */
+            call_free(c); /* what was begun says itself how it ends */
     }
     if (is_short)
         lii_calls_later(l->registry, &l->id, LII_RETRY_MS);

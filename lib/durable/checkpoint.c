@@ -9,10 +9,10 @@
 /* ---- updates as they come: texts are unescaped into one block */
 
 typedef struct reader {
-    lii_buf texts;                       /* as long as all of it: it does not move */
+    lii_buf texts; /* as long as all of it: it does not move */
     lii_update *updates;
     size_t n;
-    const char *wrong;                   /* a member of another type than it has to be, and what it is not */
+    const char *wrong; /* a member of another type than it has to be, and what it is not */
     const char *wanted;
 } reader;
 
@@ -86,8 +86,12 @@ static li_slice take_printable(reader *r, lii_json_value object, const char *nam
 
 static void take_update(reader *r, lii_json_value given, lii_update *u)
 {
-    static const char *const options_of[] = { "", "StepOptions", "WaitOptions", "CallbackOptions", "ChainedInvokeOptions", "ContextOptions", "" };
-    static const char *const seconds_of[] = { "", "NextAttemptDelaySeconds", "WaitSeconds", "TimeoutSeconds", "TimeoutSeconds", "", "" };
+    static const char *const options_of[] = {
+        "", "StepOptions", "WaitOptions", "CallbackOptions", "ChainedInvokeOptions", "ContextOptions", ""
+    };
+    static const char *const seconds_of[] = {
+        "", "NextAttemptDelaySeconds", "WaitSeconds", "TimeoutSeconds", "TimeoutSeconds", "", ""
+    };
     lii_json_value options, error = take(r, given, "Error", LII_JSON_OBJECT);
 
     u->type = take_name(get(given, "Type"), lii_operation_names);
@@ -136,7 +140,9 @@ static li_status read_updates(reader *r, li_slice json, li_error *err)
         return lii_no_memory(err, "a checkpoint");
     for (at = 0; r->n < n && lii_json_next(all, &at, &key, &value); r->n++)
         take_update(r, value, &r->updates[r->n]);
-    return r->wrong ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s of an update must be %s.", r->wrong, r->wanted) : LI_OK;
+    return r->wrong ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s of an update must be %s.", r->wrong,
+                               r->wanted)
+                    : LI_OK;
 }
 
 /* ---- names that only this side can give: of callbacks, and of executions that will be */
@@ -154,7 +160,8 @@ static li_status read_context(lii_update *u, li_error *err)
     }
     len = len <= MOST ? lii_base64_read(text, len, text) : SIZE_MAX;
     if (len == SIZE_MAX || lii_json_check(text, len, 128, NULL) != 0)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "ClientContext must be a valid Base64-encoded JSON object of at most %d bytes.", MOST);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "ClientContext must be a valid Base64-encoded JSON object of at most %d bytes.", MOST);
     u->context = lii_slice(text, len);
     return LI_OK;
 }
@@ -207,7 +214,8 @@ static li_status check_token(const lii_live *l, li_slice token, li_error *err)
     if (l->has_turn && !l->is_cut && l->x.status == LI_DURABLE_RUNNING && lii_slice_is(token, wanted))
         return LI_OK;
     if (token.len > LII_TOKEN_ID + 1 && token.ptr[LII_TOKEN_ID] == '/' && memcmp(token.ptr, wanted, LII_TOKEN_ID) != 0)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, token.ptr, token.len, "Checkpoint token is not valid for the durable execution ARN");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, token.ptr, token.len,
+                        "Checkpoint token is not valid for the durable execution ARN");
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, token.ptr, token.len, "Invalid checkpoint token");
 }
 
@@ -228,7 +236,7 @@ static void write_answer(lii_live *l)
     lii_buf_clear(&l->answer);
     lii_json_begin(&w, &l->answer);
     lii_json_open(&w, '{');
-    if (l->x.status == LI_DURABLE_RUNNING && !l->is_cut) {   /* without one, an SDK ends the turn */
+    if (l->x.status == LI_DURABLE_RUNNING && !l->is_cut) { /* without one, an SDK ends the turn */
         lii_token_write(l, token);
         lii_json_member_string(&w, "CheckpointToken", token, LI_Z);
     }
@@ -250,10 +258,12 @@ static int is_repeated(const lii_live *l, li_slice token, li_slice client_token)
     lii_live before = { .id = l->id, .token = l->answered_token };
 
     lii_token_write(&before, last);
-    return client_token.len > 0 && l->answer.len > 0 && lii_slice_is(client_token, l->client_token) && lii_slice_is(token, last);
+    return client_token.len > 0 && l->answer.len > 0 && lii_slice_is(client_token, l->client_token) &&
+           lii_slice_is(token, last);
 }
 
-li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_len, li_slice token, li_slice client_token, li_slice updates,
+li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_len, li_slice token,
+                                li_slice client_token, li_slice updates,
                                 void (*told)(void *user, const char *json, size_t len), void *user, li_error *err)
 {
     li_status status;
@@ -281,8 +291,8 @@ li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_l
     if (status == LI_OK)
         status = name_targets(l, &r, &block, err);
     if (status == LI_OK && r.n == 0 && l->registry->host[0])
-        lii_live_catch_up(l);            /* it asks what others have done, who may be at another host */
-    if (status == LI_OK)                 /* time has passed, whatever becomes of the updates (DUR-45) */
+        lii_live_catch_up(l); /* it asks what others have done, who may be at another host */
+    if (status == LI_OK)      /* time has passed, whatever becomes of the updates (DUR-45) */
         status = lii_live_run_timers(l, err);
     if (status == LI_OK && l->x.status != LI_DURABLE_RUNNING)
         status = check_token(l, token, err);
@@ -300,7 +310,7 @@ li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_l
                  client_token.ptr ? client_token.ptr : "");
         write_answer(l);
         status = l->answer.status;
-        for (i = 0; i < r.n; i++)        /* a function that goes on in other branches is not waited for */
+        for (i = 0; i < r.n; i++) /* a function that goes on in other branches is not waited for */
             if (r.updates[i].type == LII_TYPE_CHAINED_INVOKE) {
                 lii_calls_later(l->registry, &l->id, 50);
                 break;
@@ -319,8 +329,9 @@ li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_l
     return status;
 }
 
-li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, li_slice token, li_slice marker, size_t max_items,
-                           void (*told)(void *user, const char *json, size_t len), void *user, li_error *err)
+li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, li_slice token, li_slice marker,
+                           size_t max_items, void (*told)(void *user, const char *json, size_t len), void *user,
+                           li_error *err)
 {
     enum { PAGE_BYTES = 5 << 20 };
     li_status status;

@@ -32,7 +32,7 @@ void lii_defer(lii_durables *r, const li_id *id, uint64_t delay_ms, void (*run)(
     lii_deferred *l = lii_calloc(r->allocator, 1, sizeof *l);
 
     if (!l)
-        return;                          /* the execution's next timer, or the next start of the engine, finds it */
+        return; /* the execution's next timer, or the next start of the engine, finds it */
     l->timer.run = run;
     l->timer.user = l;
     l->timer.is_once = 1;
@@ -51,8 +51,8 @@ void lii_defer(lii_durables *r, const li_id *id, uint64_t delay_ms, void (*run)(
 
 int lii_will_pass(li_status status)
 {
-    return status == LI_E_IO || status == LI_E_UNKNOWN || status == LI_E_NOSPC || status == LI_E_NOMEM || status == LI_E_BUSY ||
-           status == LI_E_CLOSED;
+    return status == LI_E_IO || status == LI_E_UNKNOWN || status == LI_E_NOSPC || status == LI_E_NOMEM ||
+           status == LI_E_BUSY || status == LI_E_CLOSED;
 }
 
 static void wake(lii_timer *timer)

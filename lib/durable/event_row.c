@@ -7,7 +7,9 @@
  * the texts and one; rows of older builds have 0 there, and ten of them */
 
 enum { NUMBERS = 7, TEXTS = 12, OLD_TEXTS = 10, NUMBER_MOST = 10 };
-_Static_assert(offsetof(li_durable_event, client_context) == offsetof(li_durable_event, id) + (TEXTS - 1) * sizeof(li_slice), "an event's texts stand together");
+_Static_assert(offsetof(li_durable_event, client_context) ==
+                   offsetof(li_durable_event, id) + (TEXTS - 1) * sizeof(li_slice),
+               "an event's texts stand together");
 
 static li_slice *texts_of(const li_durable_event *e)
 {
@@ -26,7 +28,7 @@ static inline int read_number(const char **at, const char *end, uint64_t *n)
 {
     int shift = 0;
 
-    if (*at < end && (unsigned char)**at < 128) {      /* most are 0, or short */
+    if (*at < end && (unsigned char)**at < 128) { /* most are 0, or short */
         *n = (unsigned char)*(*at)++;
         return 0;
     }

@@ -77,14 +77,14 @@ void lii_root_left(li_invocation *inv)
     d = *link;
     if (d)
         *link = d->next;
-    if (l->replay) {                     /* nobody else wants it */
+    if (l->replay) { /* nobody else wants it */
         l->has_turn = 0;
         l->x.status = 0;
     }
     lii_root_close(l, d);
     lii_live_close(l);
     if (d)
-        lii_live_release(l);             /* the handler's */
+        lii_live_release(l); /* the handler's */
 }
 
 li_durable *li_durable_of(li_invocation *inv)
@@ -98,7 +98,7 @@ li_durable *li_durable_of(li_invocation *inv)
         return found;
     if (l->has_turn && l->invocation == inv && (l->root || lii_root_open(l) == LI_OK))
         found = l->root;
-    lii_live_close(l);                   /* its event keeps it */
+    lii_live_close(l); /* its event keeps it */
     return found;
 }
 
@@ -142,9 +142,9 @@ void li_durable_set_retry(li_durable *d, const li_retry_policy *policy, const li
 
 typedef struct call {
     li_durable *d;
-    lii_operation *o;                    /* NULL: it is new */
-    int32_t verdict;                     /* what became of it, when it was last looked at. LI_PENDING: it has not ended */
-    li_slice said;                       /* its result, or its error */
+    lii_operation *o; /* NULL: it is new */
+    int32_t verdict;  /* what became of it, when it was last looked at. LI_PENDING: it has not ended */
+    li_slice said;    /* its result, or its error */
     char id[65];
     lii_update update;
 } call;
@@ -156,7 +156,9 @@ static void look(call *c, lii_operation *o)
     c->verdict = LI_PENDING;
     if (o && !o->is_open) {
         c->verdict = o->state == LII_IS_SUCCEEDED ? LI_DONE : LI_FAILED;
-        c->said = o->state == LII_IS_SUCCEEDED ? o->result : o->error.ptr ? o->error : LII_S("{\"ErrorType\":\"Error\"}");
+        c->said = o->state == LII_IS_SUCCEEDED ? o->result
+                  : o->error.ptr               ? o->error
+                                               : LII_S("{\"ErrorType\":\"Error\"}");
     }
 }
 
@@ -210,9 +212,10 @@ static int32_t fail_as_other(const call *c)
     const lii_update *u = &c->update;
     char text[400];
 
-    snprintf(text, sizeof text,
-             "Operation %s was %s \"%.*s\" before, and is %s \"%.*s\" now: a durable handler must make the same calls on every replay.",
-             c->id, lii_operation_names[c->o->type], LII_TEXT(c->o->name), lii_operation_names[u->type], LII_TEXT(u->name));
+    snprintf(
+        text, sizeof text,
+        "Operation %s was %s \"%.*s\" before, and is %s \"%.*s\" now: a durable handler must make the same calls on every replay.",
+        c->id, lii_operation_names[c->o->type], LII_TEXT(c->o->name), lii_operation_names[u->type], LII_TEXT(u->name));
     return fail_with(c->d, "Durable.NotDeterministic", text);
 }
 
@@ -239,8 +242,9 @@ static void note_known(const call *c)
 
     if (d->id[0] || n + 1 != d->n_calls)
         return;
-    if (n >= KNOWN_FIRST && (n & (n - 1)) == 0) {      /* it is full: room for twice as many */
-        uint64_t *known = lii_realloc(d->live->registry->allocator, n > KNOWN_FIRST ? d->known : NULL, 2 * n * sizeof *known);
+    if (n >= KNOWN_FIRST && (n & (n - 1)) == 0) { /* it is full: room for twice as many */
+        uint64_t *known =
+            lii_realloc(d->live->registry->allocator, n > KNOWN_FIRST ? d->known : NULL, 2 * n * sizeof *known);
 
         if (!known)
             return;
@@ -274,7 +278,7 @@ static int32_t begin(call *c, li_durable *d, int8_t type, li_slice sub_type, con
     c->update.parent_id = lii_slice(d->id[0] ? d->id : NULL, LI_Z);
     if (d->live->replay) {
         verdict = lii_replay_meet(d->live, d->invocation, &c->update, &o);
-        look(c, o);                      /* a history does not change */
+        look(c, o); /* a history does not change */
         return verdict;
     }
     pthread_mutex_lock(&d->live->lock);
@@ -282,7 +286,7 @@ static int32_t begin(call *c, li_durable *d, int8_t type, li_slice sub_type, con
     is_over = d->invocation != d->live->invocation;
     look(c, find_call(&d->live->x, c->update.id, d->n_calls));
     pthread_mutex_unlock(&d->live->lock);
-    if (is_over)                         /* it timed out: nobody hears of what else is done in the turn */
+    if (is_over) /* it timed out: nobody hears of what else is done in the turn */
         return LI_FAILED;
     if (is_cut)
         return lii_durable_sleep(d->invocation);
@@ -307,7 +311,7 @@ static int32_t checkpoint(call *c, lii_update *updates, size_t n)
     li_error err;
     li_status status;
 
-    err.size = sizeof err;               /* the rest is seldom needed */
+    err.size = sizeof err; /* the rest is seldom needed */
     err.text[0] = '\0';
     pthread_mutex_lock(&l->lock);
     if (c->d->invocation != l->invocation) {
@@ -322,7 +326,8 @@ static int32_t checkpoint(call *c, lii_update *updates, size_t n)
     if (status == LI_OK)
         return LI_DONE;
     /* a store that fails ends the turn, and not the execution */
-    return fail_with(c->d, status == LI_E_INVALID ? "InvalidParameterValueException" : "Runtime.Checkpoint", err.text[0] ? err.text : li_strerror(status));
+    return fail_with(c->d, status == LI_E_INVALID ? "InvalidParameterValueException" : "Runtime.Checkpoint",
+                     err.text[0] ? err.text : li_strerror(status));
 }
 
 /* ---- steps */
@@ -354,7 +359,8 @@ static uint64_t ask_policy(const li_durable *d, uint32_t attempt, uint64_t age_m
 
     if (!d->policy)
         return 0;
-    status = d->policy->ops ? d->policy->ops->next(d->policy->self, d->limits, LI_FAULT_FUNCTION, attempt, age_ms, 0, &verdict, &wait_ms)
+    status = d->policy->ops ? d->policy->ops->next(d->policy->self, d->limits, LI_FAULT_FUNCTION, attempt, age_ms, 0,
+                                                   &verdict, &wait_ms)
                             : li_retry_next(d->limits, LI_FAULT_FUNCTION, attempt, age_ms, &verdict, &wait_ms);
     if (status != LI_OK || verdict != LI_VERDICT_RETRY)
         return 0;
@@ -365,7 +371,7 @@ static int32_t run_step(call *c, li_durable_work work, void *user, li_slice *res
 {
     lii_live *l = c->d->live;
     lii_update updates[2] = { c->update, c->update };
-    int starts = !c->o || c->o->state == LII_IS_READY;    /* one that a crash cut off has started (DUR-102) */
+    int starts = !c->o || c->o->state == LII_IS_READY; /* one that a crash cut off has started (DUR-102) */
     uint64_t began_ms = c->o ? c->o->start_ms : li_engine_now_ms(l->registry->engine);
     li_durable step;
     int32_t verdict;
@@ -443,7 +449,8 @@ li_status li_durable_callback_options_init(li_durable_callback_options *options,
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-int32_t li_durable_callback(li_durable *d, const char *name, const li_durable_callback_options *options, li_slice *result)
+int32_t li_durable_callback(li_durable *d, const char *name, const li_durable_callback_options *options,
+                            li_slice *result)
 {
     li_durable_callback_options o = LI_DURABLE_CALLBACK_OPTIONS_INIT;
     int32_t verdict;
@@ -499,7 +506,7 @@ int32_t li_durable_child(li_durable *d, const char *name, li_durable_work work, 
         return LI_DONE;
     if ((verdict = begin(&c, d, LII_TYPE_CONTEXT, LII_S("RunInChildContext"), name)) != LI_DONE)
         return verdict;
-    if (d->live->replay) {               /* what is in it is compared, too, and its result is the one of then */
+    if (d->live->replay) { /* what is in it is compared, too, and its result is the one of then */
         step_open(&child, d, c.id);
         work(&child, user);
         step_close(&child);
@@ -519,7 +526,8 @@ int32_t li_durable_child(li_durable *d, const char *name, li_durable_work work, 
         if (verdict == LI_DONE)
             c.update.payload = lii_slice(child.result.data, child.result.len);
         else
-            c.update.error = child.error.len > 0 ? lii_slice(child.error.data, child.error.len) : LII_S("{\"ErrorType\":\"Error\"}");
+            c.update.error = child.error.len > 0 ? lii_slice(child.error.data, child.error.len)
+                                                 : LII_S("{\"ErrorType\":\"Error\"}");
         verdict = checkpoint(&c, &c.update, 1);
         if (verdict == LI_DONE)
             verdict = known(&c, result);

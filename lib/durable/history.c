@@ -22,7 +22,7 @@ const char *li_durable_event_name(int32_t number)
 
 /* ---- operations */
 
-enum { FIRST_BYTES = 544 };               /* a step or two */
+enum { FIRST_BYTES = 544 }; /* a step or two */
 
 void lii_execution_init(lii_execution *x, const li_allocator *allocator)
 {
@@ -49,7 +49,9 @@ static uint32_t sign_of(li_slice id)
 {
     const unsigned char *at = (const unsigned char *)id.ptr;
 
-    return id.len == 0 ? 0 : at[0] | (uint32_t)at[id.len / 2] << 8 | (uint32_t)at[id.len - 1] << 16 | (uint32_t)id.len << 24;
+    return id.len == 0
+               ? 0
+               : at[0] | (uint32_t)at[id.len / 2] << 8 | (uint32_t)at[id.len - 1] << 16 | (uint32_t)id.len << 24;
 }
 
 lii_operation *lii_operation_find(const lii_execution *x, li_slice id)
@@ -83,35 +85,36 @@ static li_status index_operation(lii_execution *x, lii_operation *o)
 }
 
 /* Which type an event's operation is of, and the state that it brings. */
-static const struct { int8_t type, state; } said[] = {
-    [LI_DURABLE_STEP_STARTED] = { LII_TYPE_STEP, LII_IS_STARTED },
-    [LI_DURABLE_STEP_SUCCEEDED] = { LII_TYPE_STEP, LII_IS_SUCCEEDED },
-    [LI_DURABLE_STEP_FAILED] = { LII_TYPE_STEP, LII_IS_FAILED },
-    [LI_DURABLE_WAIT_STARTED] = { LII_TYPE_WAIT, LII_IS_STARTED },
-    [LI_DURABLE_WAIT_SUCCEEDED] = { LII_TYPE_WAIT, LII_IS_SUCCEEDED },
-    [LI_DURABLE_WAIT_CANCELLED] = { LII_TYPE_WAIT, LII_IS_CANCELLED },
-    [LI_DURABLE_CALLBACK_STARTED] = { LII_TYPE_CALLBACK, LII_IS_STARTED },
-    [LI_DURABLE_CALLBACK_SUCCEEDED] = { LII_TYPE_CALLBACK, LII_IS_SUCCEEDED },
-    [LI_DURABLE_CALLBACK_FAILED] = { LII_TYPE_CALLBACK, LII_IS_FAILED },
-    [LI_DURABLE_CALLBACK_TIMED_OUT] = { LII_TYPE_CALLBACK, LII_IS_TIMED_OUT },
-    [LI_DURABLE_INVOKE_STARTED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_STARTED },
-    [LI_DURABLE_INVOKE_SUCCEEDED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_SUCCEEDED },
-    [LI_DURABLE_INVOKE_FAILED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_FAILED },
-    [LI_DURABLE_INVOKE_TIMED_OUT] = { LII_TYPE_CHAINED_INVOKE, LII_IS_TIMED_OUT },
-    [LI_DURABLE_INVOKE_STOPPED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_STOPPED },
-    [LI_DURABLE_CONTEXT_STARTED] = { LII_TYPE_CONTEXT, LII_IS_STARTED },
-    [LI_DURABLE_CONTEXT_SUCCEEDED] = { LII_TYPE_CONTEXT, LII_IS_SUCCEEDED },
-    [LI_DURABLE_CONTEXT_FAILED] = { LII_TYPE_CONTEXT, LII_IS_FAILED },
-    [LII_EVENT_HEARTBEAT] = { LII_TYPE_CALLBACK, LII_IS_STARTED },
-    [LII_EVENT_STEP_READY] = { LII_TYPE_STEP, LII_IS_READY },
-    [LII_EVENT_INVOKED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_STARTED }
-};
+static const struct {
+    int8_t type, state;
+} said[] = { [LI_DURABLE_STEP_STARTED] = { LII_TYPE_STEP, LII_IS_STARTED },
+             [LI_DURABLE_STEP_SUCCEEDED] = { LII_TYPE_STEP, LII_IS_SUCCEEDED },
+             [LI_DURABLE_STEP_FAILED] = { LII_TYPE_STEP, LII_IS_FAILED },
+             [LI_DURABLE_WAIT_STARTED] = { LII_TYPE_WAIT, LII_IS_STARTED },
+             [LI_DURABLE_WAIT_SUCCEEDED] = { LII_TYPE_WAIT, LII_IS_SUCCEEDED },
+             [LI_DURABLE_WAIT_CANCELLED] = { LII_TYPE_WAIT, LII_IS_CANCELLED },
+             [LI_DURABLE_CALLBACK_STARTED] = { LII_TYPE_CALLBACK, LII_IS_STARTED },
+             [LI_DURABLE_CALLBACK_SUCCEEDED] = { LII_TYPE_CALLBACK, LII_IS_SUCCEEDED },
+             [LI_DURABLE_CALLBACK_FAILED] = { LII_TYPE_CALLBACK, LII_IS_FAILED },
+             [LI_DURABLE_CALLBACK_TIMED_OUT] = { LII_TYPE_CALLBACK, LII_IS_TIMED_OUT },
+             [LI_DURABLE_INVOKE_STARTED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_STARTED },
+             [LI_DURABLE_INVOKE_SUCCEEDED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_SUCCEEDED },
+             [LI_DURABLE_INVOKE_FAILED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_FAILED },
+             [LI_DURABLE_INVOKE_TIMED_OUT] = { LII_TYPE_CHAINED_INVOKE, LII_IS_TIMED_OUT },
+             [LI_DURABLE_INVOKE_STOPPED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_STOPPED },
+             [LI_DURABLE_CONTEXT_STARTED] = { LII_TYPE_CONTEXT, LII_IS_STARTED },
+             [LI_DURABLE_CONTEXT_SUCCEEDED] = { LII_TYPE_CONTEXT, LII_IS_SUCCEEDED },
+             [LI_DURABLE_CONTEXT_FAILED] = { LII_TYPE_CONTEXT, LII_IS_FAILED },
+             [LII_EVENT_HEARTBEAT] = { LII_TYPE_CALLBACK, LII_IS_STARTED },
+             [LII_EVENT_STEP_READY] = { LII_TYPE_STEP, LII_IS_READY },
+             [LII_EVENT_INVOKED] = { LII_TYPE_CHAINED_INVOKE, LII_IS_STARTED } };
 
 /* Twice as many operations; they leave the place for a few. */
 static void grow(lii_execution *x)
 {
     int are_few = x->cap == LII_FEW;
-    lii_operation **operations = lii_realloc(x->allocator, are_few ? NULL : x->operations, x->cap * 2 * sizeof(lii_operation *));
+    lii_operation **operations =
+        lii_realloc(x->allocator, are_few ? NULL : x->operations, x->cap * 2 * sizeof(lii_operation *));
 
     if (!operations)
         return;
@@ -125,7 +128,8 @@ static void grow(lii_execution *x)
 static lii_operation *operation_new(lii_execution *x, const li_durable_event *e)
 {
     int8_t type = said[e->kind].type;
-    size_t size = sizeof(lii_operation) + (type == LII_TYPE_CALLBACK || type == LII_TYPE_CHAINED_INVOKE ? sizeof(lii_called) : 0);
+    size_t size = sizeof(lii_operation) +
+                  (type == LII_TYPE_CALLBACK || type == LII_TYPE_CHAINED_INVOKE ? sizeof(lii_called) : 0);
     lii_operation *o = lii_chunks_get(&x->memory, size);
 
     if (o)
@@ -172,8 +176,10 @@ static void open_or_close(lii_execution *x, lii_operation *o, int is_open)
 /* A function knows what it checkpoints; the rest comes from timers and others (DUR-23). */
 static int is_of_others(const lii_operation *o)
 {
-    return o->state > LII_IS_STARTED && o->state != LII_IS_PENDING && (o->type == LII_TYPE_WAIT ? o->state == LII_IS_SUCCEEDED
-           : o->type == LII_TYPE_STEP ? o->state == LII_IS_READY : o->type == LII_TYPE_CALLBACK || o->type == LII_TYPE_CHAINED_INVOKE);
+    return o->state > LII_IS_STARTED && o->state != LII_IS_PENDING &&
+           (o->type == LII_TYPE_WAIT   ? o->state == LII_IS_SUCCEEDED
+            : o->type == LII_TYPE_STEP ? o->state == LII_IS_READY
+                                       : o->type == LII_TYPE_CALLBACK || o->type == LII_TYPE_CHAINED_INVOKE);
 }
 
 static void note_news(lii_execution *x, lii_operation *o)
@@ -204,8 +210,10 @@ void lii_news_told(lii_execution *x)
 
 int lii_event_is_of_turn(int32_t kind)
 {
-    return (kind >= LI_DURABLE_INVOCATION_COMPLETED && kind <= LI_DURABLE_CALLBACK_STARTED && kind != LI_DURABLE_WAIT_SUCCEEDED) ||
-           kind == LI_DURABLE_INVOKE_STARTED || (kind >= LI_DURABLE_CONTEXT_STARTED && kind <= LI_DURABLE_CONTEXT_FAILED);
+    return (kind >= LI_DURABLE_INVOCATION_COMPLETED && kind <= LI_DURABLE_CALLBACK_STARTED &&
+            kind != LI_DURABLE_WAIT_SUCCEEDED) ||
+           kind == LI_DURABLE_INVOKE_STARTED ||
+           (kind >= LI_DURABLE_CONTEXT_STARTED && kind <= LI_DURABLE_CONTEXT_FAILED);
 }
 
 static void apply(lii_execution *x, lii_operation *o, const li_durable_event *e)
@@ -218,11 +226,11 @@ static void apply(lii_execution *x, lii_operation *o, const li_durable_event *e)
         return;
     }
     o->state = said[e->kind].state;
-    if (o->type != LII_TYPE_WAIT)                      /* of one that has ended it is still told */
+    if (o->type != LII_TYPE_WAIT) /* of one that has ended it is still told */
         o->due_ms = 0;
     o->heartbeat_ms = 0;
     if (e->kind == LII_EVENT_HEARTBEAT) {
-        o->due_ms = e->seconds;                        /* as it was */
+        o->due_ms = e->seconds; /* as it was */
         o->heartbeat_ms = o->heartbeat_s ? e->time_ms + o->heartbeat_s * 1000 : 0;
         return;
     }
@@ -254,7 +262,7 @@ static void apply(lii_execution *x, lii_operation *o, const li_durable_event *e)
     o->end_ms = is_over ? e->time_ms : 0;
     open_or_close(x, o, !is_over);
     note_news(x, o);
-    x->owes_turn |= lii_event_is_of_turn(e->kind);      /* until it has ended: a crash may have cut it off */
+    x->owes_turn |= lii_event_is_of_turn(e->kind); /* until it has ended: a crash may have cut it off */
 }
 
 static uint64_t paused_for(const lii_execution *x, uint64_t now_ms)
@@ -284,8 +292,8 @@ static void apply_pause(lii_execution *x, const li_durable_event *e)
 
 static int is_pause(int32_t kind)
 {
-    return kind == LI_DURABLE_EXECUTION_PAUSED || kind == LI_DURABLE_EXECUTION_RESUMED || kind == LII_EVENT_PAUSE_ASKED ||
-           kind == LII_EVENT_PAUSE_CANCELLED;
+    return kind == LI_DURABLE_EXECUTION_PAUSED || kind == LI_DURABLE_EXECUTION_RESUMED ||
+           kind == LII_EVENT_PAUSE_ASKED || kind == LII_EVENT_PAUSE_CANCELLED;
 }
 
 static void apply_to_whole(lii_execution *x, const li_durable_event *e)
@@ -313,7 +321,7 @@ static void apply_to_whole(lii_execution *x, const li_durable_event *e)
     } else {
         x->pause.total_ms += paused_for(x, e->time_ms);
         x->pause.state = 0;
-        x->status = e->kind;                           /* the same numbers */
+        x->status = e->kind; /* the same numbers */
         x->end_ms = e->time_ms;
         x->result = e->payload;
         x->error = e->error;
@@ -337,7 +345,8 @@ static li_status take(lii_execution *x, li_slice row, li_durable_event *given)
         lii_event_point_texts(given, lii_slice(past->bytes, row.len));
     is_known = (given || lii_event_row_read(lii_slice(past->bytes, row.len), &read) == 0) && e->kind > 0;
     is_whole = is_known && (e->kind <= LI_DURABLE_INVOCATION_COMPLETED || is_pause(e->kind));
-    is_known = is_whole || (is_known && e->kind < (int)(sizeof said / sizeof said[0]) && said[e->kind].type && e->id.ptr);
+    is_known = is_whole ||
+               (is_known && e->kind < (int)(sizeof said / sizeof said[0]) && said[e->kind].type && e->id.ptr);
     if (is_known && !is_whole) {
         o = lii_operation_find(x, e->id);
         if (!o)
@@ -345,7 +354,7 @@ static li_status take(lii_execution *x, li_slice row, li_durable_event *given)
     }
     if (!is_known || (!o && !is_whole))
         return is_known ? LI_E_NOMEM : LI_E_CORRUPT;
-    *x->last = past;                                   /* one that is not stored, too: operations point into it */
+    *x->last = past; /* one that is not stored, too: operations point into it */
     x->last = &past->next;
     if (lii_event_is_stored(row)) {
         x->n_events++;

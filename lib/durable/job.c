@@ -24,7 +24,8 @@ static int is_wanted(const li_durable_job *job, const lii_head *head)
     uint32_t state = head->pause == 0 ? LI_DURABLE_JOB_RUNNING : head->pause == LII_PAUSED ? LI_DURABLE_JOB_PAUSED : 0;
 
     return head->status == LI_DURABLE_RUNNING && (job->flags & state) && head->start_ms < job->started_before_ms &&
-           lii_slice_is(job->function, head->function) && (!job->version.ptr || lii_slice_is(job->version, head->version));
+           lii_slice_is(job->function, head->function) &&
+           (!job->version.ptr || lii_slice_is(job->version, head->version));
 }
 
 static int32_t look(void *user, const li_id *id, const lii_head *head)
@@ -84,7 +85,7 @@ static void run(lii_timer *timer)
     int is_over;
 
     lii_buf_init(&row, r->allocator);
-    status = lii_job_find(r, &j->id, text, &row, &job);      /* a job that is cancelled meanwhile stops these, too */
+    status = lii_job_find(r, &j->id, text, &row, &job); /* a job that is cancelled meanwhile stops these, too */
     if (status == LI_OK && job.status == LI_DURABLE_JOB_IN_PROGRESS && !(job.flags & LI_DURABLE_JOB_DRY_RUN))
         for (; j->at < end; j->at++)
             n_stopped += (uint64_t)stop(r, &j->executions[j->at], &job);
@@ -104,7 +105,8 @@ static void run(lii_timer *timer)
     }
     is_over = status == LI_E_NOT_FOUND || status == LI_E_CORRUPT || (status == LI_OK && !lii_job_is_active(&job));
     /* no memory for the timer: the next start of the engine goes on with it */
-    if (is_over || lii_timer_set(r->engine, timer, lii_engine_now_ns(r->engine) + (status == LI_OK ? 0 : LI_SECOND_NS)) != LI_OK)
+    if (is_over ||
+        lii_timer_set(r->engine, timer, lii_engine_now_ns(r->engine) + (status == LI_OK ? 0 : LI_SECOND_NS)) != LI_OK)
         forget_job(j);
     pthread_mutex_unlock(&r->jobs_lock);
     lii_buf_fini(&row);
@@ -126,7 +128,8 @@ li_status lii_job_begin(lii_durables *r, const li_id *id, li_durable_job *job, l
     j = status == LI_OK ? lii_calloc(r->allocator, 1, sizeof *j + s.ids.len) : NULL;
     if (!j) {
         lii_buf_fini(&s.ids);
-        return status == LI_OK ? lii_no_memory(err, "a job") : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
+        return status == LI_OK ? lii_no_memory(err, "a job")
+                               : lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
     }
     if (n > 0)
         memcpy(j->executions, s.ids.data, s.ids.len);

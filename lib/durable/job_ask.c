@@ -11,8 +11,8 @@ enum { JOBS_AT_ONCE = 5, JOBS_KEPT = 1000, REASON_MOST = 1024 };
 typedef struct census {
     lii_durables *registry;
     const li_durable_job *wanted;
-    lii_buf old;                         /* ids of those that are forgotten */
-    li_id first;                         /* the oldest that has ended */
+    lii_buf old; /* ids of those that are forgotten */
+    li_id first; /* the oldest that has ended */
     uint64_t first_ms, now_ms;
     size_t n, n_active;
     int is_taken;
@@ -64,33 +64,38 @@ static li_status check(lii_durables *r, li_durable_job *job, li_function_info *i
     li_status status;
 
     info->size = sizeof *info;
-    status = li_function_describe(r->engine, job->function.ptr, lii_measured(job->function).len, version.ptr, version.len, info, err);
+    status = li_function_describe(r->engine, job->function.ptr, lii_measured(job->function).len, version.ptr,
+                                  version.len, info, err);
     if (status != LI_OK)
         return status;
     if (!(info->flags & LI_FUNCTION_DURABLE))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info->name, LI_Z, "%s is not a durable function", info->name);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info->name, LI_Z, "%s is not a durable function",
+                        info->name);
     if (version.ptr && !lii_slice_is(version, info->full_version))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, version.ptr, version.len,
-                        "%.*s is an alias; specify $LATEST or a version number to stop executions",
-                        LII_TEXT(version));
+                        "%.*s is an alias; specify $LATEST or a version number to stop executions", LII_TEXT(version));
     if (!(job->flags & (LI_DURABLE_JOB_RUNNING | LI_DURABLE_JOB_PAUSED)))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "ExecutionStatuses must be RUNNING, PAUSED, or both");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "ExecutionStatuses must be RUNNING, PAUSED, or both");
     if (job->started_before_ms > now_ms + SKEW_MS)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "StartedBefore must be at most 15 minutes from now");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "StartedBefore must be at most 15 minutes from now");
     job->reason = lii_measured(job->reason);
     if (job->reason.len > REASON_MOST)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes", REASON_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes",
+                        REASON_MOST);
     job->function = lii_slice(info->name, LI_Z);
     job->version = version.ptr ? lii_slice(info->full_version, LI_Z) : version;
     job->start_ms = now_ms;
     job->end_ms = job->n_found = job->n_stopped = 0;
     job->status = LI_DURABLE_JOB_IN_PROGRESS;
     if (job->started_before_ms == 0)
-        job->started_before_ms = now_ms + 1;             /* those of this very millisecond have started before */
+        job->started_before_ms = now_ms + 1; /* those of this very millisecond have started before */
     return LI_OK;
 }
 
-li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, li_durable_job_told told, void *user, li_error *err)
+li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, li_durable_job_told told, void *user,
+                              li_error *err)
 {
     li_durable_job job = LI_DURABLE_JOB_INIT;
     lii_durables *r = lii_durables_get(engine);
@@ -102,7 +107,7 @@ li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, l
 
     if (status == LI_OK && !r)
         status = lii_fail(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, 0,
-                        "durable functions are not enabled; call li_durable_add for this engine");
+                          "durable functions are not enabled; call li_durable_add for this engine");
     if (status == LI_OK)
         status = check(r, &job, &info, err);
     if (status != LI_OK)
@@ -118,10 +123,11 @@ li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, l
         lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
     else if (c.is_taken)
         status = lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, info.name, LI_Z,
-                          "Another job is already stopping executions of %s. Wait for it to finish, or cancel it.", info.name);
+                          "Another job is already stopping executions of %s. Wait for it to finish, or cancel it.",
+                          info.name);
     else if (c.n_active >= JOBS_AT_ONCE)
-        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0, "%d jobs are already running. Wait for one to finish, or cancel one.",
-                          JOBS_AT_ONCE);
+        status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0,
+                          "%d jobs are already running. Wait for one to finish, or cancel one.", JOBS_AT_ONCE);
     if (status == LI_OK)
         status = lii_job_begin(r, &id, &job, err);
     if (status == LI_OK)
@@ -136,7 +142,8 @@ li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, l
     return LI_OK;
 }
 
-li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t job_id_len, li_durable_job_told told, void *user, li_error *err)
+li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t job_id_len, li_durable_job_told told,
+                                void *user, li_error *err)
 {
     lii_durables *r = lii_durables_get(engine);
     li_slice name = lii_slice(job_id, job_id_len);
@@ -154,14 +161,14 @@ li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t jo
     if (li_id_parse(name.ptr, name.len, &id) == LI_OK)
         status = lii_job_find(r, &id, text, &row, &job);
     if (status != LI_OK) {
-        lii_fail(err, status, LI_DETAIL_NONE, name.ptr, name.len, status == LI_E_NOT_FOUND ?
-                 "no job for stopping executions has this ID" : "%s", li_strerror(status));
+        lii_fail(err, status, LI_DETAIL_NONE, name.ptr, name.len,
+                 status == LI_E_NOT_FOUND ? "no job for stopping executions has this ID" : "%s", li_strerror(status));
     } else if (job.status == LI_DURABLE_JOB_IN_PROGRESS) {
         job.status = LI_DURABLE_JOB_CANCELLING;
         status = lii_job_write(r, &id, &job, err);
     } else if (!lii_job_is_active(&job) && job.status != LI_DURABLE_JOB_CANCELLED) {
-        status = lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, name.ptr, name.len, "The job has already ended with status %s.",
-                          li_durable_job_status_name(job.status));
+        status = lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, name.ptr, name.len,
+                          "The job has already ended with status %s.", li_durable_job_status_name(job.status));
     }
     pthread_mutex_unlock(&r->jobs_lock);
     if (status == LI_OK && told)
@@ -176,10 +183,12 @@ static int newest_first(const void *a, const void *b)
 {
     const lii_job_entry *x = a, *y = b;
 
-    return x->start_ms != y->start_ms ? (x->start_ms < y->start_ms) - (x->start_ms > y->start_ms) : memcmp(&y->id, &x->id, sizeof x->id);
+    return x->start_ms != y->start_ms ? (x->start_ms < y->start_ms) - (x->start_ms > y->start_ms)
+                                      : memcmp(&y->id, &x->id, sizeof x->id);
 }
 
-li_status li_durable_job_each(li_engine *engine, const char *function, size_t function_len, li_durable_job_told told, void *user, li_error *err)
+li_status li_durable_job_each(li_engine *engine, const char *function, size_t function_len, li_durable_job_told told,
+                              void *user, li_error *err)
 {
     lii_durables *r = lii_durables_get(engine);
     char text[LI_ID_TEXT_SIZE];
@@ -200,7 +209,8 @@ li_status li_durable_job_each(li_engine *engine, const char *function, size_t fu
         lii_job_entry e;
 
         memcpy(&e, all.data + at, sizeof e);
-        if (lii_job_find(r, &e.id, text, &row, &job) == LI_OK && (lii_job_is_active(&job) || job.end_ms + KEPT_MS > li_engine_now_ms(engine)))
+        if (lii_job_find(r, &e.id, text, &row, &job) == LI_OK &&
+            (lii_job_is_active(&job) || job.end_ms + KEPT_MS > li_engine_now_ms(engine)))
             told(user, &job);
     }
     lii_buf_fini(&row);

@@ -4,7 +4,8 @@
 #include "durable/live.h"
 #include "json/scan.h"
 
-li_status li_durable_get(li_engine *engine, const char *arn, size_t arn_len, li_durable_told told, void *user, li_error *err)
+li_status li_durable_get(li_engine *engine, const char *arn, size_t arn_len, li_durable_told told, void *user,
+                         li_error *err)
 {
     char text[LI_DURABLE_ARN_SIZE];
     li_durable_info info;
@@ -19,8 +20,8 @@ li_status li_durable_get(li_engine *engine, const char *arn, size_t arn_len, li_
     return LI_OK;
 }
 
-li_status li_durable_history(li_engine *engine, const char *arn, size_t arn_len, int32_t (*each)(void *user, const li_durable_event *event),
-                             void *user, li_error *err)
+li_status li_durable_history(li_engine *engine, const char *arn, size_t arn_len,
+                             int32_t (*each)(void *user, const li_durable_event *event), void *user, li_error *err)
 {
     char request_id[LI_ID_TEXT_SIZE];
     const lii_past *past;
@@ -31,7 +32,7 @@ li_status li_durable_history(li_engine *engine, const char *arn, size_t arn_len,
 
     if (!l)
         return status;
-    li_id_format(&l->id, request_id);    /* of a turn of a handler in C, and of one that an older build wrote */
+    li_id_format(&l->id, request_id); /* of a turn of a handler in C, and of one that an older build wrote */
     for (past = l->x.first; past; past = past->next) {
         if (lii_event_row_read(lii_slice(past->bytes, past->len), &e) != 0 || e.kind >= LI_DURABLE_EVENT_END_)
             continue;
@@ -59,7 +60,7 @@ li_status lii_live_stop(lii_live *l, li_slice error, li_error *err)
     pthread_mutex_unlock(&l->lock);
     if (is_running && status == LI_OK) {
         lii_live_ended(l);
-        lii_live_wake(l);                /* its event is delivered, and goes */
+        lii_live_wake(l); /* its event is delivered, and goes */
     }
     lii_live_release(l);
     return status;
@@ -69,7 +70,8 @@ li_status li_durable_stop(li_engine *engine, const char *arn, size_t arn_len, li
 {
     li_slice given = lii_measured(error);
     li_status status = given.ptr ? lii_error_check(given, err) : LI_OK;
-    lii_live *l = status == LI_OK ? lii_live_open_arn(lii_durables_get(engine), lii_slice(arn, arn_len), &status, err) : NULL;
+    lii_live *l = status == LI_OK ? lii_live_open_arn(lii_durables_get(engine), lii_slice(arn, arn_len), &status, err)
+                                  : NULL;
 
     return l ? lii_live_stop(l, given, err) : status;
 }
@@ -115,12 +117,13 @@ static int newest_first(const void *a, const void *b)
 {
     const entry *x = a, *y = b;
 
-    return x->head.start_ms != y->head.start_ms ? (x->head.start_ms < y->head.start_ms) - (x->head.start_ms > y->head.start_ms)
-                                                : memcmp(&y->id, &x->id, sizeof x->id);
+    return x->head.start_ms != y->head.start_ms
+               ? (x->head.start_ms < y->head.start_ms) - (x->head.start_ms > y->head.start_ms)
+               : memcmp(&y->id, &x->id, sizeof x->id);
 }
 
-li_status li_durable_each(li_engine *engine, const char *function, size_t function_len, int32_t is_oldest_first, li_durable_told told, void *user,
-                          li_error *err)
+li_status li_durable_each(li_engine *engine, const char *function, size_t function_len, int32_t is_oldest_first,
+                          li_durable_told told, void *user, li_error *err)
 {
     lii_durables *r = lii_durables_get(engine);
     char arn[LI_DURABLE_ARN_SIZE];
@@ -142,7 +145,7 @@ li_status li_durable_each(li_engine *engine, const char *function, size_t functi
     if (n > 0)
         qsort(l.entries.data, n, sizeof(entry), newest_first);
     for (i = 0; i < n; i++) {
-        lii_live one;                    /* what describes one looks at no more than this */
+        lii_live one; /* what describes one looks at no more than this */
         entry e;
 
         memcpy(&e, l.entries.data + (is_oldest_first ? n - 1 - i : i) * sizeof e, sizeof e);

@@ -26,7 +26,9 @@ li_status li_durable_metrics_get(li_engine *engine, li_durable_metrics *metrics)
 /* The gauge that a head belongs to; NULL: it has ended, or not begun. */
 static uint64_t *gauge_of(lii_durables *r, const lii_head *head)
 {
-    return head->status != LI_DURABLE_RUNNING ? NULL : head->pause == LII_PAUSED ? &r->measures.sums.paused : &r->measures.sums.running;
+    return head->status != LI_DURABLE_RUNNING ? NULL
+           : head->pause == LII_PAUSED        ? &r->measures.sums.paused
+                                              : &r->measures.sums.running;
 }
 
 void lii_measure_all(lii_durables *r, uint64_t n_running, uint64_t n_paused, uint64_t n_awaiting)
@@ -80,8 +82,12 @@ void lii_measure_loaded(lii_live *l)
 
 void lii_measure_commit(lii_live *l, const lii_head *before)
 {
-    static const char *const names[] = { "", "DurableExecutionStarted", "DurableExecutionSucceeded", "DurableExecutionFailed",
-                                         "DurableExecutionTimedOut", "DurableExecutionStopped" };
+    static const char *const names[] = { "",
+                                         "DurableExecutionStarted",
+                                         "DurableExecutionSucceeded",
+                                         "DurableExecutionFailed",
+                                         "DurableExecutionTimedOut",
+                                         "DurableExecutionStopped" };
     lii_durables *r = l->registry;
     li_durable_metrics *m = &r->measures.sums;
     uint64_t operations = l->x.n - l->measured_operations, written = l->x.written - l->measured_bytes, duration = 0;

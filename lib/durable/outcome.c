@@ -47,7 +47,9 @@ li_status lii_error_check(li_slice json, li_error *err)
 /* The same words under other names. */
 li_slice lii_error_read(li_slice document, lii_buf *out)
 {
-    static const char *const names[][2] = { { "errorType", "ErrorType" }, { "errorMessage", "ErrorMessage" }, { "stackTrace", "StackTrace" } };
+    static const char *const names[][2] = { { "errorType", "ErrorType" },
+                                            { "errorMessage", "ErrorMessage" },
+                                            { "stackTrace", "StackTrace" } };
     lii_json_value root;
     lii_json_writer w;
     size_t i;
@@ -145,7 +147,7 @@ void lii_turn_read(const lii_live *l, li_slice answer, int32_t function_error, l
     memset(o, 0, sizeof *o);
     o->status = LI_DURABLE_RUNNING;
     if (function_error != LI_FUNCTION_ERROR_NONE && l->is_foreign && l->is_cut)
-        return;                          /* it was to end, however it understood that */
+        return; /* it was to end, however it understood that */
     if (function_error != LI_FUNCTION_ERROR_NONE) {
         o->error = lii_error_read(answer, text);
         o->has_failed = l->is_foreign || is_of_runtime(o->error);
@@ -157,6 +159,6 @@ void lii_turn_read(const lii_live *l, li_slice answer, int32_t function_error, l
         o->status = LI_DURABLE_SUCCEEDED;
         o->result = answer;
     }
-    if (o->result.len > l->x.output_most)            /* DUR-10 */
+    if (o->result.len > l->x.output_most) /* DUR-10 */
         wrong(o, LII_OUTPUT_TOO_LARGE, text);
 }

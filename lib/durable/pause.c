@@ -26,7 +26,7 @@ li_status lii_pause_reached(lii_live *l, li_error *err)
     li_status status;
 
     if (l->x.status == LI_DURABLE_RUNNING && l->x.pause.state == LII_PAUSED)
-        l->is_cut = l->has_turn;         /* another host did not know of the turn */
+        l->is_cut = l->has_turn; /* another host did not know of the turn */
     if (l->x.status != LI_DURABLE_RUNNING || l->x.pause.state != LII_PAUSING)
         return LI_OK;
     do {
@@ -36,7 +36,7 @@ li_status lii_pause_reached(lii_live *l, li_error *err)
         status = lii_live_add(l, &e, err);
     } while (status == LI_E_CONFLICT && l->x.status == LI_DURABLE_RUNNING && l->x.pause.state == LII_PAUSING);
     if (status == LI_E_CONFLICT)
-        return LI_OK;                    /* it has ended, or goes on */
+        return LI_OK; /* it has ended, or goes on */
     l->is_cut = status == LI_OK && l->has_turn;
     return status;
 }
@@ -59,9 +59,11 @@ static li_status read_options(li_durable_pause_options *o, const li_durable_paus
     o->reason = lii_measured(o->reason);
     o->client_token = lii_measured(o->client_token);
     if (o->reason.len > REASON_MOST)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes", REASON_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a reason must have at most %d bytes",
+                        REASON_MOST);
     if (o->client_token.len > TOKEN_MOST)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a client token must have at most %d characters", TOKEN_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, NULL, 0, "a client token must have at most %d characters",
+                        TOKEN_MOST);
     return LI_OK;
 }
 
@@ -78,7 +80,8 @@ static li_status close_with(lii_live *l, li_status status)
 }
 
 /* The execution, locked, and what was asked of it as an event of now. */
-static lii_live *open_for(li_engine *engine, li_slice arn, const li_durable_pause_options *given, li_durable_event *e, li_status *status, li_error *err)
+static lii_live *open_for(li_engine *engine, li_slice arn, const li_durable_pause_options *given, li_durable_event *e,
+                          li_status *status, li_error *err)
 {
     li_durable_pause_options o = LI_DURABLE_PAUSE_OPTIONS_INIT;
     lii_live *l;
@@ -92,7 +95,8 @@ static lii_live *open_for(li_engine *engine, li_slice arn, const li_durable_paus
     return l;
 }
 
-li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options, li_error *err)
+li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options,
+                           li_error *err)
 {
     li_durable_event e = LII_EVENT_INIT;
     li_status status;
@@ -105,10 +109,12 @@ li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, c
         if (is_repeated(e.tenant, l->x.pause.token, l->x.pause.asked_ms, e.time_ms))
             return close_with(l, LI_OK);
         if (l->x.status != LI_DURABLE_RUNNING || l->x.pause.state)
-            return close_with(l, lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "Only a RUNNING execution can be paused."));
+            return close_with(
+                l, lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "Only a RUNNING execution can be paused."));
         e.kind = l->has_turn ? LII_EVENT_PAUSE_ASKED : LI_DURABLE_EXECUTION_PAUSED;
         /* another host may have a turn for it, which ends at its next checkpoint */
-        e.flags = flags | (!l->has_turn && (l->x.n_news_of_others > 0 || l->registry->host[0]) ? LII_PAUSE_OWES_TURN : 0);
+        e.flags = flags |
+                  (!l->has_turn && (l->x.n_news_of_others > 0 || l->registry->host[0]) ? LII_PAUSE_OWES_TURN : 0);
         /* Its event is left alone: when it is due, it finds the pause. One that has never run would grow too old if it
          * were moved. */
         status = lii_live_add(l, &e, err);
@@ -116,7 +122,8 @@ li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len, c
     return close_with(l, status);
 }
 
-li_status li_durable_resume(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options, li_error *err)
+li_status li_durable_resume(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options,
+                            li_error *err)
 {
     li_durable_event e = LII_EVENT_INIT;
     li_status status;
@@ -129,7 +136,8 @@ li_status li_durable_resume(li_engine *engine, const char *arn, size_t arn_len, 
         if (is_repeated(e.tenant, l->x.pause.resume_token, l->x.pause.resumed_ms, e.time_ms))
             return close_with(l, LI_OK);
         if (l->x.status != LI_DURABLE_RUNNING || !l->x.pause.state)
-            return close_with(l, lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "The execution is not paused."));
+            return close_with(l,
+                              lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "The execution is not paused."));
         e.kind = l->x.pause.state == LII_PAUSING ? LII_EVENT_PAUSE_CANCELLED : LI_DURABLE_EXECUTION_RESUMED;
         status = lii_live_add(l, &e, err);
     } while (status == LI_E_CONFLICT);

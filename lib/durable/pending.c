@@ -31,7 +31,8 @@ static int32_t take(void *user, const li_id *id, const lii_head *head)
     return 0;
 }
 
-int lii_executions_pending(li_engine *engine, void (*each)(void *user, const char *function, const char *what), void *user)
+int lii_executions_pending(li_engine *engine, void (*each)(void *user, const char *function, const char *what),
+                           void *user)
 {
     asking a = { each, user };
 

@@ -34,7 +34,8 @@ static int32_t read_kind(lii_json_value type)
     int32_t kind;
 
     for (kind = LI_DURABLE_EVENT_END_ - 1; kind > 0; kind--)
-        if (type.type == LII_JSON_STRING && lii_json_text_is(type, li_durable_event_name(kind), strlen(li_durable_event_name(kind))))
+        if (type.type == LII_JSON_STRING &&
+            lii_json_text_is(type, li_durable_event_name(kind), strlen(li_durable_event_name(kind))))
             break;
     return kind;
 }
@@ -78,13 +79,15 @@ static li_status read_event(lii_buf *texts, lii_json_value given, li_durable_eve
     if (e->kind == LI_DURABLE_INVOCATION_COMPLETED || read_data(texts, details, e) == 0)
         return LI_OK;
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->name.ptr, e->name.len,
-                    "event %u: %s has no data; export the history with --include-execution-data to replay it", (unsigned)e->number,
-                    li_durable_event_name(e->kind));
+                    "event %u: %s has no data; export the history with --include-execution-data to replay it",
+                    (unsigned)e->number, li_durable_event_name(e->kind));
 }
 
-li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_event_taker each, void *user, li_error *err)
+li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_event_taker each, void *user,
+                           li_error *err)
 {
-    static const char no_history[] = "it is no history: expected a GetDurableExecutionHistory response, {\"Events\": [...]}";
+    static const char no_history[] =
+        "it is no history: expected a GetDurableExecutionHistory response, {\"Events\": [...]}";
     li_status status = lii_json_validate(json.ptr, json.len, err);
     lii_json_value root, events, key, value;
     uint32_t n = 0;
@@ -111,16 +114,21 @@ li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_eve
                               "event %u expected, got %u: the history must be complete, with the oldest event first",
                               (unsigned)n, (unsigned)e.number);
         if (status == LI_OK && (n == 1) != (e.kind == LI_DURABLE_EXECUTION_STARTED))
-            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
-                              "event %u: ExecutionStarted must be the first event of a history, and must occur only once", (unsigned)n);
+            status =
+                lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                         "event %u: ExecutionStarted must be the first event of a history, and must occur only once",
+                         (unsigned)n);
         /* kinds of later years say nothing of operations known today */
-        if (status == LI_OK && e.kind != 0 && e.kind != LI_DURABLE_EXECUTION_PAUSED && e.kind != LI_DURABLE_EXECUTION_RESUMED)
+        if (status == LI_OK && e.kind != 0 && e.kind != LI_DURABLE_EXECUTION_PAUSED &&
+            e.kind != LI_DURABLE_EXECUTION_RESUMED)
             status = each(user, &e, err);
     }
     lii_buf_fini(&texts);
     if (status == LI_OK && n == 0)
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s", no_history);
-    if (status == LI_OK && (get(root, "NextMarker").len > 2 || get(root, "NextToken").len > 2) && get(root, "NextMarker").type != LII_JSON_NULL)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the history goes on after event %u: all of its pages are needed", (unsigned)n);
+    if (status == LI_OK && (get(root, "NextMarker").len > 2 || get(root, "NextToken").len > 2) &&
+        get(root, "NextMarker").type != LII_JSON_NULL)
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                          "the history goes on after event %u: all of its pages are needed", (unsigned)n);
     return status;
 }

@@ -25,7 +25,9 @@ static size_t add_marks(lii_json_value all, int had_all, lii_buf *text)
     while (lii_json_next(all, &at, &key, &item)) {
         lii_json_value status = bare(lii_json_get(bare(item), "status", LI_Z));
 
-        lii_buf_add_z(text, lii_json_text_is(status, "STARTED", 7) ? "-" : lii_json_text_is(status, "FAILED", 6) ? "F" : "S");
+        lii_buf_add_z(text, lii_json_text_is(status, "STARTED", 7)  ? "-"
+                            : lii_json_text_is(status, "FAILED", 6) ? "F"
+                                                                    : "S");
     }
     lii_buf_add_z(text, had_all ? "S\",\"startedIndexes\":[" : "\",\"startedIndexes\":[");
     for (at = 0; lii_json_next(all, &at, &key, &item); n++)
@@ -51,7 +53,8 @@ li_slice lii_record_add(li_slice result, lii_buf *text)
     reason = bare(lii_json_get(root, "completionReason", LI_Z));
     marks = lii_json_get(root, "itemStatuses", LI_Z);
     had_all = lii_json_text_is(reason, "ALL_COMPLETED", 13);
-    if (all.type != LII_JSON_ARRAY && (!had_all || lii_json_i64(lii_json_get(root, "totalCount", LI_Z), &n) != 0 || n < 0 || n > LII_OPERATIONS_MOST))
+    if (all.type != LII_JSON_ARRAY &&
+        (!had_all || lii_json_i64(lii_json_get(root, "totalCount", LI_Z), &n) != 0 || n < 0 || n > LII_OPERATIONS_MOST))
         return result;
     lii_buf_add(text, root.ptr, root.len - 1);
     if (all.type == LII_JSON_ARRAY)
@@ -60,5 +63,7 @@ li_slice lii_record_add(li_slice result, lii_buf *text)
         lii_buf_addf(text, ",\"itemStatuses\":%.*sS\"", (int)marks.len - 1, marks.ptr);
     if (reason.type == LII_JSON_STRING)
         lii_buf_addf(text, ",\"completionReason\":%.*s", (int)reason.len, reason.ptr);
-    return lii_buf_addf(text, ",\"totalCount\":%lld}", (long long)n + had_all) == LI_OK ? lii_slice(text->data, text->len) : result;
+    return lii_buf_addf(text, ",\"totalCount\":%lld}", (long long)n + had_all) == LI_OK
+               ? lii_slice(text->data, text->len)
+               : result;
 }

@@ -16,9 +16,9 @@ static void count(tally *t, const void *id)
 typedef struct running {
     const li_allocator *allocator;
     tally executions, events;
-    lii_buf others;                      /* ids of those that others wake */
-    lii_table functions;                 /* their names, which the table owns */
-    li_slice last;                       /* of them: most heads follow one of the same function */
+    lii_buf others;      /* ids of those that others wake */
+    lii_table functions; /* their names, which the table owns */
+    li_slice last;       /* of them: most heads follow one of the same function */
     uint64_t n_running, n_paused;
     li_status status;
 } running;
@@ -27,7 +27,8 @@ static void note_function(running *found, li_slice name)
 {
     char *copy;
 
-    if (found->status != LI_OK || lii_slice_equal(found->last, name) || lii_table_get(&found->functions, name.ptr, name.len))
+    if (found->status != LI_OK || lii_slice_equal(found->last, name) ||
+        lii_table_get(&found->functions, name.ptr, name.len))
         return;
     copy = lii_copy_text(found->allocator, name.ptr, name.len);
     found->status = copy ? lii_table_put(&found->functions, copy, name.len, copy, NULL) : LI_E_NOMEM;
@@ -96,7 +97,7 @@ li_status lii_recover_one(lii_durables *r, const li_id *id, int may_be_there)
     lii_live *l = lii_live_open(r, id, &status);
 
     if (!l)
-        return status == LI_E_CORRUPT || status == LI_E_NOT_FOUND ? LI_OK : status;   /* set aside; the others go on */
+        return status == LI_E_CORRUPT || status == LI_E_NOT_FOUND ? LI_OK : status; /* set aside; the others go on */
     is_alone = l->x.status == LI_DURABLE_RUNNING && !l->is_beginning;
     if (is_alone && (may_be_there || l->x.start_ms >= r->made_ms))
         is_alone = li_event_get(r->engine, id, &info, NULL) != LI_OK;
@@ -146,14 +147,14 @@ static li_status recover(lii_durables *r, running *found)
 
     if (r->host[0])
         each_event(r, found, count_event, &found->events);
-    else                                 /* an event that has come or gone since makes a difference, and they are looked at */
+    else /* an event that has come or gone since makes a difference, and they are looked at */
         found->events.n = lii_turns_found(r->engine, &found->events.sum);
     if (found->events.n != found->executions.n || found->events.sum != found->executions.sum)
         status = put_missing(r, found);
     for (at = 0; status == LI_OK && at < found->others.len; at += sizeof id) {
         memcpy(&id, found->others.data + at, sizeof id);
         lii_calls_later(r, &id, 0);
-        lii_wake_later(r, &id, 0);       /* an answer was written, and its event had not been moved */
+        lii_wake_later(r, &id, 0); /* an answer was written, and its event had not been moved */
     }
     return status;
 }
@@ -195,5 +196,5 @@ void lii_recover(lii_timer *timer)
     if (status == LI_OK)
         r->is_recovered = 1;
     else
-        lii_timer_set(r->engine, timer, lii_engine_now_ns(r->engine) + LI_SECOND_NS);   /* set before: cannot fail */
+        lii_timer_set(r->engine, timer, lii_engine_now_ns(r->engine) + LI_SECOND_NS); /* set before: cannot fail */
 }

@@ -17,14 +17,14 @@ static void live_free(lii_live *l)
     lii_buf_fini(&l->answer);
     lii_buf_fini(&l->trace);
     lii_root_close(l, l->root);
-    while (l->overran) {                 /* the engine ends before they do */
+    while (l->overran) { /* the engine ends before they do */
         li_durable *d = l->overran;
 
         l->overran = d->next;
         lii_root_close(l, d);
     }
     lii_replay_free(l);
-    lii_waiters_free(l->registry, l->waiters);       /* the engine ends before they do */
+    lii_waiters_free(l->registry, l->waiters); /* the engine ends before they do */
     pthread_mutex_destroy(&l->lock);
     lii_free(l->registry->allocator, l);
 }
@@ -138,7 +138,7 @@ static lii_live *add_locked(lii_durables *r, const li_id *id)
         return NULL;
     }
     if (l) {
-        (void)pthread_mutex_trylock(&l->lock);   /* nobody else has it: this is no order of locks */
+        (void)pthread_mutex_trylock(&l->lock); /* nobody else has it: this is no order of locks */
         lii_turn_join_locked(l);
     }
     return l;
@@ -150,7 +150,7 @@ lii_live *lii_live_new(lii_durables *r, const li_id *id, const lii_head *head)
 
     pthread_mutex_lock(&r->lock);
     l = known = lii_table_get(&r->by_id, key_of(id), sizeof *id);
-    if (known)                           /* somebody looks for it, and does not find it */
+    if (known) /* somebody looks for it, and does not find it */
         known->refs++;
     else
         l = add_locked(r, id);
@@ -212,7 +212,8 @@ lii_live *lii_live_open(lii_durables *r, const li_id *id, li_status *status)
 }
 
 /* Their locks come before the registry's: first who they are, then each. */
-li_status lii_lives_each(lii_durables *r, int32_t (*each)(void *user, const li_id *id, const lii_head *head), void *user)
+li_status lii_lives_each(lii_durables *r, int32_t (*each)(void *user, const li_id *id, const lii_head *head),
+                         void *user)
 {
     lii_table_slot *slot;
     int32_t is_enough = 0;
@@ -304,8 +305,9 @@ void lii_arn_write(const li_engine *e, const lii_head *head, const li_id *id, ch
     char text[LI_ID_TEXT_SIZE];
 
     li_id_format(id, text);
-    snprintf(arn, LI_DURABLE_ARN_SIZE, "arn:%s:lambda:%s:%s:function:%s:%s/durable-execution/%s/%s", li_engine_get_partition(e),
-             li_engine_get_region(e), li_engine_get_account(e), head->function, head->version, head->name[0] ? head->name : text, text);
+    snprintf(arn, LI_DURABLE_ARN_SIZE, "arn:%s:lambda:%s:%s:function:%s:%s/durable-execution/%s/%s",
+             li_engine_get_partition(e), li_engine_get_region(e), li_engine_get_account(e), head->function,
+             head->version, head->name[0] ? head->name : text, text);
 }
 
 void lii_live_write_arn(const lii_live *l, char arn[LI_DURABLE_ARN_SIZE])
@@ -339,7 +341,7 @@ lii_live *lii_live_open_arn(lii_durables *r, li_slice arn, li_status *status, li
         lii_live_write_arn(l, known);
         if (lii_slice_is(arn, known) && !lii_retention_is_over(&l->head, li_engine_now_ms(r->engine)))
             return l;
-        lii_live_close(l);               /* the id alone is not its name: somebody means another function's, or another version's */
+        lii_live_close(l); /* the id alone is not its name: somebody means another function's, or another version's */
         *status = LI_E_NOT_FOUND;
     }
     if (*status == LI_E_NOT_FOUND)
@@ -356,7 +358,7 @@ void lii_live_describe(const lii_live *l, char arn[LI_DURABLE_ARN_SIZE], li_dura
     info->function = lii_slice(l->head.function, LI_Z);
     info->version = lii_slice(l->head.version, LI_Z);
     info->name = lii_slice(l->head.name, LI_Z);
-    if (!l->head.name[0])                /* made up: its id, the last part of the ARN */
+    if (!l->head.name[0]) /* made up: its id, the last part of the ARN */
         info->name = lii_slice(strrchr(arn, '/') + 1, LI_Z);
     info->input = l->x.input;
     info->trace = l->x.trace;

@@ -9,20 +9,20 @@
 #include "json/scan.h"
 
 typedef struct place {
-    char name[65];                       /* "2-1" */
-    uint8_t is_met;                      /* the function has asked for it */
+    char name[65];  /* "2-1" */
+    uint8_t is_met; /* the function has asked for it */
     uint32_t n_children;
-    uint32_t event;                      /* where it started */
-    uint32_t end;                        /* where what came last happened to it */
+    uint32_t event; /* where it started */
+    uint32_t end;   /* where what came last happened to it */
 } place;
 
 struct lii_replay {
-    lii_table by_place;                  /* -> operation */
-    place *places;                       /* of each operation of the execution */
+    lii_table by_place; /* -> operation */
+    place *places;      /* of each operation of the execution */
     size_t cap;
-    uint32_t n_top;                      /* operations without a parent */
+    uint32_t n_top; /* operations without a parent */
     uint32_t n_events;
-    int32_t end;                         /* how the function ended it; 0: it did not */
+    int32_t end; /* how the function ended it; 0: it did not */
     int32_t is_different;
     li_error *err;
 };
@@ -64,14 +64,16 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
 
     r->n_events = e->number;
     if (e->kind >= LI_DURABLE_EXECUTION_SUCCEEDED && e->kind <= LI_DURABLE_EXECUTION_STOPPED) {
-        r->end = e->kind <= LI_DURABLE_EXECUTION_FAILED ? e->kind : 0;   /* others may end it anywhere */
+        r->end = e->kind <= LI_DURABLE_EXECUTION_FAILED ? e->kind : 0; /* others may end it anywhere */
         return LI_OK;
     }
     if (n == r->cap)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "event %u: an execution can have at most %d operations",
-                        (unsigned)e->number, LII_OPERATIONS_MOST);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "event %u: an execution can have at most %d operations", (unsigned)e->number,
+                        LII_OPERATIONS_MOST);
     lii_buf_init(&text, l->registry->allocator);
-    if (e->kind == LI_DURABLE_CONTEXT_SUCCEEDED && (o = lii_operation_find(&l->x, e->id)) != NULL && lii_has_branches(o->sub_type))
+    if (e->kind == LI_DURABLE_CONTEXT_SUCCEEDED && (o = lii_operation_find(&l->x, e->id)) != NULL &&
+        lii_has_branches(o->sub_type))
         e->payload = lii_record_add(e->payload, &text);
     lii_events_init(&events, l->registry->allocator);
     status = lii_events_add(&events, e);
@@ -85,7 +87,8 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
     lii_buf_fini(&text);
     if (status == LI_E_CORRUPT)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
-                        "event %u: %s does not belong to any operation of the history", (unsigned)e->number, li_durable_event_name(e->kind));
+                        "event %u: %s does not belong to any operation of the history", (unsigned)e->number,
+                        li_durable_event_name(e->kind));
     return status == LI_OK ? LI_OK : lii_no_memory(err, "a history");
 }
 
@@ -93,7 +96,12 @@ static li_status take(void *user, const li_durable_event *given, li_error *err)
 
 static int32_t start_of(int8_t type)
 {
-    static const int32_t starts[] = { 0, LI_DURABLE_STEP_STARTED, LI_DURABLE_WAIT_STARTED, LI_DURABLE_CALLBACK_STARTED, LI_DURABLE_INVOKE_STARTED, LI_DURABLE_CONTEXT_STARTED };
+    static const int32_t starts[] = { 0,
+                                      LI_DURABLE_STEP_STARTED,
+                                      LI_DURABLE_WAIT_STARTED,
+                                      LI_DURABLE_CALLBACK_STARTED,
+                                      LI_DURABLE_INVOKE_STARTED,
+                                      LI_DURABLE_CONTEXT_STARTED };
 
     return starts[type];
 }
@@ -107,7 +115,7 @@ static void describe(char out[96], int32_t kind, li_slice name)
         snprintf(out, 96, "%s \"%.*s\"", li_durable_event_name(kind), (int)(name.len < 64 ? name.len : 64), name.ptr);
     else
         snprintf(out, 96, "%s", li_durable_event_name(kind));
-    for (i = 0; out[i]; i++)             /* it is read in terminals */
+    for (i = 0; out[i]; i++) /* it is read in terminals */
         if ((unsigned char)out[i] < ' ' || out[i] == 127)
             out[i] = '?';
 }
@@ -116,7 +124,8 @@ static void describe(char out[96], int32_t kind, li_slice name)
 static void differ(lii_live *l, uint32_t event, const char *expected, const char *got)
 {
     if (!l->replay->is_different)
-        lii_fail(l->replay->err, LI_E_MISMATCH, LI_DETAIL_NONE, NULL, 0, "event %u: %s expected, got %s", (unsigned)event, expected, got);
+        lii_fail(l->replay->err, LI_E_MISMATCH, LI_DETAIL_NONE, NULL, 0, "event %u: %s expected, got %s",
+                 (unsigned)event, expected, got);
     l->replay->is_different = 1;
 }
 
@@ -135,24 +144,28 @@ static int32_t meet(lii_live *l, const lii_operation *o, const lii_operation *pa
         differ(l, l->replay->places[parent->number].end, expected, got);
         return LI_FAILED;
     }
-    if (!o && !l->replay->end)           /* from here on it is new */
+    if (!o && !l->replay->end) /* from here on it is new */
         return LI_PENDING;
     if (!o) {
         differ(l, l->replay->n_events, li_durable_event_name(l->replay->end), got);
         return LI_FAILED;
     }
     l->replay->places[o->number].is_met = 1;
-    if (o->type == call->type && lii_slice_equal(o->name, call->name) && l->is_foreign && o->sub_type.len > 0 && call->sub_type.len > 0 &&
-        !lii_slice_equal(o->sub_type, call->sub_type)) {                     /* its SDK would not take the one for the other */
-        snprintf(expected, sizeof expected, "a %.*s", (int)(o->sub_type.len < 32 ? o->sub_type.len : 32), o->sub_type.ptr);
-        snprintf(got, sizeof got, "a %.*s of that name", (int)(call->sub_type.len < 32 ? call->sub_type.len : 32), call->sub_type.ptr);
+    if (o->type == call->type && lii_slice_equal(o->name, call->name) && l->is_foreign && o->sub_type.len > 0 &&
+        call->sub_type.len > 0 &&
+        !lii_slice_equal(o->sub_type, call->sub_type)) { /* its SDK would not take the one for the other */
+        snprintf(expected, sizeof expected, "a %.*s", (int)(o->sub_type.len < 32 ? o->sub_type.len : 32),
+                 o->sub_type.ptr);
+        snprintf(got, sizeof got, "a %.*s of that name", (int)(call->sub_type.len < 32 ? call->sub_type.len : 32),
+                 call->sub_type.ptr);
         differ(l, l->replay->places[o->number].event, expected, got);
         return LI_FAILED;
     }
     if (o->type == call->type && lii_slice_equal(o->name, call->name))
         return o->is_open && o->type != LII_TYPE_CONTEXT ? LI_PENDING : LI_DONE;
     describe(expected, start_of(o->type), o->name);
-    differ(l, l->replay->places[o->number].event, expected, o->type == call->type ? strchr(got, '"') ? strchr(got, '"') : "one without a name" : got);
+    differ(l, l->replay->places[o->number].event, expected,
+           o->type == call->type ? strchr(got, '"') ? strchr(got, '"') : "one without a name" : got);
     return LI_FAILED;
 }
 
@@ -161,7 +174,7 @@ int32_t lii_replay_meet(lii_live *l, li_invocation *inv, const lii_update *call,
     int32_t verdict = LI_FAILED;
 
     pthread_mutex_lock(&l->lock);
-    if (l->invocation == inv) {          /* else it timed out, and nobody compares any more */
+    if (l->invocation == inv) { /* else it timed out, and nobody compares any more */
         *found = lii_table_get(&l->replay->by_place, call->id.ptr, call->id.len);
         verdict = meet(l, *found, lii_table_get(&l->replay->by_place, call->parent_id.ptr, call->parent_id.len), call);
     }
@@ -180,14 +193,14 @@ int lii_replay_begin(li_invocation *inv)
     pthread_mutex_lock(&r->lock);
     l = lii_table_get(&r->by_id, (const char *)id.bytes, sizeof id);
     if (l && !l->replay)
-        l = NULL;                        /* an execution may go at any time; a replay stays for the time of this call */
+        l = NULL; /* an execution may go at any time; a replay stays for the time of this call */
     pthread_mutex_unlock(&r->lock);
     if (!l)
         return 0;
     pthread_mutex_lock(&l->lock);
     l->has_turn = 1;
     l->invocation = inv;
-    li_invocation_retain(inv);           /* until the end is compared */
+    li_invocation_retain(inv); /* until the end is compared */
     pthread_mutex_unlock(&l->lock);
     return 1;
 }
@@ -261,12 +274,13 @@ static li_status run(lii_live *l, li_slice function, li_error *err)
 
     options.flags = LI_INVOKE_WITH_ID | LII_INVOKE_TURNS;
     options.request_id = l->id;
-    status = li_invoke(l->registry->engine, function.ptr, function.len, l->x.input.ptr, l->x.input.len, &options, &result, err);
+    status = li_invoke(l->registry->engine, function.ptr, function.len, l->x.input.ptr, l->x.input.len, &options,
+                       &result, err);
     leave(l);
     if (status == LI_OK)
-        status = compare_end(l, result.function_error        ? LI_DURABLE_EXECUTION_FAILED
-                                : result.payload_len == 0    ? 0
-                                                             : LI_DURABLE_EXECUTION_SUCCEEDED);
+        status = compare_end(l, result.function_error     ? LI_DURABLE_EXECUTION_FAILED
+                                : result.payload_len == 0 ? 0
+                                                          : LI_DURABLE_EXECUTION_SUCCEEDED);
     li_invoke_result_fini(&result);
     return status;
 }
@@ -285,8 +299,9 @@ static int runs_again(const lii_operation *o)
 {
     if (o->type != LII_TYPE_CONTEXT || o->state != LII_IS_SUCCEEDED)
         return 0;
-    return !lii_has_branches(o->sub_type) || (lii_json_check(o->result.ptr ? o->result.ptr : "", o->result.len, LII_JSON_DEPTH, NULL) == 0 &&
-                                            get(lii_json_root(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER);
+    return !lii_has_branches(o->sub_type) ||
+           (lii_json_check(o->result.ptr ? o->result.ptr : "", o->result.len, LII_JSON_DEPTH, NULL) == 0 &&
+            get(lii_json_root(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER);
 }
 
 /* What is open in the history stays so: a step that a crash has cut off does not run, and no timer comes due. */
@@ -321,7 +336,8 @@ static li_status compare_call(lii_live *l, lii_json_value call, lii_buf *text)
         return LI_E_NOMEM;
     for (i = 0; i < 5 && lii_json_next(call, &at, &key, &word); i++)
         if (word.type == LII_JSON_STRING) {
-            words[i] = lii_slice(text->data + text->len, lii_json_text(word, text->data + text->len, text->cap - text->len));
+            words[i] =
+                lii_slice(text->data + text->len, lii_json_text(word, text->data + text->len, text->cap - text->len));
             text->len += words[i].len;
         }
     memset(&update, 0, sizeof update);
@@ -348,7 +364,8 @@ static li_status run_program(lii_live *l, const program *p, li_error *err)
     l->is_foreign = 1;
     stand_still(l);
     lii_envelope_write(l);
-    status = l->envelope.status == LI_OK ? p->run(p->user, lii_slice(l->envelope.data, l->envelope.len), &answer, err) : lii_no_memory(err, "a replay");
+    status = l->envelope.status == LI_OK ? p->run(p->user, lii_slice(l->envelope.data, l->envelope.len), &answer, err)
+                                         : lii_no_memory(err, "a replay");
     if (status != LI_OK)
         return status;
     answer = lii_measured(answer);
@@ -362,8 +379,9 @@ static li_status run_program(lii_live *l, const program *p, li_error *err)
         status = compare_call(l, call, &text);
     lii_buf_fini(&text);
     if (status != LI_OK)
-        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, status == LI_E_NOMEM ? "out of memory for a replay" :
-                        "the function's process did not report which operations it called");
+        return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0,
+                        status == LI_E_NOMEM ? "out of memory for a replay"
+                                             : "the function's process did not report which operations it called");
     return compare_end(l, lii_json_text_is(ended, "SUCCEEDED", 9) ? LI_DURABLE_EXECUTION_SUCCEEDED
                           : lii_json_text_is(ended, "FAILED", 6)  ? LI_DURABLE_EXECUTION_FAILED
                                                                   : 0);
@@ -383,8 +401,9 @@ static li_status check_function(li_engine *engine, li_slice name, const program 
     if (!p && strncmp(info.binding, "c:", 2) != 0)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, info.name, LI_Z,
                         "%s runs in a separate process, where a replay cannot prevent new steps from running; use "
-                        "li_durable_replay_program", info.name);
-    memset(head, 0, sizeof *head);       /* without a status no list shows it */
+                        "li_durable_replay_program",
+                        info.name);
+    memset(head, 0, sizeof *head); /* without a status no list shows it */
     snprintf(head->function, sizeof head->function, "%s", info.name);
     snprintf(head->version, sizeof head->version, "%s", info.full_version);
     return LI_OK;
@@ -417,24 +436,26 @@ static li_status replay_by(li_engine *engine, li_slice function, li_slice histor
         replay->cap = LII_OPERATIONS_MOST + 1;
         replay->places = lii_calloc(r->allocator, replay->cap, sizeof *replay->places);
     }
-    status = replay && replay->places ? lii_history_read(history, r->allocator, take, l, err) : lii_no_memory(err, "a replay");
+    status = replay && replay->places ? lii_history_read(history, r->allocator, take, l, err)
+                                      : lii_no_memory(err, "a replay");
     pthread_mutex_unlock(&l->lock);
     if (status == LI_OK)
         status = p ? run_program(l, p, err) : run(l, function, err);
     pthread_mutex_lock(&l->lock);
-    if (!l->overran)                     /* else lii_root_left does it */
-        l->x.status = 0;                 /* nothing remembers it */
+    if (!l->overran)     /* else lii_root_left does it */
+        l->x.status = 0; /* nothing remembers it */
     lii_live_close(l);
     return status;
 }
 
-li_status li_durable_replay(li_engine *engine, const char *name, size_t name_len, const char *history, size_t history_len, li_error *err)
+li_status li_durable_replay(li_engine *engine, const char *name, size_t name_len, const char *history,
+                            size_t history_len, li_error *err)
 {
     return replay_by(engine, lii_slice(name, name_len), lii_slice(history, history_len), NULL, err);
 }
 
-li_status li_durable_replay_program(li_engine *engine, const char *name, size_t name_len, const char *history, size_t history_len,
-                                    li_durable_program run_it, void *user, li_error *err)
+li_status li_durable_replay_program(li_engine *engine, const char *name, size_t name_len, const char *history,
+                                    size_t history_len, li_durable_program run_it, void *user, li_error *err)
 {
     program p = { run_it, user };
 

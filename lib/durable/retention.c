@@ -7,7 +7,7 @@ enum { DAY_MS = 86400000, AT_ONCE = 100, REST_MS = 10000 };
 /* ---- one of them */
 
 typedef struct rows {
-    lii_buf keys;                        /* four bytes each */
+    lii_buf keys; /* four bytes each */
 } rows;
 
 static int32_t take_key(void *user, li_slice key, li_slice row)
@@ -103,7 +103,8 @@ li_status lii_live_remove(lii_live *l, int was_refused, li_error *err)
     is_out = l->is_out || (l->is_beginning && !was_refused);
     pthread_mutex_unlock(&l->lock);
     if (is_out || has_event(l, was_refused))
-        return lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, NULL, 0, "The result of the execution is still being delivered. Try again later.");
+        return lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, NULL, 0,
+                        "The result of the execution is still being delivered. Try again later.");
     pthread_mutex_lock(&l->lock);
     status = l->x.status ? forget(l, err) : LI_OK;
     pthread_mutex_unlock(&l->lock);
@@ -120,7 +121,9 @@ li_status li_durable_remove(li_engine *engine, const char *arn, size_t arn_len, 
         return status;
     is_running = l->x.status == LI_DURABLE_RUNNING;
     pthread_mutex_unlock(&l->lock);
-    status = is_running ? lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len, "The execution has not ended: stop it first.") : lii_live_remove(l, 0, err);
+    status = is_running ? lii_fail(err, LI_E_STATE, LI_DETAIL_NONE, arn, arn_len,
+                                   "The execution has not ended: stop it first.")
+                        : lii_live_remove(l, 0, err);
     lii_live_release(l);
     return status;
 }
@@ -135,16 +138,17 @@ int lii_retention_is_over(const lii_head *head, uint64_t now_ms)
 
 typedef struct sweep {
     lii_buf ids;
-    lii_buf paused;                      /* names of functions, each with its NUL */
+    lii_buf paused; /* names of functions, each with its NUL */
     uint64_t now_ms;
-    const char *function;                /* of those that run, or FUNCTION:VERSION; NULL: those that are over */
+    const char *function; /* of those that run, or FUNCTION:VERSION; NULL: those that are over */
 } sweep;
 
 static int is_of(const lii_head *head, const char *function)
 {
     size_t len = strlen(head->function);
 
-    return strncmp(function, head->function, len) == 0 && (!function[len] || (function[len] == ':' && strcmp(function + len + 1, head->version) == 0));
+    return strncmp(function, head->function, len) == 0 &&
+           (!function[len] || (function[len] == ':' && strcmp(function + len + 1, head->version) == 0));
 }
 
 static void note_paused(void *user, const li_function_info *info)
@@ -209,7 +213,7 @@ static void end_all(lii_durables *r, sweep *s)
     else
         lii_lives_each(r, look, s);
     if (!s->function && s->ids.len == AT_ONCE * sizeof(li_id))
-        atomic_store(&r->swept_ms, s->now_ms + REST_MS - DAY_MS);          /* there may be more */
+        atomic_store(&r->swept_ms, s->now_ms + REST_MS - DAY_MS); /* there may be more */
     for (at = 0; at + sizeof(li_id) <= s->ids.len; at += sizeof(li_id)) {
         li_status status;
         lii_live *l;

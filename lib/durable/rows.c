@@ -70,7 +70,7 @@ lii_row lii_row_write(const lii_execution *x, const lii_events *events, int may_
         len = out->len;
     while (lii_events_next(events, &at, &event))
         add(out, event);
-    row.len = out->len > len ? (uint32_t)out->len : 0;   /* 0: nothing new is stored */
+    row.len = out->len > len ? (uint32_t)out->len : 0; /* 0: nothing new is stored */
     return row;
 }
 
@@ -101,7 +101,8 @@ li_status lii_row_read(lii_execution *x, li_slice row)
         for (at = 1; status == LI_OK && at < row.len; at += len) {
             len = row.len - at >= 4 ? read_length(row.ptr + at) : row.len;
             at += 4;
-            status = at <= row.len && len <= row.len - at ? lii_execution_add(x, lii_slice(row.ptr + at, len)) : LI_E_CORRUPT;
+            status = at <= row.len && len <= row.len - at ? lii_execution_add(x, lii_slice(row.ptr + at, len))
+                                                          : LI_E_CORRUPT;
         }
     last.first = *first;
     x->row = last;

@@ -31,21 +31,30 @@ static const struct rule {
     int16_t from;
     int32_t kind;
     const char *otherwise;
-} rules[] = {
-    { LII_TYPE_STEP, LII_ACT_START, FROM(NEW) | FROM(READY), LI_DURABLE_STEP_STARTED, "Invalid current STEP state to start." },
-    { LII_TYPE_STEP, LII_ACT_SUCCEED, FROM(NEW) | FROM(STARTED) | FROM(READY), LI_DURABLE_STEP_SUCCEEDED, "Invalid current STEP state to close." },
-    { LII_TYPE_STEP, LII_ACT_FAIL, FROM(NEW) | FROM(STARTED) | FROM(READY), LI_DURABLE_STEP_FAILED, "Invalid current STEP state to close." },
-    { LII_TYPE_STEP, LII_ACT_RETRY, FROM(NEW) | FROM(STARTED) | FROM(READY), LI_DURABLE_STEP_FAILED, "Invalid current STEP state to re-attempt." },
-    { LII_TYPE_WAIT, LII_ACT_START, FROM(NEW), LI_DURABLE_WAIT_STARTED, "Cannot start a WAIT that already exist." },
-    { LII_TYPE_WAIT, LII_ACT_CANCEL, FROM(STARTED), LI_DURABLE_WAIT_CANCELLED, "Cannot cancel a WAIT that does not exist or has already completed." },
-    { LII_TYPE_CALLBACK, LII_ACT_START, FROM(NEW), LI_DURABLE_CALLBACK_STARTED, "Cannot start a CALLBACK that already exist." },
-    { LII_TYPE_CHAINED_INVOKE, LII_ACT_START, FROM(NEW), LI_DURABLE_INVOKE_STARTED, "Cannot start a CHAINED_INVOKE that already exist." },
-    { LII_TYPE_CONTEXT, LII_ACT_START, FROM(NEW), LI_DURABLE_CONTEXT_STARTED, "Cannot start a CONTEXT that already exist." },
-    { LII_TYPE_CONTEXT, LII_ACT_SUCCEED, FROM(STARTED), LI_DURABLE_CONTEXT_SUCCEEDED, "Invalid current CONTEXT state to close." },
-    { LII_TYPE_CONTEXT, LII_ACT_FAIL, FROM(STARTED), LI_DURABLE_CONTEXT_FAILED, "Invalid current CONTEXT state to close." },
-    { LII_TYPE_EXECUTION, LII_ACT_SUCCEED, FROM(NEW), LI_DURABLE_EXECUTION_SUCCEEDED, "" },
-    { LII_TYPE_EXECUTION, LII_ACT_FAIL, FROM(NEW), LI_DURABLE_EXECUTION_FAILED, "" }
-};
+} rules[] = { { LII_TYPE_STEP, LII_ACT_START, FROM(NEW) | FROM(READY), LI_DURABLE_STEP_STARTED,
+                "Invalid current STEP state to start." },
+              { LII_TYPE_STEP, LII_ACT_SUCCEED, FROM(NEW) | FROM(STARTED) | FROM(READY), LI_DURABLE_STEP_SUCCEEDED,
+                "Invalid current STEP state to close." },
+              { LII_TYPE_STEP, LII_ACT_FAIL, FROM(NEW) | FROM(STARTED) | FROM(READY), LI_DURABLE_STEP_FAILED,
+                "Invalid current STEP state to close." },
+              { LII_TYPE_STEP, LII_ACT_RETRY, FROM(NEW) | FROM(STARTED) | FROM(READY), LI_DURABLE_STEP_FAILED,
+                "Invalid current STEP state to re-attempt." },
+              { LII_TYPE_WAIT, LII_ACT_START, FROM(NEW), LI_DURABLE_WAIT_STARTED,
+                "Cannot start a WAIT that already exist." },
+              { LII_TYPE_WAIT, LII_ACT_CANCEL, FROM(STARTED), LI_DURABLE_WAIT_CANCELLED,
+                "Cannot cancel a WAIT that does not exist or has already completed." },
+              { LII_TYPE_CALLBACK, LII_ACT_START, FROM(NEW), LI_DURABLE_CALLBACK_STARTED,
+                "Cannot start a CALLBACK that already exist." },
+              { LII_TYPE_CHAINED_INVOKE, LII_ACT_START, FROM(NEW), LI_DURABLE_INVOKE_STARTED,
+                "Cannot start a CHAINED_INVOKE that already exist." },
+              { LII_TYPE_CONTEXT, LII_ACT_START, FROM(NEW), LI_DURABLE_CONTEXT_STARTED,
+                "Cannot start a CONTEXT that already exist." },
+              { LII_TYPE_CONTEXT, LII_ACT_SUCCEED, FROM(STARTED), LI_DURABLE_CONTEXT_SUCCEEDED,
+                "Invalid current CONTEXT state to close." },
+              { LII_TYPE_CONTEXT, LII_ACT_FAIL, FROM(STARTED), LI_DURABLE_CONTEXT_FAILED,
+                "Invalid current CONTEXT state to close." },
+              { LII_TYPE_EXECUTION, LII_ACT_SUCCEED, FROM(NEW), LI_DURABLE_EXECUTION_SUCCEEDED, "" },
+              { LII_TYPE_EXECUTION, LII_ACT_FAIL, FROM(NEW), LI_DURABLE_EXECUTION_FAILED, "" } };
 
 static const struct rule *rule_of(const lii_update *u)
 {
@@ -65,7 +74,7 @@ typedef struct batch {
     size_t n;
     size_t n_new;
     size_t bytes;
-    lii_table started;           /* id -> its update, of this batch */
+    lii_table started; /* id -> its update, of this batch */
 } batch;
 
 static int differs(li_slice given, li_slice known)
@@ -75,10 +84,12 @@ static int differs(li_slice given, li_slice known)
 
 static const char *wrong_parent(const batch *b, const lii_update *u)
 {
-    const lii_update *started = u->parent_id.ptr ? lii_table_get(&b->started, u->parent_id.ptr, u->parent_id.len) : NULL;
+    const lii_update *started = u->parent_id.ptr ? lii_table_get(&b->started, u->parent_id.ptr, u->parent_id.len)
+                                                 : NULL;
     const lii_operation *parent = lii_operation_find(b->x, u->parent_id);
 
-    if (!u->parent_id.ptr || (started && started->type == LII_TYPE_CONTEXT) || (!started && parent && parent->type == LII_TYPE_CONTEXT))
+    if (!u->parent_id.ptr || (started && started->type == LII_TYPE_CONTEXT) ||
+        (!started && parent && parent->type == LII_TYPE_CONTEXT))
         return NULL;
     return "Invalid parent operation id.";
 }
@@ -88,11 +99,11 @@ static const char *wrong_names(const lii_operation *o, const lii_update *u)
 {
     if (!o)
         return NULL;
-    return u->type != o->type                     ? "Inconsistent operation type."
-           : differs(u->sub_type, o->sub_type)    ? "Inconsistent operation subtype."
-           : differs(u->name, o->name)            ? "Inconsistent operation name."
-           : differs(u->parent_id, o->parent_id)  ? "Inconsistent parent operation id."
-                                                  : NULL;
+    return u->type != o->type                    ? "Inconsistent operation type."
+           : differs(u->sub_type, o->sub_type)   ? "Inconsistent operation subtype."
+           : differs(u->name, o->name)           ? "Inconsistent operation name."
+           : differs(u->parent_id, o->parent_id) ? "Inconsistent parent operation id."
+                                                 : NULL;
 }
 
 enum { CALLBACK_MOST_S = 99999999 };
@@ -143,20 +154,23 @@ static int is_word(li_slice text, size_t most, const char *others)
  * checkpoint.c looks at them. */
 static const char *wrong_text(const lii_update *u)
 {
-    return !is_word(u->id, 64, "-_")                                    ? "Id must have 1 to 64 characters of [a-zA-Z0-9-_]."
-           : u->name.ptr && (u->name.len < 1 || u->name.len > 256)      ? "Name must have 1 to 256 characters."
-           : u->sub_type.ptr && !is_word(u->sub_type, 32, "-_")         ? "SubType must have 1 to 32 characters of [a-zA-Z0-9-_]."
-           : u->tenant.ptr && !is_word(u->tenant, 256, "._:/=+-@ ")     ? "TenantId must be 1 to 256 characters matching [a-zA-Z0-9._:/=+-@ ]."
-                                                                        : NULL;
+    return !is_word(u->id, 64, "-_")                               ? "Id must have 1 to 64 characters of [a-zA-Z0-9-_]."
+           : u->name.ptr && (u->name.len < 1 || u->name.len > 256) ? "Name must have 1 to 256 characters."
+           : u->sub_type.ptr && !is_word(u->sub_type, 32, "-_")
+               ? "SubType must have 1 to 32 characters of [a-zA-Z0-9-_]."
+           : u->tenant.ptr && !is_word(u->tenant, 256, "._:/=+-@ ")
+               ? "TenantId must be 1 to 256 characters matching [a-zA-Z0-9._:/=+-@ ]."
+               : NULL;
 }
 
-static li_status add_event(const lii_update *u, const struct rule *rule, const lii_operation *o, uint64_t now_ms, lii_events *events)
+static li_status add_event(const lii_update *u, const struct rule *rule, const lii_operation *o, uint64_t now_ms,
+                           lii_events *events)
 {
     li_durable_event *e = lii_event_begin(events, rule->kind, now_ms);
 
     if (u->type != LII_TYPE_EXECUTION) {
         e->id = u->id;
-        e->name = o ? o->name : u->name;               /* those of its start, where this update has none */
+        e->name = o ? o->name : u->name; /* those of its start, where this update has none */
         e->sub_type = o ? o->sub_type : u->sub_type;
         e->parent_id = o ? o->parent_id : u->parent_id;
     }
@@ -173,7 +187,7 @@ static li_status add_event(const lii_update *u, const struct rule *rule, const l
     e->flags = u->replays_children != 0;
     if (u->type == LII_TYPE_STEP && u->action != LII_ACT_START)
         e->attempt = (o ? o->attempt : 0) + 1;
-    if (u->action == LII_ACT_RETRY && !u->error.ptr)   /* a condition that is polled (DUR-51) */
+    if (u->action == LII_ACT_RETRY && !u->error.ptr) /* a condition that is polled (DUR-51) */
         e->kind = LI_DURABLE_STEP_SUCCEEDED;
     return lii_event_end(events);
 }
@@ -186,10 +200,10 @@ static const char *check(batch *b, size_t i, const struct rule *rule, const lii_
     unsigned state = o ? (unsigned)o->state : LII_IS_NEW;
 
     if (u->type == LII_TYPE_EXECUTION)
-        return i + 1 < b->n                            ? "EXECUTION checkpoint must be the last update."
-               : u->payload.len > b->x->output_most    ? LII_OUTPUT_TOO_LARGE
-               : u->action == LII_ACT_RETRY            ? NULL       /* there is no such rule */
-                                                       : wrong_content(u);
+        return i + 1 < b->n                         ? "EXECUTION checkpoint must be the last update."
+               : u->payload.len > b->x->output_most ? LII_OUTPUT_TOO_LARGE
+               : u->action == LII_ACT_RETRY         ? NULL /* there is no such rule */
+                                                    : wrong_content(u);
     if (!o && (wrong = wrong_text(u)) != NULL)
         return wrong;
     if (before && (before->action != LII_ACT_START || u->action == LII_ACT_START ||
@@ -212,7 +226,8 @@ static const char *check(batch *b, size_t i, const struct rule *rule, const lii_
     return wrong_content(u);
 }
 
-li_status lii_updates_check(const lii_execution *x, const lii_update *updates, size_t n, uint64_t now_ms, lii_events *events, li_error *err)
+li_status lii_updates_check(const lii_execution *x, const lii_update *updates, size_t n, uint64_t now_ms,
+                            lii_events *events, li_error *err)
 {
     li_status status = LI_OK;
     batch b;
@@ -234,7 +249,8 @@ li_status lii_updates_check(const lii_execution *x, const lii_update *updates, s
         else if (!rule)
             status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, u->id.ptr, u->id.len, "Invalid EXECUTION action.");
         else if (add_event(u, rule, o, now_ms, events) != LI_OK ||
-                 (u->id.len > 0 && i + 1 < n && lii_table_put(&b.started, u->id.ptr, u->id.len, (void *)(uintptr_t)u, NULL) != LI_OK))
+                 (u->id.len > 0 && i + 1 < n &&
+                  lii_table_put(&b.started, u->id.ptr, u->id.len, (void *)(uintptr_t)u, NULL) != LI_OK))
             status = lii_no_memory(err, "a checkpoint");
     }
     lii_table_fini(&b.started);
@@ -250,7 +266,8 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 uint64_t lii_execution_end(const lii_execution *x)
 {
-    uint64_t most = x->start_ms + LII_WAIT_MOST_S * 1000ull, end = x->start_ms + x->timeout_s * 1000 + x->pause.longer_ms;
+    uint64_t most = x->start_ms + LII_WAIT_MOST_S * 1000ull,
+             end = x->start_ms + x->timeout_s * 1000 + x->pause.longer_ms;
     int stands_still = x->pause.state == LII_PAUSED && !(x->pause.flags & LI_DURABLE_TIMEOUT_RUNS);
 
     return stands_still || end > most ? most : end;
@@ -271,7 +288,8 @@ int lii_execution_waits(const lii_execution *x)
     const lii_operation *o;
 
     for (o = x->open; o; o = o->next_open)
-        if (o->state == LII_IS_PENDING || (o->state == LII_IS_STARTED && o->type != LII_TYPE_STEP && o->type != LII_TYPE_CONTEXT))
+        if (o->state == LII_IS_PENDING ||
+            (o->state == LII_IS_STARTED && o->type != LII_TYPE_STEP && o->type != LII_TYPE_CONTEXT))
             return 1;
     return x->n_news_of_others > 0;
 }
@@ -293,12 +311,16 @@ static li_status run_timer(const lii_operation *o, uint64_t now_ms, lii_events *
         int is_beat = o->due_ms == 0 || (o->heartbeat_ms != 0 && o->heartbeat_ms < o->due_ms);
 
         e->kind = LI_DURABLE_CALLBACK_TIMED_OUT;
-        e->error = is_beat ? LII_S("{\"ErrorType\":\"Callback.Heartbeat\",\"ErrorMessage\":\"Callback timed out on heartbeat\"}")
-                           : LII_S("{\"ErrorType\":\"Callback.Timeout\",\"ErrorMessage\":\"Callback timed out\"}");
+        e->error =
+            is_beat
+                ? LII_S("{\"ErrorType\":\"Callback.Heartbeat\",\"ErrorMessage\":\"Callback timed out on heartbeat\"}")
+                : LII_S("{\"ErrorType\":\"Callback.Timeout\",\"ErrorMessage\":\"Callback timed out\"}");
     } else if (o->type == LII_TYPE_CHAINED_INVOKE) {
         e->kind = LI_DURABLE_INVOKE_TIMED_OUT;
-        lii_buf_addf(&text, "{\"ErrorType\":\"ChainedInvoke.Timeout\",\"ErrorMessage\":\"CHAINED_INVOKE timed out after %llu seconds.\"}",
-                     (unsigned long long)((o->due_ms - o->start_ms) / 1000));
+        lii_buf_addf(
+            &text,
+            "{\"ErrorType\":\"ChainedInvoke.Timeout\",\"ErrorMessage\":\"CHAINED_INVOKE timed out after %llu seconds.\"}",
+            (unsigned long long)((o->due_ms - o->start_ms) / 1000));
         e->error = lii_slice(text.data, text.len);
     }
     status = text.status == LI_OK ? lii_event_end(events) : text.status;
@@ -333,7 +355,8 @@ static li_status run_end(const lii_execution *x, uint64_t now_ms, lii_events *ev
 {
     char error[100];
 
-    snprintf(error, sizeof error, "{\"ErrorMessage\":\"Execution timed out after %llu seconds.\"}", (unsigned long long)x->timeout_s);
+    snprintf(error, sizeof error, "{\"ErrorMessage\":\"Execution timed out after %llu seconds.\"}",
+             (unsigned long long)x->timeout_s);
     lii_event_begin(events, LI_DURABLE_EXECUTION_TIMED_OUT, now_ms)->error = lii_slice(error, LI_Z);
     return lii_event_end(events);
 }

@@ -26,8 +26,8 @@ static void take_config(void *user, const char *json, size_t len)
 
 /* ---- rows */
 
-lii_live *lii_live_begin(lii_durables *r, const li_id *id, const char *parent, li_slice function, li_slice version, li_slice name,
-                         const li_durable_event *start, li_status *status, li_error *err)
+lii_live *lii_live_begin(lii_durables *r, const li_id *id, const char *parent, li_slice function, li_slice version,
+                         li_slice name, const li_durable_event *start, li_status *status, li_error *err)
 {
     li_durable_event e = *start;
     lii_head head;
@@ -86,7 +86,8 @@ int lii_was_refused(const lii_execution *x)
 }
 
 /* The execution that has the name. 1: it is answered, *status says how. */
-static int find_named(lii_durables *r, const lii_head *head, li_slice payload, const li_durable_options *o, char *arn, li_status *status, li_error *err)
+static int find_named(lii_durables *r, const lii_head *head, li_slice payload, const li_durable_options *o, char *arn,
+                      li_status *status, li_error *err)
 {
     char text[LI_DURABLE_ARN_SIZE];
     int has_ended, is_refused;
@@ -105,7 +106,7 @@ static int find_named(lii_durables *r, const lii_head *head, li_slice payload, c
         pthread_mutex_unlock(&l->lock);
         *status = is_refused ? lii_take_back(l) : lii_live_remove(l, 0, err);
         lii_live_release(l);
-        if (is_refused && *status == LI_OK)      /* it has gone; or it goes on after all, and has the name */
+        if (is_refused && *status == LI_OK) /* it has gone; or it goes on after all, and has the name */
             return find_named(r, head, payload, o, arn, status, err);
         return *status != LI_OK;
     }
@@ -134,13 +135,15 @@ static li_status put_event(lii_live *l, li_slice payload, li_slice trace, int32_
     li_invoke_options o = LI_INVOKE_OPTIONS_INIT;
     li_function_info info = { .size = sizeof info };
 
-    if (l->x.tenant.len > 0 && li_function_describe(l->registry->engine, l->head.function, LI_Z, l->head.version, LI_Z, &info, NULL) == LI_OK &&
+    if (l->x.tenant.len > 0 &&
+        li_function_describe(l->registry->engine, l->head.function, LI_Z, l->head.version, LI_Z, &info, NULL) ==
+            LI_OK &&
         (info.flags & LI_FUNCTION_PER_TENANT))
         o.tenant = l->x.tenant;
     o.qualifier = lii_slice(l->head.version, LI_Z);
     o.request_id = l->id;
     o.trace = trace;
-    o.type = type;                       /* DUR-10: 6 MB when somebody waits */
+    o.type = type; /* DUR-10: 6 MB when somebody waits */
     o.flags = LII_INVOKE_TURNS;
     return li_invoke_event(l->registry->engine, l->head.function, LI_Z, payload.ptr, payload.len, &o, NULL, err);
 }
@@ -161,7 +164,8 @@ li_status lii_take_back(lii_live *l)
     e.kind = LI_DURABLE_EXECUTION_FAILED;
     e.time_ms = li_engine_now_ms(l->registry->engine);
     e.error = LII_S(NOT_ACCEPTED);
-    while (l->x.status == LI_DURABLE_RUNNING && l->x.n_events == 1 && (status = lii_live_add(l, &e, NULL)) == LI_E_CONFLICT)
+    while (l->x.status == LI_DURABLE_RUNNING && l->x.n_events == 1 &&
+           (status = lii_live_add(l, &e, NULL)) == LI_E_CONFLICT)
         continue;
     was_refused = lii_was_refused(&l->x);
     /* the queue had its event after all, or another host has found it without one and put it */
@@ -178,7 +182,7 @@ li_status lii_take_back(lii_live *l)
         lii_live_ended(l);
     if (!goes_on)
         return status == LI_OK || status == LI_E_CONFLICT ? lii_live_remove(l, 1, NULL) : status;
-    status = lii_recover_one(l->registry, &l->id, 1);       /* it may only have been paused, and have no event */
+    status = lii_recover_one(l->registry, &l->id, 1); /* it may only have been paused, and have no event */
     if (status == LI_E_BUSY)
         lii_recover_later(l->registry, &l->id);
     return status == LI_E_BUSY ? LI_OK : status;
@@ -193,11 +197,11 @@ void lii_live_new_id(li_engine *engine, li_id *id)
     lii_engine_new_id(engine, id);
     for (i = 5; i >= 0; i--, ms >>= 8)
         id->bytes[i] = (uint8_t)(ms & 255);
-    id->bytes[6] = (uint8_t)((id->bytes[6] & 15) | 0x70);    /* of UUIDs that begin with their time */
+    id->bytes[6] = (uint8_t)((id->bytes[6] & 15) | 0x70); /* of UUIDs that begin with their time */
 }
 
-static li_status begin(lii_durables *r, const li_id *id, const char *parent, const lii_head *head, li_slice payload, const li_durable_options *o,
-                       char *arn, li_error *err)
+static li_status begin(lii_durables *r, const li_id *id, const char *parent, const lii_head *head, li_slice payload,
+                       const li_durable_options *o, char *arn, li_error *err)
 {
     int32_t type = o->patience_ms > 0 ? LI_REQUEST_RESPONSE : LI_EVENT;
     li_durable_event start = LII_EVENT_INIT;
@@ -212,8 +216,8 @@ static li_status begin(lii_durables *r, const li_id *id, const char *parent, con
     start.flags = type == LI_EVENT ? LII_STARTED_ASYNC : 0;
     if (!id)
         lii_live_new_id(r->engine, &fresh);
-    l = lii_live_begin(r, id ? id : &fresh, parent, lii_slice(head->function, LI_Z), lii_slice(head->version, LI_Z), lii_slice(head->name, LI_Z),
-                       &start, &status, err);
+    l = lii_live_begin(r, id ? id : &fresh, parent, lii_slice(head->function, LI_Z), lii_slice(head->version, LI_Z),
+                       lii_slice(head->name, LI_Z), &start, &status, err);
     if (!l)
         return status;
     if (arn)
@@ -233,8 +237,8 @@ static li_status begin(lii_durables *r, const li_id *id, const char *parent, con
     return status;
 }
 
-li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent, li_slice function, li_slice payload, const li_durable_options *o,
-                            char *arn, li_error *err)
+li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent, li_slice function, li_slice payload,
+                            const li_durable_options *o, char *arn, li_error *err)
 {
     li_slice name = lii_measured(o->name), qualifier = lii_measured(o->qualifier);
     li_function_info info;
@@ -245,7 +249,8 @@ li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent
     info.size = sizeof info;
     status = li_function_describe(r->engine, function.ptr, function.len, qualifier.ptr, qualifier.len, &info, err);
     if (status == LI_OK && !(info.flags & LI_FUNCTION_DURABLE))
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info.name, LI_Z, "%s is not a durable function", info.name);
+        status =
+            lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, info.name, LI_Z, "%s is not a durable function", info.name);
     if (status == LI_OK && name.ptr)
         status = check_name(name, err);
     if (status != LI_OK)
@@ -258,7 +263,7 @@ li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent
     if (!name.ptr)
         return begin(r, id, parent, &head, payload, o, arn, err);
     pthread_mutex_lock(&r->starting);
-    do {                                 /* another host may begin one of the name at the same moment */
+    do { /* another host may begin one of the name at the same moment */
         is_known = find_named(r, &head, payload, o, arn, &status, err);
         if (!is_known)
             status = begin(r, id, parent, &head, payload, o, arn, err);
@@ -274,8 +279,9 @@ li_status li_durable_options_init(li_durable_options *options, size_t size)
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-li_status li_durable_start(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
-                           const li_durable_options *options, char arn[LI_DURABLE_ARN_SIZE], li_error *err)
+li_status li_durable_start(li_engine *engine, const char *name, size_t name_len, const char *payload,
+                           size_t payload_len, const li_durable_options *options, char arn[LI_DURABLE_ARN_SIZE],
+                           li_error *err)
 {
     li_durable_options o = LI_DURABLE_OPTIONS_INIT;
     lii_durables *r = lii_durables_get(engine);
@@ -291,8 +297,8 @@ li_status li_durable_start(li_engine *engine, const char *name, size_t name_len,
     if (given.len == 0)
         given = LII_S("{}");
     if (lii_measured(o.tenant).len >= LI_DURABLE_TENANT_SIZE)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "tenant", LI_Z, "the id of a tenant must have at most %d bytes",
-                        LI_DURABLE_TENANT_SIZE - 1);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "tenant", LI_Z,
+                        "the id of a tenant must have at most %d bytes", LI_DURABLE_TENANT_SIZE - 1);
     li_config_get(engine, "limits.client_context_bytes", &most);
     if ((lii_measured(o.client_context).len + 2) / 3 * 4 > (uint64_t)most)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_CLIENT_CONTEXT, "client_context", LI_Z,

@@ -114,7 +114,7 @@ static int32_t take_event(void *user, li_slice key, li_slice row)
 
     lii_row_suffix(l->x.n_events, expected);
     if (key.len != 4 || memcmp(key.ptr, expected, 4) != 0)
-        l->trouble = LI_E_CORRUPT;       /* one is missing: what comes after it may not be understood */
+        l->trouble = LI_E_CORRUPT; /* one is missing: what comes after it may not be understood */
     else
         take_row(l, row);
     return l->trouble != LI_OK;
@@ -133,7 +133,8 @@ static li_status check_last(lii_live *l)
     li_status status;
 
     lii_row_suffix(l->x.n_events, next);
-    status = lii_store_get(l->registry->engine, lii_event_table(&l->id, table), lii_slice(next, sizeof next), ignore, NULL);
+    status =
+        lii_store_get(l->registry->engine, lii_event_table(&l->id, table), lii_slice(next, sizeof next), ignore, NULL);
     return status == LI_E_NOT_FOUND ? LI_OK : status == LI_OK ? LI_E_CORRUPT : status;
 }
 
@@ -182,7 +183,7 @@ static li_status load(lii_live *l)
     li_status status = lii_store_get(engine, LII_S("durable"), id_key(&l->id), take_head_with_events, l);
 
     if (status == LI_E_NOT_FOUND)
-        return LI_OK;                    /* there is none: its status says so */
+        return LI_OK; /* there is none: its status says so */
     if (status == LI_OK && l->trouble == LI_OK)
         status = lii_store_each(engine, lii_event_table(&l->id, table), take_event, l);
     if (status == LI_OK && l->trouble == LI_OK)
@@ -215,7 +216,7 @@ li_status lii_head_version(li_engine *engine, const li_id *id, char version[24])
     lii_live *l;
 
     version[0] = '\0';
-    if (r && lii_store_is_given(engine)) {               /* its head alone: the turn is about to read the rest */
+    if (r && lii_store_is_given(engine)) { /* its head alone: the turn is about to read the rest */
         status = lii_store_get(engine, LII_S("durable"), id_key(id), take_version, version);
     } else if (r && (l = lii_live_open(r, id, &status)) != NULL) {
         memcpy(version, l->head.version, sizeof l->head.version);
@@ -255,8 +256,8 @@ static int is_of_head(const lii_live *l, int kind)
 {
     if (kind == LI_DURABLE_INVOKE_STARTED || kind == LI_DURABLE_CALLBACK_STARTED)
         return !l->head.awaits_others;
-    return kind < LI_DURABLE_INVOCATION_COMPLETED || kind == LI_DURABLE_EXECUTION_PAUSED || kind == LI_DURABLE_EXECUTION_RESUMED ||
-           kind == LII_EVENT_PAUSE_ASKED || kind == LII_EVENT_PAUSE_CANCELLED;
+    return kind < LI_DURABLE_INVOCATION_COMPLETED || kind == LI_DURABLE_EXECUTION_PAUSED ||
+           kind == LI_DURABLE_EXECUTION_RESUMED || kind == LII_EVENT_PAUSE_ASKED || kind == LII_EVENT_PAUSE_CANCELLED;
 }
 
 static int changes_head(const lii_live *l, const lii_events *events)
@@ -285,7 +286,9 @@ static void head_after(const lii_live *l, const lii_events *events, lii_head *he
             head->awaits_others = 1;
             continue;
         }
-        head->pause = e.kind == LII_EVENT_PAUSE_ASKED ? LII_PAUSING : e.kind == LI_DURABLE_EXECUTION_PAUSED ? LII_PAUSED : 0;
+        head->pause = e.kind == LII_EVENT_PAUSE_ASKED         ? LII_PAUSING
+                      : e.kind == LI_DURABLE_EXECUTION_PAUSED ? LII_PAUSED
+                                                              : 0;
         if (e.kind >= LI_DURABLE_INVOCATION_COMPLETED)
             continue;
         head->status = e.kind;
@@ -305,7 +308,8 @@ static void change(li_store_change *c, li_slice table, li_slice key, li_slice va
 }
 
 /* The engine's own store, in memory, has names alone: all else is in memory anyway. head NULL: it stays as it is. */
-static li_status write_rows(lii_live *l, const lii_events *events, const lii_head *head, int is_given, lii_row *row, li_error *err)
+static li_status write_rows(lii_live *l, const lii_events *events, const lii_head *head, int is_given, lii_row *row,
+                            li_error *err)
 {
     lii_durables *r = l->registry;
     char table[LII_EVENT_TABLE], name[LII_NAME_KEY], number[4];
@@ -336,9 +340,10 @@ static li_status write_rows(lii_live *l, const lii_events *events, const lii_hea
     }
     if (row->len > 0 && !row->is_in_head) {
         lii_row_suffix(row->number, number);
-        change(&changes[n++], lii_event_table(&l->id, table), lii_slice(number, 4), lii_slice(event_row.data, event_row.len));
+        change(&changes[n++], lii_event_table(&l->id, table), lii_slice(number, 4),
+               lii_slice(event_row.data, event_row.len));
     }
-    if (r->host[0] && n > (head != NULL))            /* behind the head: the name of one that begins, or the next event */
+    if (r->host[0] && n > (head != NULL)) /* behind the head: the name of one that begins, or the next event */
         changes[head != NULL].reserved = LII_ROW_IS_NEW;
     n += is_given && lii_left_removal(r, &changes[n]);
     status = head_row.status != LI_OK ? head_row.status : event_row.status != LI_OK ? event_row.status : old_row.status;
@@ -367,7 +372,7 @@ li_status lii_live_commit(lii_live *l, lii_events *events, li_error *err)
     if (status == LI_OK && (is_given || (has_head && l->x.status == 0 && after.name[0])))
         status = write_rows(l, events, has_head ? &after : NULL, is_given, &written, err);
     if (status == LI_E_CONFLICT && l->x.status != 0 && (status = lii_live_catch_up(l)) == LI_OK)
-        status = LI_E_IO;                /* what was first is not there: this database is not the one that was written to */
+        status = LI_E_IO; /* what was first is not there: this database is not the one that was written to */
     if (status != LI_OK)
         return status;
     status = lii_execution_take(&l->x, events);
@@ -384,7 +389,7 @@ li_status lii_live_commit(lii_live *l, lii_events *events, li_error *err)
         l->head = after;
     lii_measure_commit(l, has_head ? &before : NULL);
     if (is_given)
-        l->trouble = status;             /* it is read again, from what was written */
+        l->trouble = status; /* it is read again, from what was written */
     return status;
 }
 

@@ -3,7 +3,7 @@
 #include "durable/live.h"
 
 typedef struct tenant {
-    li_id id;                            /* of the invocation */
+    li_id id; /* of the invocation */
     size_t len;
     char text[];
 } tenant;

@@ -26,7 +26,8 @@ static lii_live *adopt(li_invocation *inv, li_slice payload, li_status *status)
     if (li_invocation_get_tenant(inv))
         start.tenant = lii_slice(li_invocation_get_tenant(inv), LI_Z);
     start.flags = LII_STARTED_ASYNC;
-    return lii_live_begin(r, lii_invocation_id(inv, &binding), "", lii_slice(li_invocation_get_function_name(inv), LI_Z),
+    return lii_live_begin(r, lii_invocation_id(inv, &binding), "",
+                          lii_slice(li_invocation_get_function_name(inv), LI_Z),
                           lii_slice(li_invocation_get_version(inv), LI_Z), lii_slice(NULL, 0), &start, status, NULL);
 }
 
@@ -45,7 +46,8 @@ li_status lii_live_run_timers(lii_live *l, li_error *err)
         lii_events_init(&events, l->registry->allocator);
         status = lii_timers_run(&l->x, li_engine_now_ms(l->registry->engine), &events);
         if (status == LI_OK && events.n > 0)
-            status = l->has_turn || l->x.pause.state ? lii_live_commit(l, &events, err) : lii_live_note(l, &events, err);
+            status = l->has_turn || l->x.pause.state ? lii_live_commit(l, &events, err)
+                                                     : lii_live_note(l, &events, err);
         lii_events_fini(&events);
     } while (status == LI_E_CONFLICT);
     return status;
@@ -55,7 +57,7 @@ li_status lii_live_run_timers(lii_live *l, li_error *err)
 static int32_t answer_end(lii_live *l, li_invocation *inv)
 {
     if (l->x.status == LI_DURABLE_SUCCEEDED)
-        return LI_DONE;                  /* turn_end has the words */
+        return LI_DONE; /* turn_end has the words */
     li_invocation_fail(inv, "Durable.Ended", "");
     return LI_FAILED;
 }
@@ -84,20 +86,21 @@ static void write_request_id(const lii_live *l, char request_id[LI_ID_TEXT_SIZE]
     li_id_format(&id, request_id);
 }
 
-static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload, size_t *len, li_slice *context, char *request_id)
+static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload, size_t *len, li_slice *context,
+                          char *request_id)
 {
     int32_t verdict = -1;
     const char *binding = "";
     li_status status;
     lii_live *l;
 
-    if (!is_event) {                     /* what is replayed begins nothing */
+    if (!is_event) { /* what is replayed begins nothing */
         lii_replay_begin(inv);
         return -1;
     }
     l = lii_live_of(inv, &binding, &status);
     if (l && l->has_turn && (atomic_load(lii_invocation_turn(inv)) || *payload == l->envelope.data)) {
-        lii_live_close(l);               /* it has begun, and found no environment: it ends */
+        lii_live_close(l); /* it has begun, and found no environment: it ends */
         return -1;
     }
     if (!l && status == LI_E_NOT_FOUND)
@@ -107,7 +110,7 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
         if (status == LI_OK)
             status = lii_tenant_keep(l->registry, &l->id, l->x.tenant);
     }
-    if (!l || status != LI_OK) {         /* the store fails, or memory: later */
+    if (!l || status != LI_OK) { /* the store fails, or memory: later */
         if (l)
             lii_live_close(l);
         li_invocation_fail(inv, "Runtime.Store", li_strerror(status));
@@ -115,11 +118,11 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
     }
     if (l->x.status != LI_DURABLE_RUNNING) {
         verdict = answer_end(l, inv);
-    } else if (l->x.pause.state) {       /* its timers have run, and it sleeps until the next */
+    } else if (l->x.pause.state) { /* its timers have run, and it sleeps until the next */
         lii_pause_reached(l, NULL);
         verdict = LI_DONE;
     } else if (is_watched(l) && !l->x.owes_turn && l->x.n_news_of_others == 0) {
-        l->is_guarded = 1;               /* nothing has happened: the function need not run */
+        l->is_guarded = 1; /* nothing has happened: the function need not run */
         verdict = LI_DONE;
     } else {
         l->has_turn = 1;
@@ -136,21 +139,21 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
             return LI_FAILED;
         }
         if (l->is_foreign) {
-            note_trace(l, inv);          /* functions are invoked for it while it runs */
+            note_trace(l, inv); /* functions are invoked for it while it runs */
             write_request_id(l, request_id);
             lii_envelope_write(l);
             *payload = l->envelope.data;
             *len = l->envelope.len;
         } else {
-            lii_live_take_turn(l);       /* a reference: neither its handler nor its end looks for the execution again */
+            lii_live_take_turn(l); /* a reference: neither its handler nor its end looks for the execution again */
             atomic_store(lii_invocation_turn(inv), l->root);
         }
         *context = l->x.context;
-        lii_news_told(&l->x);            /* it sees all that is there */
+        lii_news_told(&l->x); /* it sees all that is there */
     }
     l->is_out = 1;
-    pthread_mutex_unlock(&l->lock);      /* its reference is the event's: until it leaves the queue, or sleeps */
-    if (verdict >= 0)                    /* its time was over; or the host that wrote its end may have died before it told anybody */
+    pthread_mutex_unlock(&l->lock); /* its reference is the event's: until it leaves the queue, or sleeps */
+    if (verdict >= 0) /* its time was over; or the host that wrote its end may have died before it told anybody */
         lii_live_ended(l);
     return verdict;
 }
@@ -160,7 +163,8 @@ static int32_t turn_begin(li_invocation *inv, int is_event, const char **payload
 /* The turn has completed, and perhaps with it the execution: one write (DUR-101). */
 static li_status write_end(lii_live *l, const lii_turn_outcome *o, uint64_t now_ms)
 {
-    int is_stalled = l->is_foreign && o->status == LI_DURABLE_RUNNING && !o->has_failed && !l->is_cut && !lii_execution_waits(&l->x);
+    int is_stalled = l->is_foreign && o->status == LI_DURABLE_RUNNING && !o->has_failed && !l->is_cut &&
+                     !lii_execution_waits(&l->x);
     li_durable_event *e;
     lii_events events;
     li_status status;
@@ -240,7 +244,7 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
     lii_turn_outcome o;
     lii_turn needs;
 
-    if (!l)                              /* its rows cannot be read now, or are damaged: the others go on */
+    if (!l) /* its rows cannot be read now, or are damaged: the others go on */
         return now_ms + (status == LI_E_CORRUPT ? 3600000 : 1000);
     has_turn = l->has_turn && l->invocation == inv;
     lii_buf_init(&text, l->registry->allocator);
@@ -249,19 +253,22 @@ static uint64_t turn_end(li_invocation *inv, li_slice *answer, int32_t *function
         lii_turn_read(l, *answer, *function_error, &o, &text);
         /* the engine took it for a success */
         if (o.status == LI_DURABLE_FAILED && *function_error == LI_FUNCTION_ERROR_NONE)
-            lii_log(lii_failure_logger(li_engine_get_logger(engine)), LI_LOG_ERROR, "%s %s: durable execution failed: %.*s",
-                    li_invocation_get_function_name(inv), li_invocation_get_request_id(inv), (int)o.error.len, o.error.ptr ? o.error.ptr : "");
-        do {                             /* a host that lacks the code, or has lost the turn, leaves it to others */
-            status = l->is_lost || (o.has_failed && lii_is_without_code(l->registry, o.error)) ? LI_E_STATE : write_end(l, &o, now_ms);
+            lii_log(lii_failure_logger(li_engine_get_logger(engine)), LI_LOG_ERROR,
+                    "%s %s: durable execution failed: %.*s", li_invocation_get_function_name(inv),
+                    li_invocation_get_request_id(inv), (int)o.error.len, o.error.ptr ? o.error.ptr : "");
+        do { /* a host that lacks the code, or has lost the turn, leaves it to others */
+            status = l->is_lost || (o.has_failed && lii_is_without_code(l->registry, o.error))
+                         ? LI_E_STATE
+                         : write_end(l, &o, now_ms);
         } while (status == LI_E_CONFLICT);
-        l->x.owes_turn |= status != LI_OK;       /* it was told its news, and what it made of them is lost */
+        l->x.owes_turn |= status != LI_OK; /* it was told its news, and what it made of them is lost */
         l->has_turn = 0;
         lii_root_end(l);
         l->invocation = NULL;
         is_over = l->x.status != LI_DURABLE_RUNNING;
     }
     if (status != LI_OK || (!has_turn && l->x.status == LI_DURABLE_RUNNING && !l->x.pause.state && !l->is_guarded)) {
-        due_ms = now_ms + 1000;          /* the disk is full, or a fault struck before the turn: it runs again */
+        due_ms = now_ms + 1000; /* the disk is full, or a fault struck before the turn: it runs again */
     } else if (l->x.status == LI_DURABLE_RUNNING) {
         due_ms = next_turn(l, &o, now_ms);
         if (!o.has_failed && lii_call_next(&l->x, 0)) {
@@ -308,8 +315,11 @@ static void turn_over(li_engine *engine, const li_id *id, int32_t drop_reason)
         return;
     is_running = l->x.status == LI_DURABLE_RUNNING;
     if (is_running) {
-        snprintf(error, sizeof error, "{\"ErrorType\":\"Durable.EventDropped\",\"ErrorMessage\":\"%s\"}", li_drop_name(drop_reason));
-        e.kind = drop_reason == LI_DROP_RETRIES_EXHAUSTED || drop_reason == LI_DROP_POISON ? LI_DURABLE_EXECUTION_FAILED : LI_DURABLE_EXECUTION_STOPPED;
+        snprintf(error, sizeof error, "{\"ErrorType\":\"Durable.EventDropped\",\"ErrorMessage\":\"%s\"}",
+                 li_drop_name(drop_reason));
+        e.kind = drop_reason == LI_DROP_RETRIES_EXHAUSTED || drop_reason == LI_DROP_POISON
+                     ? LI_DURABLE_EXECUTION_FAILED
+                     : LI_DURABLE_EXECUTION_STOPPED;
         e.time_ms = li_engine_now_ms(engine);
         e.error = lii_slice(error, LI_Z);
         while (lii_live_add(l, &e, NULL) == LI_E_CONFLICT && l->x.status == LI_DURABLE_RUNNING)
@@ -321,12 +331,14 @@ static void turn_over(li_engine *engine, const li_id *id, int32_t drop_reason)
     if (is_running)
         lii_live_ended(l);
     if (is_out)
-        lii_live_release(l);             /* the event's, which turn_end left: its answer was needed until now */
+        lii_live_release(l); /* the event's, which turn_end left: its answer was needed until now */
     lii_live_release(l);
 }
 
-const lii_turns lii_durable_turns = { lii_durable_call, turn_begin, turn_end, turn_over, lii_head_version, lii_root_left,
-                                      lii_executions_pending, lii_asleep };
+const lii_turns lii_durable_turns = {
+    lii_durable_call,       turn_begin, turn_end, turn_over, lii_head_version, lii_root_left,
+    lii_executions_pending, lii_asleep
+};
 
 /* ---- others */
 
@@ -344,7 +356,8 @@ li_status lii_live_checkpoint(lii_live *l, lii_update *updates, size_t n, li_err
             status = begins_to_wait ? lii_live_note(l, &events, err) : lii_live_commit(l, &events, err);
         lii_events_fini(&events);
     }
-    return status == LI_E_CONFLICT ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "Invalid checkpoint token") : status;
+    return status == LI_E_CONFLICT ? lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "Invalid checkpoint token")
+                                   : status;
 }
 
 void lii_live_ended(lii_live *l)
@@ -356,7 +369,7 @@ void lii_live_ended(lii_live *l)
     li_status status = LI_OK;
 
     pthread_mutex_lock(&l->lock);
-    if (l->x.status == LI_DURABLE_RUNNING) {         /* it is paused, or only watched */
+    if (l->x.status == LI_DURABLE_RUNNING) { /* it is paused, or only watched */
         pthread_mutex_unlock(&l->lock);
         return;
     }
@@ -368,10 +381,12 @@ void lii_live_ended(lii_live *l)
     l->waiters = NULL;
     if (parent[0] || waiters)
         lii_live_describe(l, arn, &info);
-    pthread_mutex_unlock(&l->lock);      /* what has ended does not change any more */
-    if (parent[0] && info.status == LI_DURABLE_TIMED_OUT) {    /* whoever invoked it gets other words (DUR-81) */
-        snprintf(error, sizeof error, "{\"ErrorType\":\"ChainedInvoke.Timeout\",\"ErrorMessage\":\"CHAINED_INVOKE timed out after %llu seconds.\"}",
-                 (unsigned long long)info.timeout_s);
+    pthread_mutex_unlock(&l->lock);                         /* what has ended does not change any more */
+    if (parent[0] && info.status == LI_DURABLE_TIMED_OUT) { /* whoever invoked it gets other words (DUR-81) */
+        snprintf(
+            error, sizeof error,
+            "{\"ErrorType\":\"ChainedInvoke.Timeout\",\"ErrorMessage\":\"CHAINED_INVOKE timed out after %llu seconds.\"}",
+            (unsigned long long)info.timeout_s);
         info.error = lii_slice(error, LI_Z);
     }
     if (parent[0])
@@ -419,6 +434,6 @@ void lii_live_wake(lii_live *l)
     pthread_mutex_lock(&l->lock);
     sleeps = !has_reason(l);
     pthread_mutex_unlock(&l->lock);
-    if (!sleeps)                         /* an answer came in between, and moved the event before we did */
+    if (!sleeps) /* an answer came in between, and moved the event before we did */
         lii_live_wake(l);
 }

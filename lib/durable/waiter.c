@@ -5,11 +5,11 @@
 
 struct lii_waiter {
     struct lii_waiter *next;
-    lii_live *live;                      /* has a reference until it is told */
+    lii_live *live; /* has a reference until it is told */
     li_durable_told told;
     void *user;
     lii_timer patience;
-    int32_t is_impatient;                /* the timer was set */
+    int32_t is_impatient; /* the timer was set */
 };
 
 static void forget(lii_durables *r, lii_waiter *w)
@@ -46,16 +46,17 @@ static void run_out(lii_timer *timer)
     pthread_mutex_lock(&l->lock);
     for (link = &l->waiters; *link && *link != w; link = &(*link)->next) {
     }
-    is_there = *link == w;               /* else it is about to be told, and waits for this to return */
+    is_there = *link == w; /* else it is about to be told, and waits for this to return */
     if (is_there)
         *link = w->next;
     lii_live_describe(l, arn, &info);
     pthread_mutex_unlock(&l->lock);
     if (!is_there)
         return;
-    info.input = info.pause_reason = lii_slice(NULL, 0);         /* they may go, as it goes on */
-    info.error = LII_S("{\"ErrorType\":\"Sandbox.Timedout\",\"ErrorMessage\":\"The synchronous invocation timed out, but the durable "
-                       "execution continues.\"}");
+    info.input = info.pause_reason = lii_slice(NULL, 0); /* they may go, as it goes on */
+    info.error = LII_S(
+        "{\"ErrorType\":\"Sandbox.Timedout\",\"ErrorMessage\":\"The synchronous invocation timed out, but the durable "
+        "execution continues.\"}");
     info.status = LI_DURABLE_RUNNING;
     w->told(w->user, &info);
     lii_engine_await(r->engine, -1);
@@ -84,7 +85,8 @@ li_status lii_waiter_add(lii_live *l, const li_durable_options *o)
     w->patience.is_passive = 1;
     w->patience.user = w;
     w->is_impatient = o->patience_ms > 0;
-    if (w->is_impatient && lii_timer_set(r->engine, &w->patience, lii_engine_now_ns(r->engine) + o->patience_ms * LI_MS_NS) != LI_OK) {
+    if (w->is_impatient &&
+        lii_timer_set(r->engine, &w->patience, lii_engine_now_ns(r->engine) + o->patience_ms * LI_MS_NS) != LI_OK) {
         lii_free(r->allocator, w);
         return LI_E_NOMEM;
     }
@@ -152,8 +154,8 @@ static void call_ended(void *user, const li_durable_info *info)
     lii_free(r->allocator, c);
 }
 
-li_status lii_durable_call(li_engine *engine, const char *function, const char *qualifier, li_slice payload, const li_invoke_options *options,
-                           li_invoke_done done, void *user, li_error *err)
+li_status lii_durable_call(li_engine *engine, const char *function, const char *qualifier, li_slice payload,
+                           const li_invoke_options *options, li_invoke_done done, void *user, li_error *err)
 {
     li_durable_options o = LI_DURABLE_OPTIONS_INIT;
     lii_durables *r = lii_durables_get(engine);
@@ -172,7 +174,7 @@ li_status lii_durable_call(li_engine *engine, const char *function, const char *
     o.tenant = options->tenant;
     o.ended = call_ended;
     o.user = c;
-    o.patience_ms = 900000;              /* of a synchronous caller (DUR-9) */
+    o.patience_ms = 900000; /* of a synchronous caller (DUR-9) */
     status = lii_durable_begin(r, NULL, "", lii_slice(function, LI_Z), payload, &o, NULL, err);
     if (status != LI_OK)
         lii_free(r->allocator, c);

@@ -51,7 +51,9 @@ static void write_json(lii_json_writer *w, const char *name, li_slice json)
 
 static void write_operation(lii_json_writer *w, const lii_operation *o, int64_t difference, int unit)
 {
-    static const char *const details[] = { "", "StepDetails", "WaitDetails", "CallbackDetails", "ChainedInvokeDetails", "ContextDetails" };
+    static const char *const details[] = {
+        "", "StepDetails", "WaitDetails", "CallbackDetails", "ChainedInvokeDetails", "ContextDetails"
+    };
 
     lii_json_open(w, '{');
     write_text(w, "Id", o->id);
@@ -124,7 +126,7 @@ void lii_token_write(const lii_live *l, char out[80])
 
 void lii_envelope_write(lii_live *l)
 {
-    size_t event_most = l->replay ? SIZE_MAX : 5 << 20;      /* nobody answers a replay when it asks for more */
+    size_t event_most = l->replay ? SIZE_MAX : 5 << 20; /* nobody answers a replay when it asks for more */
     int64_t difference = clock_difference_ms(l->registry->engine);
     char arn[LI_DURABLE_ARN_SIZE], token[80], marker[24], id[LI_ID_TEXT_SIZE];
     const lii_operation *o;
@@ -151,7 +153,7 @@ void lii_envelope_write(lii_live *l)
     lii_json_open(&w, '[');
     lii_json_open(&w, '{');
     li_id_format(&l->id, id);
-    lii_json_member_string(&w, "Id", id, LI_Z);              /* by the end of its ARN AWS's SDK for Python finds it, and its input */
+    lii_json_member_string(&w, "Id", id, LI_Z); /* by the end of its ARN AWS's SDK for Python finds it, and its input */
     lii_json_member_string(&w, "Name", info.name.ptr, info.name.len);
     lii_json_member_string(&w, "Type", "EXECUTION", LI_Z);
     lii_json_member_string(&w, "Status", "STARTED", LI_Z);
@@ -161,7 +163,8 @@ void lii_envelope_write(lii_live *l)
     write_text(&w, "InputPayload", l->x.input);
     lii_json_close(&w, '}');
     lii_json_close(&w, '}');
-    lii_operations_write(&w, l, &at, SIZE_MAX, l->x.input.len < event_most ? event_most - l->x.input.len : 0, LII_MILLISECONDS);
+    lii_operations_write(&w, l, &at, SIZE_MAX, l->x.input.len < event_most ? event_most - l->x.input.len : 0,
+                         LII_MILLISECONDS);
     lii_json_close(&w, ']');
     snprintf(marker, sizeof marker, "%zu", at);
     lii_json_member_string(&w, "NextMarker", at < l->x.n ? marker : "", LI_Z);

@@ -9,12 +9,12 @@
 #include "engine/event/event.h"
 
 typedef struct work {
-    char function[sizeof ((lii_lane *)NULL)->name];
+    char function[sizeof((lii_lane *)NULL)->name];
     const char *what;
 } work;
 
 typedef struct listing {
-    lii_buf works;                       /* stays empty if the caller only counts */
+    lii_buf works; /* stays empty if the caller only counts */
     int is_wanted;
     uint64_t n;
 } listing;
@@ -60,7 +60,8 @@ static void note_all_locked(listing *l, li_engine *engine, int knows_executions)
         note(l, "", "work that is due");
 }
 
-uint64_t li_engine_pending(li_engine *engine, void (*each)(void *user, const char *function, const char *what), void *user)
+uint64_t li_engine_pending(li_engine *engine, void (*each)(void *user, const char *function, const char *what),
+                           void *user)
 {
     listing l = { .is_wanted = each != NULL };
     const work *works;

@@ -30,7 +30,8 @@ int lii_has_work_locked(li_engine *engine)
     size_t i = 0;
 
     if (engine->locked.timers.n_running > 0 || engine->locked.deliveries > 0 || engine->locked.postponed ||
-        atomic_load(&engine->external) > 0 || lii_timers_due_locked(engine) <= now_ns || lii_deadlines_due_locked(engine) <= now_ns)
+        atomic_load(&engine->external) > 0 || lii_timers_due_locked(engine) <= now_ns ||
+        lii_deadlines_due_locked(engine) <= now_ns)
         return 1;
     while ((function = lii_function_next_locked(engine, &i)) != NULL)
         if (lii_has_invocations_locked(function))
@@ -63,10 +64,11 @@ static int is_running(const lii_env *env)
 
 typedef struct running {
     li_id id;
-    const char *function;        /* lives as long as the engine */
+    const char *function; /* lives as long as the engine */
 } running;
 
-static void report_running(li_engine *engine, void (*report)(void *user, const li_id *id, const char *function), void *user)
+static void report_running(li_engine *engine, void (*report)(void *user, const li_id *id, const char *function),
+                           void *user)
 {
     const lii_version *version;
     const lii_env *env;
@@ -151,7 +153,7 @@ li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
     is_threaded = atomic_load(&engine->is_threaded);
     if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING) {
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
-        pthread_cond_broadcast(&engine->changed);        /* for li_next */
+        pthread_cond_broadcast(&engine->changed); /* for li_next */
     }
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
         pthread_mutex_unlock(&engine->lock);

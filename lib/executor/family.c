@@ -159,7 +159,8 @@ static int first_byte(pid_t pid, const char *name)
  * yet. */
 static int is_in_exec(pid_t pid)
 {
-    return getsid(pid) > 0 && first_byte(pid, "environ") == EOF && first_byte(pid, "cmdline") == EOF && first_byte(pid, "statm") > '0';
+    return getsid(pid) > 0 && first_byte(pid, "environ") == EOF && first_byte(pid, "cmdline") == EOF &&
+           first_byte(pid, "statm") > '0';
 }
 
 int lii_family_sweep(const char *mark, const li_process *first, uint64_t newest)

@@ -52,14 +52,14 @@ li_status lii_guard_start(lii_guard *guard, const char *mark, li_error *err)
 
     guard->fd = -1;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
-        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "guard", LI_Z, "cannot create a socket for the cleanup process: %s",
-                        strerror(errno));
+        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "guard", LI_Z,
+                        "cannot create a socket for the cleanup process: %s", strerror(errno));
     failed = lii_start(&guard->pid, arguments, environment, "/", pair[1], -1);
     close(pair[1]);
     if (failed) {
         close(pair[0]);
-        return lii_fail(err, failed == ENOMEM ? LI_E_NOMEM : LI_E_IO, LI_DETAIL_NONE, "guard", LI_Z, "cannot start /bin/sh: %s",
-                        strerror(failed));
+        return lii_fail(err, failed == ENOMEM ? LI_E_NOMEM : LI_E_IO, LI_DETAIL_NONE, "guard", LI_Z,
+                        "cannot start /bin/sh: %s", strerror(failed));
     }
     guard->fd = pair[0];
     return LI_OK;
@@ -87,9 +87,10 @@ li_status li_processes_clean(li_processes *processes, const char *folder, li_err
     int len;
 
     if (!processes || !folder || folder[0] != '/' || strchr(folder, '\n') || strlen(folder) >= PATH_MAX)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "folder", LI_Z, "the folder must be an absolute path without a line break");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "folder", LI_Z,
+                        "the folder must be an absolute path without a line break");
     len = snprintf(line, sizeof line, "r %s\n", folder);
-    tell(&processes->guard, line, (size_t)len);          /* in one piece: others tell it of their programs meanwhile */
+    tell(&processes->guard, line, (size_t)len); /* in one piece: others tell it of their programs meanwhile */
     return LI_OK;
 }
 

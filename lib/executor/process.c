@@ -108,7 +108,7 @@ void lii_process_output(li_process *process, int is_last)
     int n;
 
     pthread_mutex_lock(&process->calls.lock);
-    for (n = 0; n < (is_last ? 16 : 4) && read_piece(process, is_last); n++)     /* others want to be read, too */
+    for (n = 0; n < (is_last ? 16 : 4) && read_piece(process, is_last); n++) /* others want to be read, too */
         continue;
     pthread_mutex_unlock(&process->calls.lock);
 }
@@ -203,7 +203,8 @@ static li_status spawn(li_process *process, const li_process_options *options, i
     environment[0] = mark;
     if (n > 0)
         memcpy(environment + 1, options->environment, n * sizeof *environment);
-    failed = lii_start(&pid, options->arguments, (char *const *)(uintptr_t)environment, options->directory, options->input > 0 ? options->input : -1, output);
+    failed = lii_start(&pid, options->arguments, (char *const *)(uintptr_t)environment, options->directory,
+                       options->input > 0 ? options->input : -1, output);
     lii_free(&lii_malloc_allocator, environment);
     process->pid = failed ? 0 : pid;
     return failed ? say_why(failed, options, err) : LI_OK;
@@ -225,7 +226,8 @@ static li_status enlist(li_process *process, li_error *err)
     }
     pthread_mutex_unlock(&all->locked.lock);
     return is_full ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "process", LI_Z,
-                              "cannot start another process: the maximum of %d are already running", LII_PROCESSES_MAX) : LI_OK;
+                              "cannot start another process: the maximum of %d are already running", LII_PROCESSES_MAX)
+                   : LI_OK;
 }
 
 /* From here on its output, and then its end, wake the thread. Who ignores SIGCHLD has reaped a quick one already: that
@@ -240,7 +242,8 @@ static li_status watch(li_process *process, li_error *err)
         process->pid_fd = eventfd(1, EFD_CLOEXEC);
     if (process->pid_fd < 0 || epoll_ctl(epoll, EPOLL_CTL_ADD, process->calls.output, &output) != 0 ||
         epoll_ctl(epoll, EPOLL_CTL_ADD, process->pid_fd, &end) != 0)
-        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "process", LI_Z, "cannot monitor the process: %s", strerror(errno));
+        return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "process", LI_Z, "cannot monitor the process: %s",
+                        strerror(errno));
     return LI_OK;
 }
 
@@ -252,7 +255,7 @@ static li_status run(li_process *process, const li_process_options *options, li_
     if (pipe2(pair, O_CLOEXEC) != 0)
         return lii_fail(err, lii_io_status(errno), LI_DETAIL_NONE, "process", LI_Z,
                         "cannot create a pipe for the output of the process: %s", strerror(errno));
-    fcntl(pair[0], F_SETFL, O_NONBLOCK);         /* our end alone: the program waits for us */
+    fcntl(pair[0], F_SETFL, O_NONBLOCK); /* our end alone: the program waits for us */
     process->calls.output = pair[0];
     status = spawn(process, options, pair[1], err);
     close(pair[1]);
@@ -290,7 +293,7 @@ li_status li_process_start(li_processes *all, const li_process_options *given, l
         return status;
     }
     before = *out;
-    *out = process;              /* callbacks may want it */
+    *out = process; /* callbacks may want it */
     status = run(process, &options, err);
     if (status != LI_OK) {
         *out = before;
@@ -344,7 +347,7 @@ uint64_t li_process_get_memory(const li_process *process)
 {
     uint64_t memory = process->memory;
 
-    return memory > 0 ? memory : lii_family_resident(process->pid);      /* before the first look its own alone */
+    return memory > 0 ? memory : lii_family_resident(process->pid); /* before the first look its own alone */
 }
 
 int32_t li_process_get_id(const li_process *process)

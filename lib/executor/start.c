@@ -72,7 +72,8 @@ static int set_signals(posix_spawnattr_t *attributes)
     return posix_spawnattr_setflags(attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
 }
 
-int lii_start(pid_t *pid, const char *const *arguments, char *const *environment, const char *directory, int input, int output)
+int lii_start(pid_t *pid, const char *const *arguments, char *const *environment, const char *directory, int input,
+              int output)
 {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
@@ -86,7 +87,8 @@ int lii_start(pid_t *pid, const char *const *arguments, char *const *environment
         if (!failed)
             failed = set_files(&actions, directory, input, output);
         if (!failed)
-            failed = posix_spawnp(pid, arguments[0], &actions, &attributes, (char *const *)(uintptr_t)arguments, environment);
+            failed = posix_spawnp(pid, arguments[0], &actions, &attributes, (char *const *)(uintptr_t)arguments,
+                                  environment);
         posix_spawnattr_destroy(&attributes);
     }
     posix_spawn_file_actions_destroy(&actions);

@@ -37,7 +37,8 @@ li_status li_processes_clean(li_processes *processes, const char *folder, li_err
     return no_executor(err);
 }
 
-li_status li_process_start(li_processes *processes, const li_process_options *options, li_process **process, li_error *err)
+li_status li_process_start(li_processes *processes, const li_process_options *options, li_process **process,
+                           li_error *err)
 {
     (void)processes, (void)options, (void)process;
     return no_executor(err);

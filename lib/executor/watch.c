@@ -104,7 +104,7 @@ static void finish(li_process *process)
     process->all->sweep_at = 0;
     lii_process_unwatch(process, &process->pid_fd);
     pthread_mutex_lock(&process->calls.lock);
-    lii_process_unwatch(process, &process->calls.output);        /* who has escaped us may still write */
+    lii_process_unwatch(process, &process->calls.output); /* who has escaped us may still write */
     if (process->options.on_end && !process->calls.is_silent)
         process->options.on_end(process->options.user, status, process->is_out_of_memory);
     pthread_mutex_unlock(&process->calls.lock);
@@ -158,7 +158,8 @@ static void look_at_memory(li_process *process)
     for (; process; process = process->next) {
         if (process->memory_now > process->memory)
             process->memory = process->memory_now;
-        if (process->is_ended || process->options.memory_bytes == 0 || process->memory_now <= process->options.memory_bytes)
+        if (process->is_ended || process->options.memory_bytes == 0 ||
+            process->memory_now <= process->options.memory_bytes)
             continue;
         process->is_out_of_memory = 1;
         kill(-process->pid, SIGKILL);
@@ -216,7 +217,7 @@ static uint64_t work(li_processes *all)
     if (!is_any_running(first))
         all->look_at = LI_NEVER;
     else if (all->look_at == LI_NEVER)
-        all->look_at = now + LOOK / 10;          /* a new one: soon */
+        all->look_at = now + LOOK / 10; /* a new one: soon */
     if (all->look_at <= now) {
         look_at_memory(first);
         all->look_at = now + LOOK;

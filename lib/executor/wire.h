@@ -12,8 +12,8 @@ enum { LII_WIRE_PARTS = 3 };
 /* A call has a payload, a client context and a trace; an answer has its payload alone. */
 typedef struct lii_wire {
     uint64_t len[LII_WIRE_PARTS];
-    li_id id;                    /* of the call */
-    int32_t function_error;      /* of the answer: LI_FUNCTION_ERROR_* */
+    li_id id;               /* of the call */
+    int32_t function_error; /* of the answer: LI_FUNCTION_ERROR_* */
     uint32_t reserved;
 } lii_wire;
 

@@ -34,7 +34,8 @@ const li_logger *li_worker_logger(void)
     return &logger;
 }
 
-static int answer(li_engine *engine, li_slice function, const lii_wire *call, const char *parts, li_invoke_result *result)
+static int answer(li_engine *engine, li_slice function, const lii_wire *call, const char *parts,
+                  li_invoke_result *result)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     li_error err = LI_ERROR_INIT;
@@ -51,8 +52,9 @@ static int answer(li_engine *engine, li_slice function, const lii_wire *call, co
         head.function_error = result->function_error;
     } else {
         print(NULL, 0, err.text, strlen(err.text));
-        out[0] = LII_S("{\"errorType\":\"Runtime.Unknown\",\"errorMessage\":\"The worker process could not call the handler; see the "
-                       "function logs\"}");
+        out[0] = LII_S(
+            "{\"errorType\":\"Runtime.Unknown\",\"errorMessage\":\"The worker process could not call the handler; see the "
+            "function logs\"}");
         head.function_error = LI_FUNCTION_ERROR_UNHANDLED;
     }
     head.len[0] = out[0].len;

@@ -21,7 +21,7 @@
 typedef struct workers {
     li_processes *processes;
     size_t n;
-    char *arguments[];           /* n of them, then the place of the name, then NULL */
+    char *arguments[]; /* n of them, then the place of the name, then NULL */
 } workers;
 
 typedef struct worker {
@@ -29,7 +29,7 @@ typedef struct worker {
     int fd;
     lii_buf answer;
     uint64_t memory_bytes;
-    char name[72];               /* of its function */
+    char name[72]; /* of its function */
     struct {
         pthread_mutex_t lock;
         pthread_cond_t ended;
@@ -91,7 +91,8 @@ static li_status start(const workers *all, worker *w, li_error *err)
     li_status status;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
-        return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "worker", LI_Z, "cannot create a socket for a worker process: %s", strerror(errno));
+        return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, "worker", LI_Z,
+                        "cannot create a socket for a worker process: %s", strerror(errno));
     memcpy(arguments, all->arguments, (all->n + 2) * sizeof *arguments);
     arguments[all->n] = w->name;
     options.arguments = arguments;
@@ -145,7 +146,7 @@ static void retire_worker(void *self, void *environment, int32_t reason)
  * do this, because C handlers call this executor too. */
 static li_status revive(const workers *all, worker *w, li_error *err)
 {
-    struct pollfd fd = { w->fd, 0, 0 };  /* its socket closes before its end is reported */
+    struct pollfd fd = { w->fd, 0, 0 }; /* its socket closes before its end is reported */
     int is_ended;
 
     pthread_mutex_lock(&w->locked.lock);
@@ -153,7 +154,7 @@ static li_status revive(const workers *all, worker *w, li_error *err)
     pthread_mutex_unlock(&w->locked.lock);
     if (w->process && !is_ended && poll(&fd, 1, 0) <= 0)
         return LI_OK;
-    li_process_free(w->process);         /* no callback runs after this */
+    li_process_free(w->process); /* no callback runs after this */
     if (w->fd >= 0)
         close(w->fd);
     w->process = NULL;
@@ -197,17 +198,18 @@ static int32_t run_worker(void *self, li_invocation *invocation, void *environme
     for (got = 0; got < LII_WIRE_PARTS; got++)
         head.len[got] = parts[got].len;
     set_invocation(w, invocation);
-    got = lii_wire_write(w->fd, &head, parts, (int64_t)li_invocation_remaining_ms(invocation) + 1);       /* past it */
+    got = lii_wire_write(w->fd, &head, parts, (int64_t)li_invocation_remaining_ms(invocation) + 1); /* past it */
     if (got == 0)
         got = lii_wire_read(w->fd, &answer, &w->answer, (int64_t)li_invocation_remaining_ms(invocation) + 1);
     if (got != 1)
-        li_process_end(w->process, 0);           /* it is late, or has closed its side: then it may still run */
+        li_process_end(w->process, 0); /* it is late, or has closed its side: then it may still run */
     li_process_read(w->process);
     set_invocation(w, NULL);
     if (got != 1)
         return tell_end(w, invocation);
     if (answer.function_error) {
-        li_invocation_fail_document(invocation, w->answer.data, answer.len[0], answer.function_error == LI_FUNCTION_ERROR_HANDLED);
+        li_invocation_fail_document(invocation, w->answer.data, answer.len[0],
+                                    answer.function_error == LI_FUNCTION_ERROR_HANDLED);
         return LI_FAILED;
     }
     return li_invocation_respond(invocation, w->answer.data, answer.len[0]) == LI_OK ? LI_DONE : LI_FAILED;
@@ -217,7 +219,8 @@ static int32_t run_worker(void *self, li_invocation *invocation, void *environme
 
 li_status li_workers_new(li_processes *processes, const char *const *arguments, li_executor *executor, li_error *err)
 {
-    static const li_executor_ops ops = { sizeof ops, 1, 0, "worker", init_worker, run_worker, NULL, retire_worker, NULL, NULL };
+    static const li_executor_ops ops = { sizeof ops,    1,    0,   "worker", init_worker, run_worker, NULL,
+                                         retire_worker, NULL, NULL };
     size_t n = 0, i;
     workers *all;
 

@@ -59,7 +59,8 @@ static int32_t index_key(void *registry, li_slice key, li_slice value)
     (void)value;
     if (len == 0)
         return 0;
-    if (!k && lii_table_reserve(&r->checkpoints, 1) == LI_OK && (k = lii_alloc(r->allocator, sizeof *k + len)) != NULL) {
+    if (!k && lii_table_reserve(&r->checkpoints, 1) == LI_OK &&
+        (k = lii_alloc(r->allocator, sizeof *k + len)) != NULL) {
         lii_intern_init(&k->set, r->allocator);
         lii_table_put(&r->checkpoints, memcpy(k->uuid, key.ptr, len), len, k, NULL);
     }
@@ -81,7 +82,8 @@ static li_status index_all(lii_mappings *r)
     return status != LI_OK || r->has_checkpoints ? status : LI_E_NOMEM;
 }
 
-li_status lii_checkpoint_write(li_engine *engine, const char *uuid, const li_store_change *changes, size_t n, li_error *err)
+li_status lii_checkpoint_write(li_engine *engine, const char *uuid, const li_store_change *changes, size_t n,
+                               li_error *err)
 {
     lii_mappings *r;
     li_status status = lii_mappings_get(engine, &r, err);
@@ -106,16 +108,19 @@ li_status lii_mapping_unstore(const li_mapping *m, li_error *err)
     lii_mappings *r = m->registry;
     li_status status = index_all(r);
     const keys *k = lii_table_get(&r->checkpoints, uuid.ptr, uuid.len);
-    li_store_change *changes = status == LI_OK ? lii_calloc(r->allocator, 1 + (k ? k->set.table.count : 0), sizeof *changes) : NULL;
+    li_store_change *changes =
+        status == LI_OK ? lii_calloc(r->allocator, 1 + (k ? k->set.table.count : 0), sizeof *changes) : NULL;
     const lii_table_slot *each;
     size_t i, n = 0;
 
     if (!changes) {
         status = status == LI_OK ? LI_E_NOMEM : status;
-        return lii_error(err, status, LI_DETAIL_NONE, m->info.uuid, "cannot read the checkpoints of mapping %s: %s", m->info.uuid, li_strerror(status));
+        return lii_error(err, status, LI_DETAIL_NONE, m->info.uuid, "cannot read the checkpoints of mapping %s: %s",
+                         m->info.uuid, li_strerror(status));
     }
     for (i = 0; k && (each = lii_table_next(&k->set.table, &i)) != NULL; i++)
-        changes[n++] = (li_store_change){ .table = LII_S(table), .key = lii_piece(each->key, each->key_len), .is_removal = 1 };
+        changes[n++] =
+            (li_store_change){ .table = LII_S(table), .key = lii_piece(each->key, each->key_len), .is_removal = 1 };
     changes[n++] = (li_store_change){ .table = LII_S("mapping"), .key = uuid, .is_removal = 1 };
     status = lii_store_write(m->engine, changes, n, err);
     if (status == LI_OK)
@@ -230,7 +235,7 @@ li_status lii_position_put(void *host, const char *lane, size_t lane_len, const 
 }
 
 typedef struct row {
-    lii_partition *partition;          /* NULL: the row says that the mapping has begun */
+    lii_partition *partition; /* NULL: the row says that the mapping has begun */
     lii_plan_record *passed;
     char key[KEY_SIZE];
 } row;
@@ -248,14 +253,17 @@ static li_status write_rows(lii_poller *p, row *rows, li_store_change *changes, 
         const lii_partition *partition = rows[i].partition;
         li_slice none = { NULL, 0 };
 
-        changes[i] = (li_store_change){ .table = LII_S(table), .key = key_of(p->mapping, partition ? partition->lane.id : none, rows[i].key) };
-        changes[i].value.len = write_value(&text, partition ? lii_checkpoint_of(rows[i].passed) : none, partition && rows[i].passed->is_end, partition);
+        changes[i] = (li_store_change){ .table = LII_S(table),
+                                        .key = key_of(p->mapping, partition ? partition->lane.id : none, rows[i].key) };
+        changes[i].value.len = write_value(&text, partition ? lii_checkpoint_of(rows[i].passed) : none,
+                                           partition && rows[i].passed->is_end, partition);
     }
     for (i = 0; text.status == LI_OK && i < n; at += changes[i++].value.len)
         changes[i].value.ptr = text.data + at;
     status = text.status;
     if (status == LI_OK)
-        status = lii_lease_is_needed(p) ? lii_lease_save(p, changes, n) : lii_checkpoint_write(p->engine, p->mapping->info.uuid, changes, n, NULL);
+        status = lii_lease_is_needed(p) ? lii_lease_save(p, changes, n)
+                                        : lii_checkpoint_write(p->engine, p->mapping->info.uuid, changes, n, NULL);
     lii_buf_fini(&text);
     return status;
 }
@@ -277,7 +285,7 @@ static li_status save(lii_poller *p)
     rows[n].partition = NULL;
     status = write_rows(p, rows, (li_store_change *)(void *)(rows + most), n + !p->has_begun);
     for (i = 0; status == LI_OK && i < n; i++) {
-        if (p->mapping->source.ops == lii_kind_stream.ops)      /* a full local stream deletes only finished records */
+        if (p->mapping->source.ops == lii_kind_stream.ops) /* a full local stream deletes only finished records */
             lii_reader_finished(p->mapping->source.self, &rows[i].partition->lane, lii_checkpoint_of(rows[i].passed));
         lii_records_release(p, lii_plan_saved(&p->plan, &rows[i].partition->plan, rows[i].passed));
     }
@@ -294,11 +302,16 @@ static void committed(void *user, li_status status, size_t n_done)
 
 static li_status commit(const li_mapping *m, const lii_partition *partition, li_slice position)
 {
-    li_source_change change = { .size = sizeof change, .lane = &partition->lane, .position = position, .kind = LI_SETTLE_COMMIT, .done = committed };
+    li_source_change change = { .size = sizeof change,
+                                .lane = &partition->lane,
+                                .position = position,
+                                .kind = LI_SETTLE_COMMIT,
+                                .done = committed };
 
     if (position.len == 0 || (!m->ops.change && !m->ops.commit))
         return LI_OK;
-    return m->ops.change ? m->ops.change(m->source.self, &change) : m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
+    return m->ops.change ? m->ops.change(m->source.self, &change)
+                         : m->ops.commit(m->source.self, &partition->lane, position.ptr, position.len);
 }
 
 /* A source with LI_SOURCE_OWN_POSITION keeps the checkpoints itself. An ordered queue has none, because its messages
@@ -312,7 +325,9 @@ li_status lii_checkpoints_save(lii_poller *p)
         return save(p);
     for (each = p->plan.first; each; each = each->next) {
         lii_plan_record *passed = each->is_passing ? lii_plan_passed(each) : NULL;
-        li_status status = passed && !p->options.is_queue ? commit(p->mapping, lii_partition_of(each), lii_checkpoint_of(passed)) : LI_OK;
+        li_status status = passed && !p->options.is_queue
+                               ? commit(p->mapping, lii_partition_of(each), lii_checkpoint_of(passed))
+                               : LI_OK;
 
         if (passed && status == LI_OK)
             lii_records_release(p, lii_plan_saved(&p->plan, each, passed));

@@ -4,13 +4,13 @@
  * each record. */
 #include "mapping/poller.h"
 
-enum { DONE_MOST = 1048576 };          /* bytes for each shard; further records are delivered again */
+enum { DONE_MOST = 1048576 }; /* bytes for each shard; further records are delivered again */
 
 /* The sequence numbers of one shard, in order. Each is preceded by a byte with its length. */
 struct lii_done {
     lii_done *next;
     char partition[LII_PARTITION_ID_MOST + 1];
-    size_t at;                         /* of the next one that a fetch will bring */
+    size_t at; /* of the next one that a fetch will bring */
     lii_buf sequences;
 };
 
@@ -34,7 +34,8 @@ void lii_done_keep(const lii_partition *partition)
 {
     const lii_plan_record *records = partition->plan.first;
     lii_poller *p = partition->poller;
-    lii_done *d = p->options.n_slots > 1 && !partition->plan.is_finished ? lii_calloc(p->allocator, 1, sizeof *d) : NULL;
+    lii_done *d = p->options.n_slots > 1 && !partition->plan.is_finished ? lii_calloc(p->allocator, 1, sizeof *d)
+                                                                         : NULL;
 
     if (!d)
         return;

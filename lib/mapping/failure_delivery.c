@@ -8,20 +8,20 @@
 /* A failure record whose result is awaited. */
 typedef struct awaited {
     lii_delivery_state *delivery;
-    size_t i;                          /* in the batch's failure_records */
+    size_t i; /* in the batch's failure_records */
     li_record_attribute key;
 } awaited;
 
 struct lii_delivery_state {
     const li_allocator *allocator;
-    pthread_mutex_t lock;              /* guards the members below */
-    lii_polled_batch *batch;           /* NULL: it was detached, and text has taken over its records */
-    size_t n_left;                     /* results that are still due */
+    pthread_mutex_t lock;    /* guards the members below */
+    lii_polled_batch *batch; /* NULL: it was detached, and text has taken over its records */
+    size_t n_left;           /* results that are still due */
     lii_buf text;
     char target[LII_ON_FAILURE_MOST + 1];
-    char function[sizeof ((li_mapping *)0)->info.function];
+    char function[sizeof((li_mapping *)0)->info.function];
     char uuid[LI_ID_TEXT_SIZE];
-    char error[LII_PROBLEM - 16];      /* li_record.error of the first record */
+    char error[LII_PROBLEM - 16]; /* li_record.error of the first record */
     awaited answers[];
 };
 
@@ -156,7 +156,8 @@ void lii_failure_records_send(lii_polled_batch *batch)
         return;
     }
     if (!batch->target)
-        batch->target = lii_destination_find(batch->poller->engine, batch->poller->mapping->options.on_failure, &batch->status);
+        batch->target =
+            lii_destination_find(batch->poller->engine, batch->poller->mapping->options.on_failure, &batch->status);
     for (i = 0; k < n; i++) {
         awaited *a = &delivery->answers[k];
 

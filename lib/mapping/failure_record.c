@@ -37,7 +37,8 @@ static void write_offset(const lii_buf *described, const li_item *item, lii_buf 
     lii_json_key(&w, "recordInfo");
     lii_json_open(&w, '{');
     /* In the position of an AWS shard, a NUL and the stream's creation time follow the sequence number. */
-    lii_json_member_string(&w, "offset", item->sequence.ptr, item->sequence.len > 0 ? strnlen(item->sequence.ptr, item->sequence.len) : 0);
+    lii_json_member_string(&w, "offset", item->sequence.ptr,
+                           item->sequence.len > 0 ? strnlen(item->sequence.ptr, item->sequence.len) : 0);
     lii_json_member_string(&w, "timestamp", time, LI_Z);
     lii_json_close(&w, '}');
 }
@@ -72,8 +73,8 @@ static void write_request_context(lii_json_writer *w, const lii_polled_batch *ba
     else if (batch->reason == LII_DISCARD_UNDELIVERABLE)
         condition = lii_schema_why(batch->decoded ? batch->decoded[at] : NULL);
     li_id_format(&batch->id, id);
-    snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(m->engine), li_engine_get_region(m->engine),
-             li_engine_get_account(m->engine), m->name);
+    snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(m->engine),
+             li_engine_get_region(m->engine), li_engine_get_account(m->engine), m->name);
     lii_json_key(w, "requestContext");
     lii_json_open(w, '{');
     lii_json_member_string(w, "requestId", id, LI_Z);
@@ -171,7 +172,8 @@ li_status lii_failure_records_write(lii_polled_batch *batch)
             failure_record->has_key = 1;
             lii_buf_add(&batch->text, batch->items[i]->group.ptr, batch->items[i]->group.len);
         } else if (!is_each) {
-            lii_buf_addf(&batch->text, "aws/lambda/%s/%s", p->mapping->info.uuid, lii_partition_of(batch->slot.partition)->id);
+            lii_buf_addf(&batch->text, "aws/lambda/%s/%s", p->mapping->info.uuid,
+                         lii_partition_of(batch->slot.partition)->id);
         }
         failure_record->more = batch->text.len - failure_record->at - failure_record->len;
     }

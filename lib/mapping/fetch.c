@@ -11,7 +11,8 @@ enum { POLL_MS = 1000, DELETED_AT_ONCE = 64 };
 
 static lii_fetched *fetched_new(const lii_poller *p, size_t capacity)
 {
-    lii_fetched *f = lii_alloc(p->allocator, sizeof *f + capacity * sizeof f->items[0] + (capacity + 1) * sizeof f->records[0]);
+    lii_fetched *f =
+        lii_alloc(p->allocator, sizeof *f + capacity * sizeof f->items[0] + (capacity + 1) * sizeof f->records[0]);
 
     if (f) {
         f->capacity = capacity;
@@ -55,7 +56,8 @@ void lii_records_release(lii_poller *p, lii_plan_record *records)
 static lii_fetched *shrink(lii_poller *p, lii_fetched *f)
 {
     size_t n = f->fetch.n;
-    lii_fetched *small = n <= f->capacity / 2 && (p->mapping->ops.traits || p->mapping->is_local) ? fetched_new(p, n) : NULL;
+    lii_fetched *small = n <= f->capacity / 2 && (p->mapping->ops.traits || p->mapping->is_local) ? fetched_new(p, n)
+                                                                                                  : NULL;
 
     if (!small)
         return f;
@@ -91,7 +93,8 @@ static li_status read_record(const lii_partition *partition, lii_polled_record *
     const li_mapping *m = p->mapping;
     li_status status;
 
-    if (item->sequence.len == LI_Z || item->group.len == LI_Z || item->identifier.len == LI_Z || item->trace.len == LI_Z) {
+    if (item->sequence.len == LI_Z || item->group.len == LI_Z || item->identifier.len == LI_Z ||
+        item->trace.len == LI_Z) {
         item->sequence = lii_measured(item->sequence);
         item->group = lii_measured(item->group);
         item->identifier = lii_measured(item->identifier);
@@ -154,7 +157,8 @@ static li_status read_records(const lii_partition *partition, lii_fetched *f)
     int32_t is_wanted;
 
     memset(f->records, 0, (f->fetch.n + 1) * sizeof f->records[0]);
-    for (n = 0; n < f->fetch.n && (status = read_record(partition, &f->records[n], &f->items[n], &is_wanted)) == LI_OK; n++)
+    for (n = 0; n < f->fetch.n && (status = read_record(partition, &f->records[n], &f->items[n], &is_wanted)) == LI_OK;
+         n++)
         n_filtered += !is_wanted;
     for (i = n; p->options.is_queue && i < f->fetch.n; i++) {
         const li_item *item = &f->items[i];

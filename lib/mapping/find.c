@@ -17,8 +17,8 @@ enum { VISIBLE_LEAST_MS = 30000, VISIBLE_MOST_MS = 43200000, VISIBILITY_BY_TIMEO
 static const char *own(const li_mapping *m, const char *service, const char *resource)
 {
     char start[300];
-    size_t len = (size_t)snprintf(start, sizeof start, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(m->engine), service,
-                                  li_engine_get_region(m->engine), li_engine_get_account(m->engine), resource);
+    size_t len = (size_t)snprintf(start, sizeof start, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(m->engine),
+                                  service, li_engine_get_region(m->engine), li_engine_get_account(m->engine), resource);
 
     return strncmp(m->info.source_arn, start, len) == 0 ? m->info.source_arn + len : NULL;
 }
@@ -28,8 +28,13 @@ static const char *service_of(const li_mapping *m, const char *arn)
 {
     if (own(m, "sqs", "") || own(m, "kinesis", "stream/"))
         return NULL;
-    return strstr(arn, ":mq:") ? "mq" : strstr(arn, ":rds:") ? "docdb" : strstr(arn, ":dynamodb:") ? "dynamodb" : strstr(arn, ":sqs:") ? "sqs"
-           : strstr(arn, ":kinesis:") ? "kinesis" : strstr(arn, ":kafka:") || strncmp(arn, "kafka://", 8) == 0 ? "kafka" : NULL;
+    return strstr(arn, ":mq:")                                          ? "mq"
+           : strstr(arn, ":rds:")                                       ? "docdb"
+           : strstr(arn, ":dynamodb:")                                  ? "dynamodb"
+           : strstr(arn, ":sqs:")                                       ? "sqs"
+           : strstr(arn, ":kinesis:")                                   ? "kinesis"
+           : strstr(arn, ":kafka:") || strncmp(arn, "kafka://", 8) == 0 ? "kafka"
+                                                                        : NULL;
 }
 
 static li_status not_found(const li_mapping *m, li_error *err)
@@ -37,14 +42,16 @@ static li_status not_found(const li_mapping *m, li_error *err)
     const char *arn = m->info.source_arn, *service = service_of(m, arn);
 
     if (service)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
-                        "Unrecognized event source. No endpoint is configured for %.*s. Start lambdainvoked with --endpoint %s=URI.",
-                        (int)strcspn(arn, "#"), arn, service);
+        return lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
+            "Unrecognized event source. No endpoint is configured for %.*s. Start lambdainvoked with --endpoint %s=URI.",
+            (int)strcspn(arn, "#"), arn, service);
 
     if (own(m, "sqs", ""))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
-                        "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
-                        "The specified queue does not exist.");
+        return lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
+            "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
+            "The specified queue does not exist.");
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, arn, LI_Z,
                     own(m, "kinesis", "stream/") ? "Stream not found: %s" : "Unrecognized event source.", arn);
 }
@@ -58,7 +65,9 @@ static uint64_t visibility_ms(const li_mapping *m)
 
     lii_function_timeout(m->engine, m->name, &timeout_ms);
     timeout_ms *= VISIBILITY_BY_TIMEOUT;
-    return timeout_ms < VISIBLE_LEAST_MS ? VISIBLE_LEAST_MS : timeout_ms > VISIBLE_MOST_MS ? VISIBLE_MOST_MS : timeout_ms;
+    return timeout_ms < VISIBLE_LEAST_MS  ? VISIBLE_LEAST_MS
+           : timeout_ms > VISIBLE_MOST_MS ? VISIBLE_MOST_MS
+                                          : timeout_ms;
 }
 
 /* The length of an ARN or name without the /consumer/NAME:TIME of an enhanced fan-out consumer (ESM-100). */
@@ -72,12 +81,14 @@ static size_t without_consumer(const char *text)
 /* A user who meant a real queue or stream would otherwise wait for records that never come. */
 static void log_created(const li_mapping *m, const char *what, const char *service)
 {
-    lii_log(lii_engine_logger(m->engine), LI_LOG_WARN,
-            "%s: no endpoint is configured for %s, so its mapping reads a new, empty local %s; to read an existing one, use --aws or --endpoint %s=URI",
-            m->name, m->info.source_arn, what, service);
+    lii_log(
+        lii_engine_logger(m->engine), LI_LOG_WARN,
+        "%s: no endpoint is configured for %s, so its mapping reads a new, empty local %s; to read an existing one, use --aws or --endpoint %s=URI",
+        m->name, m->info.source_arn, what, service);
 }
 
-static li_status make_stream(const li_mapping *m, const char *name, const lii_stream_kind *kind, li_local_stream **stream, li_error *err)
+static li_status make_stream(const li_mapping *m, const char *name, const lii_stream_kind *kind,
+                             li_local_stream **stream, li_error *err)
 {
     li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
     li_status status;
@@ -107,13 +118,15 @@ static li_status make_queue(const li_mapping *m, const char *name, li_local_queu
 /* The name of the local topic if the ARN is of a Kafka cluster in this engine's account, or else NULL. */
 static const char *topic_of(const li_mapping *m)
 {
-    const char *topic = own(m, lii_kind_topic.service, lii_kind_topic.arn), *cluster = own(m, lii_kind_topic.service, "cluster/");
+    const char *topic = own(m, lii_kind_topic.service, lii_kind_topic.arn),
+               *cluster = own(m, lii_kind_topic.service, "cluster/");
 
     return topic ? topic : cluster && strchr(cluster, '#') ? strchr(cluster, '#') + 1 : NULL;
 }
 
 /* A stored mapping does not create a standard queue. It waits for the application to do so, with the right options. */
-static li_status create_missing(li_mapping *m, int is_new, li_local_stream **stream, li_local_queue **queue, li_error *err)
+static li_status create_missing(li_mapping *m, int is_new, li_local_stream **stream, li_local_queue **queue,
+                                li_error *err)
 {
     const char *name;
     int64_t is_on = 0;
@@ -126,7 +139,8 @@ static li_status create_missing(li_mapping *m, int is_new, li_local_stream **str
     if ((name = topic_of(m)) != NULL)
         return make_stream(m, name, &lii_kind_topic, stream, err);
     name = own(m, "sqs", "");
-    return name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))) ? make_queue(m, name, queue, err) : not_found(m, err);
+    return name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))) ? make_queue(m, name, queue, err)
+                                                                             : not_found(m, err);
 }
 
 /* ---- finding */

@@ -43,14 +43,19 @@ static li_slice trace_of_item(const lii_polled_batch *b, const li_item *item, ch
     if (item->trace.len > 0 || !b->poller->options.is_queue || id.len == 0)
         return item->trace;
     return lii_piece(root, (size_t)snprintf(root, 48, "Root=1-%08x-%016llx%08x", (unsigned)(item->arrival_ms / 1000),
-                                            (unsigned long long)lii_hash(id.ptr, id.len), (unsigned)lii_hash(id.ptr + 1, id.len - 1)));
+                                            (unsigned long long)lii_hash(id.ptr, id.len),
+                                            (unsigned)lii_hash(id.ptr + 1, id.len - 1)));
 }
 
 /* A batch belongs to the request of each of its records, although the invocation can continue only one trace. */
 static void record_causes(const lii_polled_batch *b)
 {
     const li_mapping *m = b->poller->mapping;
-    li_history_entry cause = { .size = sizeof cause, .kind = LI_HISTORY_CAUSE, .id = b->id, .what = m->info.kind, .resource = m->info.source_arn };
+    li_history_entry cause = { .size = sizeof cause,
+                               .kind = LI_HISTORY_CAUSE,
+                               .id = b->id,
+                               .what = m->info.kind,
+                               .resource = m->info.source_arn };
     char root[48], last[200] = "";
     size_t i, n = 0;
 
@@ -122,7 +127,7 @@ lii_plan_slot *lii_batch_new(lii_partition *partition)
     b->poller = p;
     b->timer.run = run;
     b->timer.user = b;
-    b->timer.is_once = 1;              /* the slot is reused as soon as it has posted, even if a handler that timed out still runs */
+    b->timer.is_once = 1; /* the slot is reused as soon as it has posted, even if a handler that timed out still runs */
     lii_buf_init(&b->text, p->allocator);
     lii_buf_init(&b->state, p->allocator);
     pthread_mutex_lock(&p->mapping->registry->lock);
@@ -186,7 +191,8 @@ static li_status take_items(lii_polled_batch *b, size_t *bytes)
     const lii_plan_slot *slot;
     const lii_plan_record *r;
 
-    b->items = lii_alloc(b->poller->allocator, b->n * sizeof(const li_item *) + n_decoded * sizeof(const lii_decoded *) + b->n + 1);
+    b->items = lii_alloc(b->poller->allocator,
+                         b->n * sizeof(const li_item *) + n_decoded * sizeof(const lii_decoded *) + b->n + 1);
     if (!b->items)
         return LI_E_NOMEM;
     b->decoded = n_decoded ? (const lii_decoded **)(void *)(b->items + b->n) : NULL;
@@ -264,10 +270,11 @@ static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms
     lii_poller_count(p, "DroppedEventCount", b->n - n);
     if (!is_delivered && m->options.on_failure) {
         lii_mapping_measure(m, "DestinationDeliveryFailures", 1);
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s discarded %zu records, and could not send their failure record to %s: %s",
-                m->name, m->info.uuid, b->n - n, m->options.on_failure, li_strerror(b->status));
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN,
+                "%s: mapping %s discarded %zu records, and could not send their failure record to %s: %s", m->name,
+                m->info.uuid, b->n - n, m->options.on_failure, li_strerror(b->status));
     }
-    if (b->n == 0)                     /* the final invocation of a tumbling window */
+    if (b->n == 0) /* the final invocation of a tumbling window */
         lii_buf_clear(&lii_partition_of(b->slot.partition)->state);
     b->is_too_large = 0;
     conclude(b, 0, now_ms);
@@ -286,7 +293,7 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     b->reason = a->reason;
     b->last_call = a->n == 0 ? b->slot.last_call : LII_LAST_NONE;
     b->tries = 0;
-    if (b->reason && p->options.is_queue) {    /* expired messages are the queue's again anyway */
+    if (b->reason && p->options.is_queue) { /* expired messages are the queue's again anyway */
         if (b->reason == LII_DISCARD_UNWANTED)
             lii_settle_give_back(b);
         conclude(b, 0, now_ms);

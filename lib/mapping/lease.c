@@ -12,7 +12,8 @@
 
 int lii_lease_is_needed(const lii_poller *p)
 {
-    return !p->options.is_queue && !(p->mapping->ops.caps & LI_SOURCE_OWN_POSITION) && lii_engine_cluster(p->engine)->ops;
+    return !p->options.is_queue && !(p->mapping->ops.caps & LI_SOURCE_OWN_POSITION) &&
+           lii_engine_cluster(p->engine)->ops;
 }
 
 /* Running batches finish, but save no checkpoint. The records that were fetched ahead are dropped. */
@@ -20,7 +21,8 @@ static void lose_lease(lii_poller *p, const char *why)
 {
     lii_plan_partition *each;
 
-    lii_log(lii_engine_logger(p->engine), LI_LOG_WARN, "%s: mapping %s: this server has lost the stream, because %s; its last batches may run twice",
+    lii_log(lii_engine_logger(p->engine), LI_LOG_WARN,
+            "%s: mapping %s: this server has lost the stream, because %s; its last batches may run twice",
             p->mapping->name, p->mapping->info.uuid, why);
     p->lease = 0;
     p->plan.is_wanted = 0;
@@ -38,8 +40,10 @@ int lii_lease_update(lii_poller *p, int may_take)
 
     if (!lii_lease_is_needed(p))
         return LII_LEASE_HELD;
-    if (p->lease == 0 && may_take && !p->plan.first && cluster->ops->lease(cluster->self, m->info.uuid, &p->lease) == LI_OK && p->lease != 0)
-        lii_log(lii_engine_logger(p->engine), LI_LOG_INFO, "%s: mapping %s: this server reads the stream", m->name, m->info.uuid);
+    if (p->lease == 0 && may_take && !p->plan.first &&
+        cluster->ops->lease(cluster->self, m->info.uuid, &p->lease) == LI_OK && p->lease != 0)
+        lii_log(lii_engine_logger(p->engine), LI_LOG_INFO, "%s: mapping %s: this server reads the stream", m->name,
+                m->info.uuid);
     if (p->lease == 0)
         return LII_LEASE_ELSEWHERE;
     status = cluster->ops->holds(cluster->self, p->lease);
@@ -62,7 +66,8 @@ void lii_lease_give_up(lii_poller *p)
 li_status lii_lease_save(lii_poller *p, const li_store_change *changes, size_t n)
 {
     const lii_cluster *cluster = lii_engine_cluster(p->engine);
-    li_status status = p->lease != 0 ? cluster->ops->save(cluster->self, p->mapping->info.uuid, p->lease, changes, n) : LI_E_NOT_FOUND;
+    li_status status = p->lease != 0 ? cluster->ops->save(cluster->self, p->mapping->info.uuid, p->lease, changes, n)
+                                     : LI_E_NOT_FOUND;
 
     if (status == LI_E_NOT_FOUND && p->lease != 0)
         lose_lease(p, "it was considered dead or the mapping was deleted");

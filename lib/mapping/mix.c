@@ -10,8 +10,8 @@ static int may_join(const lii_plan_partition *partition, uint64_t now_ms)
 {
     const lii_plan_slot *slot = partition->slots[0];
 
-    return partition->state == LII_PARTITION_OPEN && partition->has_position && partition->lost_ms == UINT64_MAX && !partition->is_passing &&
-           slot->state == LII_BATCH_IDLE && slot->first && slot->not_before_ms <= now_ms;
+    return partition->state == LII_PARTITION_OPEN && partition->has_position && partition->lost_ms == UINT64_MAX &&
+           !partition->is_passing && slot->state == LII_BATCH_IDLE && slot->first && slot->not_before_ms <= now_ms;
 }
 
 int lii_mix_is_full(lii_plan *p)
@@ -35,9 +35,11 @@ int lii_mix_is_full(lii_plan *p)
 static size_t count_fitting(const lii_plan *p, const lii_plan_slot *slot, size_t n, size_t *bytes, uint64_t now_ms)
 {
     const lii_plan_record *r = slot->first;
-    size_t most = slot->n_parts ? slot->parts[slot->n_parts - 1].n : slot->n, size = *bytes + p->options.envelope, k = 0;
+    size_t most = slot->n_parts ? slot->parts[slot->n_parts - 1].n : slot->n, size = *bytes + p->options.envelope,
+           k = 0;
 
-    for (; k < most && n + k < p->options.batch_size && r->until_ms > now_ms && size + r->size <= p->options.max_bytes; k++) {
+    for (; k < most && n + k < p->options.batch_size && r->until_ms > now_ms && size + r->size <= p->options.max_bytes;
+         k++) {
         size += r->size;
         r = r->behind;
     }
@@ -56,7 +58,8 @@ static size_t join(const lii_plan *p, lii_plan_slot *slot, const lii_action *wit
     size_t n;
 
     if (with->kind == LII_ACTION_DISCARD) {
-        if (!is_spent || with->reason != LII_DISCARD_RETRIES || attempts != with->attempts || with->n + part->n > p->options.batch_size)
+        if (!is_spent || with->reason != LII_DISCARD_RETRIES || attempts != with->attempts ||
+            with->n + part->n > p->options.batch_size)
             return 0;
         slot->n_discarded = part->n;
         return part->n;

@@ -3,7 +3,14 @@
 #include "mapping/poller.h"
 
 enum { BATCHES_AHEAD = 10, BYTES_AHEAD = 67108864, STATE_MOST = 1048576, KAFKA_ATTEMPTS = 11, LOCAL_FETCH_MAX = 64 };
-enum { BATCHES_AT_FIRST = 5, BATCHES_MOST = 1250, POLLERS_LEAST = 2, POLLERS_MOST = 200, CALLS_OF_SQS_POLLER = 10, CALLS_OF_POLLER = 5 };
+enum {
+    BATCHES_AT_FIRST = 5,
+    BATCHES_MOST = 1250,
+    POLLERS_LEAST = 2,
+    POLLERS_MOST = 200,
+    CALLS_OF_SQS_POLLER = 10,
+    CALLS_OF_POLLER = 5
+};
 
 /* ---- options */
 
@@ -60,12 +67,14 @@ static void read_options(lii_poller *p)
     p->from.size = sizeof p->from;
     p->from.kind = m->options.position ? m->options.position : LI_POSITION_TRIM_HORIZON;
     p->from.time_ms = m->options.position_ms;
-    if (p->from.kind == LI_POSITION_LATEST)            /* only a mapping that has existed before has a sequence number yet */
+    if (p->from.kind == LI_POSITION_LATEST) /* only a mapping that has existed before has a sequence number yet */
         p->from.time_ms = m->sequence != 0 ? m->info.created_ms : 0;
     o->is_queue = !(t->features & LI_TRAIT_KEEPS);
     o->is_scaled = !(t->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED));
     o->is_fifo = o->is_scaled && (m->ops.caps & LI_SOURCE_GROUPS);
-    o->n_slots = o->is_queue || m->options.parallel < 1 ? 1 : m->options.parallel > LII_SLOTS_MOST ? LII_SLOTS_MOST : m->options.parallel;
+    o->n_slots = o->is_queue || m->options.parallel < 1 ? 1
+                 : m->options.parallel > LII_SLOTS_MOST ? LII_SLOTS_MOST
+                                                        : m->options.parallel;
     o->batch_size = m->info.batch_size;
     o->max_bytes = limit < LII_BATCH_BYTES ? (size_t)limit : LII_BATCH_BYTES;
     o->fetch_max = t->fetch_max ? t->fetch_max : m->is_local && !o->is_fifo ? LOCAL_FETCH_MAX : LII_FETCH_MAX;
@@ -78,7 +87,7 @@ static void read_options(lii_poller *p)
         o->max_bytes -= o->max_bytes > 2 * STATE_MOST ? STATE_MOST : o->max_bytes / 2;
     o->max_attempts = m->options.max_attempts;
     if (o->max_attempts == 0 && t->report == LI_REPORT_OFFSET && m->options.on_failure)
-        o->max_attempts = KAFKA_ATTEMPTS;  /* otherwise the destination would never get anything (ESM-145) */
+        o->max_attempts = KAFKA_ATTEMPTS; /* otherwise the destination would never get anything (ESM-145) */
     o->is_bisecting = m->options.is_bisecting;
     /* only such a response names partitions */
     o->is_mixing = t->report == LI_REPORT_OFFSET && o->n_slots == 1 && !o->is_scaled;
@@ -138,7 +147,8 @@ static li_status start_now(lii_poller *p)
     lii_action action;
 
     p->plan.is_held = 1;
-    while (status == LI_OK && (lii_plan_next(&p->plan, now_ms, &action) == LII_ACTION_START || action.kind == LII_ACTION_FETCH)) {
+    while (status == LI_OK &&
+           (lii_plan_next(&p->plan, now_ms, &action) == LII_ACTION_START || action.kind == LII_ACTION_FETCH)) {
         li_status one = lii_poller_act(p, &action, now_ms);
 
         last = one == LI_OK ? last : one;
@@ -157,14 +167,16 @@ static li_status begin(lii_poller *p, li_error *err)
     li_status status;
 
     if (m->ops.traits) {
-        if (p->options.needs_positions && !m->locked.is_restored && !m->is_replacing && lii_lease_update(p, 1) == LII_LEASE_HELD &&
+        if (p->options.needs_positions && !m->locked.is_restored && !m->is_replacing &&
+            lii_lease_update(p, 1) == LII_LEASE_HELD &&
             lii_checkpoint_read(m, lii_slice(NULL, 0), &begun, NULL) == LI_OK && !begun.is_found)
             start_now(p);
         return LI_OK;
     }
     status = start_now(p);
     return status == LI_OK ? LI_OK
-                           : lii_error(err, status, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn, "the source cannot be started: %s", li_strerror(status));
+                           : lii_error(err, status, LI_DETAIL_MAPPING_SOURCE, m->info.source_arn,
+                                       "the source cannot be started: %s", li_strerror(status));
 }
 
 li_status lii_poller_open(li_mapping *m, li_error *err)

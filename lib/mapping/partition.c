@@ -75,7 +75,8 @@ static void mark_listed(lii_partition *partition, const li_source_lane *lane)
     lii_plan_partition *own = &partition->plan;
     size_t i;
 
-    partition->is_listed = !own->is_finished && (own->state == LII_PARTITION_STOPPED || own->lost_ms != UINT64_MAX) ? LII_LISTED_AGAIN : 1;
+    partition->is_listed =
+        !own->is_finished && (own->state == LII_PARTITION_STOPPED || own->lost_ms != UINT64_MAX) ? LII_LISTED_AGAIN : 1;
     for (i = 0; i < 2 && own->state == LII_PARTITION_NEW; i++) {
         li_slice id = lii_measured(lane->parents[i]);
         lii_partition *parent = id.len > 0 ? find(partition->poller, id) : NULL;
@@ -129,7 +130,7 @@ static li_status list_all(lii_poller *p)
     lii_checkpoint begun;
     li_status status;
 
-    if (!p->is_listed) {               /* by now the mapping that this one replaced has saved its last checkpoint */
+    if (!p->is_listed) { /* by now the mapping that this one replaced has saved its last checkpoint */
         status = lii_checkpoint_read(m, lii_slice(NULL, 0), &begun, NULL);
         if (status != LI_OK)
             return status;
@@ -171,7 +172,8 @@ li_status lii_partition_start(lii_partition *partition)
         return status;
     if (partition->plan.last || checkpoint.is_found) {
         from.kind = LI_POSITION_STORED;
-        from.stored = partition->plan.last ? lii_checkpoint_of(partition->plan.last) : lii_piece(checkpoint.position, checkpoint.len);
+        from.stored = partition->plan.last ? lii_checkpoint_of(partition->plan.last)
+                                           : lii_piece(checkpoint.position, checkpoint.len);
     } else if (partition->is_late && !(m->ops.caps & LI_SOURCE_OWN_POSITION)) {
         from.kind = LI_POSITION_TRIM_HORIZON;
     }

@@ -59,7 +59,8 @@ void lii_plan_update_passing(lii_plan *p, lii_plan_partition *partition)
     const lii_plan_record *r = partition->first;
 
     set_passing(p, partition,
-                r && r->is_finished && !lii_tumble_holds_end(partition, r) && partition->state == LII_PARTITION_OPEN && partition->lost_ms != 0);
+                r && r->is_finished && !lii_tumble_holds_end(partition, r) && partition->state == LII_PARTITION_OPEN &&
+                    partition->lost_ms != 0);
 }
 
 void lii_plan_fetched(lii_plan *p, lii_plan_partition *partition, lii_plan_record *records, int is_all, uint64_t now_ms)
@@ -221,7 +222,8 @@ static int stop(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii
 
 static int waits_for_parent(const lii_plan_partition *partition)
 {
-    return (partition->parents[0] && !partition->parents[0]->is_finished) || (partition->parents[1] && !partition->parents[1]->is_finished);
+    return (partition->parents[0] && !partition->parents[0]->is_finished) ||
+           (partition->parents[1] && !partition->parents[1]->is_finished);
 }
 
 /* Fetches as many records as fill the next batch of each slot. */
@@ -242,7 +244,8 @@ static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_
     if (n == 0 || !lii_is_due(partition->ready_ms, now_ms, a))
         return 0;
     a->wanted = n < room ? n : room;
-    return lii_action_set(a, LII_ACTION_FETCH, partition, a->wanted < p->options.fetch_max ? a->wanted : p->options.fetch_max);
+    return lii_action_set(a, LII_ACTION_FETCH, partition,
+                          a->wanted < p->options.fetch_max ? a->wanted : p->options.fetch_max);
 }
 
 static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)

@@ -26,21 +26,21 @@ enum { LII_SLOTS_MOST = 10, LII_PARTS_MOST = 16 };
 typedef struct lii_plan_partition lii_plan_partition;
 
 typedef struct lii_plan_record {
-    struct lii_plan_record *next;    /* in its partition, or in a list that is handed over */
-    struct lii_plan_record *behind;  /* the next one in its slot */
-    uint64_t tumbling_ms;            /* the start of its tumbling window */
+    struct lii_plan_record *next;   /* in its partition, or in a list that is handed over */
+    struct lii_plan_record *behind; /* the next one in its slot */
+    uint64_t tumbling_ms;           /* the start of its tumbling window */
     /* when it expires; UINT64_MAX: never (ESM-79, 172); 0: it is undeliverable, and is discarded alone */
     uint64_t until_ms;
-    size_t size;                     /* in an event */
-    uint32_t key;                    /* a hash of its partition key */
-    int16_t is_finished;             /* is 1 from the start if it was filtered out, or only marks a position */
-    int16_t is_end;                  /* the partition has no more records after it */
+    size_t size;         /* in an event */
+    uint32_t key;        /* a hash of its partition key */
+    int16_t is_finished; /* is 1 from the start if it was filtered out, or only marks a position */
+    int16_t is_end;      /* the partition has no more records after it */
 } lii_plan_record;
 
 /* The first records of a slot, once they have been cut off as a batch. Bisecting a batch makes two parts of one. */
 typedef struct lii_plan_part {
     uint32_t n;
-    uint32_t attempts;               /* throttles do not count (ESM-171) */
+    uint32_t attempts; /* throttles do not count (ESM-171) */
 } lii_plan_part;
 
 /* EARLY: the window's state is too large, and is reset (ESM-194) */
@@ -52,26 +52,26 @@ enum { LII_BATCH_IDLE = 0, LII_BATCH_RUNS = 1, LII_BATCH_DISCARDS = 2, LII_BATCH
 /* Must be zeroed before it is given to the plan. */
 typedef struct lii_plan_slot {
     lii_plan_partition *partition;
-    struct lii_plan_slot *next;      /* in the waiting or the spare list of a scaled queue */
+    struct lii_plan_slot *next; /* in the waiting or the spare list of a scaled queue */
     lii_plan_record *first, *last;
-    size_t n;                        /* records */
-    size_t n_parted;                 /* records that are in parts */
-    lii_cut cut;                     /* the next batch, while there are no parts */
+    size_t n;                            /* records */
+    size_t n_parted;                     /* records that are in parts */
+    lii_cut cut;                         /* the next batch, while there are no parts */
     lii_plan_part parts[LII_PARTS_MOST]; /* a stack: the last one runs next */
     uint32_t n_parts;
-    int32_t state;                   /* LII_SLOT_* */
-    uint32_t refusals;               /* consecutive invocations that the engine refused */
-    uint32_t n_discarded;            /* with LII_BATCH_DISCARDS: how many of its first records */
-    struct lii_plan_slot *joined;    /* the next slot that has records in the same batch, or NULL */
-    size_t n_joined;                 /* how many records this slot has in that batch */
-    int32_t is_mixed;                /* that batch also has records of other partitions */
-    int32_t is_unreported;           /* its failure record could not be written, and is retried at not_before_ms */
+    int32_t state;                /* LII_SLOT_* */
+    uint32_t refusals;            /* consecutive invocations that the engine refused */
+    uint32_t n_discarded;         /* with LII_BATCH_DISCARDS: how many of its first records */
+    struct lii_plan_slot *joined; /* the next slot that has records in the same batch, or NULL */
+    size_t n_joined;              /* how many records this slot has in that batch */
+    int32_t is_mixed;             /* that batch also has records of other partitions */
+    int32_t is_unreported;        /* its failure record could not be written, and is retried at not_before_ms */
     uint64_t not_before_ms;
-    uint64_t since_ms;               /* the start of its batching window */
-    uint64_t tumbling_ms;            /* the start of the open tumbling window */
-    uint64_t looked_ms;              /* when the source was last asked for late records of that window */
-    int32_t has_tumbling;            /* a tumbling window is open */
-    int32_t last_call;               /* LII_LAST_*: the next batch is the empty one that ends the window */
+    uint64_t since_ms;    /* the start of its batching window */
+    uint64_t tumbling_ms; /* the start of the open tumbling window */
+    uint64_t looked_ms;   /* when the source was last asked for late records of that window */
+    int32_t has_tumbling; /* a tumbling window is open */
+    int32_t last_call;    /* LII_LAST_*: the next batch is the empty one that ends the window */
 } lii_plan_slot;
 
 enum { LII_PARTITION_NEW = 0, LII_PARTITION_OPEN = 1, LII_PARTITION_STOPPED = 2 };
@@ -79,80 +79,80 @@ enum { LII_PARTITION_NEW = 0, LII_PARTITION_OPEN = 1, LII_PARTITION_STOPPED = 2 
 /* The caller zeroes it and then sets slots, parents and is_finished. */
 struct lii_plan_partition {
     lii_plan_partition *next;
-    lii_plan_partition *parents[2];  /* these must be finished before it is read (ESM-106) */
-    lii_plan_slot *slots[LII_SLOTS_MOST];  /* options.n_slots of them */
-    lii_plan_slot *waiting, *spare;  /* of a scaled queue: batches that wait for a retry, and empty slots */
-    lii_plan_record *first, *last;   /* the records after its checkpoint; a scaled queue has none */
-    size_t n, bytes;                 /* of these records */
-    uint64_t ready_ms;               /* no fetch before this time; UINT64_MAX: not before lii_plan_ready */
-    uint64_t seen_ms;                /* all records that arrived earlier have been fetched; 0: unknown */
-    uint64_t lost_ms;                /* it was revoked, and must be stopped by then; UINT64_MAX: it was not */
-    uint32_t troubles;               /* consecutive errors of the source */
-    uint32_t n_busy;                 /* slots that are not idle */
-    uint32_t n_fetches;              /* of a scaled queue: fetches since its last batch began */
-    int32_t state;                   /* LII_PARTITION_* */
-    int32_t has_position;            /* the source has told where it starts */
-    int32_t is_passing;              /* it has passed a record, so a checkpoint is due */
-    int32_t is_ended;                /* its last record has been fetched */
-    int32_t is_finished;             /* and checkpointed, possibly in a previous run */
-    int32_t is_removed;              /* set by the caller for lii_plan_remove */
+    lii_plan_partition *parents[2];       /* these must be finished before it is read (ESM-106) */
+    lii_plan_slot *slots[LII_SLOTS_MOST]; /* options.n_slots of them */
+    lii_plan_slot *waiting, *spare;       /* of a scaled queue: batches that wait for a retry, and empty slots */
+    lii_plan_record *first, *last;        /* the records after its checkpoint; a scaled queue has none */
+    size_t n, bytes;                      /* of these records */
+    uint64_t ready_ms;                    /* no fetch before this time; UINT64_MAX: not before lii_plan_ready */
+    uint64_t seen_ms;                     /* all records that arrived earlier have been fetched; 0: unknown */
+    uint64_t lost_ms;                     /* it was revoked, and must be stopped by then; UINT64_MAX: it was not */
+    uint32_t troubles;                    /* consecutive errors of the source */
+    uint32_t n_busy;                      /* slots that are not idle */
+    uint32_t n_fetches;                   /* of a scaled queue: fetches since its last batch began */
+    int32_t state;                        /* LII_PARTITION_* */
+    int32_t has_position;                 /* the source has told where it starts */
+    int32_t is_passing;                   /* it has passed a record, so a checkpoint is due */
+    int32_t is_ended;                     /* its last record has been fetched */
+    int32_t is_finished;                  /* and checkpointed, possibly in a previous run */
+    int32_t is_removed;                   /* set by the caller for lii_plan_remove */
 };
 
 typedef struct lii_plan_options {
     size_t batch_size;
-    size_t max_bytes;                /* of an event */
-    size_t envelope;                 /* bytes of an event without records */
-    size_t fetch_max;                /* records that one fetch may ask for */
-    size_t ahead, ahead_bytes;       /* how much a partition may hold after its checkpoint */
+    size_t max_bytes;          /* of an event */
+    size_t envelope;           /* bytes of an event without records */
+    size_t fetch_max;          /* records that one fetch may ask for */
+    size_t ahead, ahead_bytes; /* how much a partition may hold after its checkpoint */
     uint64_t window_ms;
-    uint64_t tumbling_ms;            /* 0: there are no tumbling windows; otherwise n_slots is 1 */
-    uint32_t max_attempts;           /* of a batch; 0: no limit (ESM-170) */
-    uint32_t n_slots;                /* 1 to LII_SLOTS_MOST; 1 for a queue */
-    uint32_t least_running;          /* of a scaled queue: how many batches may run at first */
-    uint32_t most_running;           /* batches of all partitions together; 0: no limit */
-    int32_t is_bisecting;            /* a batch is bisected after a function error (ESM-176) */
-    int32_t is_queue;                /* failed records go back to the source, and are not retried here */
-    int32_t is_scaled;               /* a queue whose batches run concurrently */
-    int32_t is_fifo;                 /* a scaled queue with message groups: what was fetched together stays in one slot (ESM-91) */
+    uint64_t tumbling_ms;   /* 0: there are no tumbling windows; otherwise n_slots is 1 */
+    uint32_t max_attempts;  /* of a batch; 0: no limit (ESM-170) */
+    uint32_t n_slots;       /* 1 to LII_SLOTS_MOST; 1 for a queue */
+    uint32_t least_running; /* of a scaled queue: how many batches may run at first */
+    uint32_t most_running;  /* batches of all partitions together; 0: no limit */
+    int32_t is_bisecting;   /* a batch is bisected after a function error (ESM-176) */
+    int32_t is_queue;       /* failed records go back to the source, and are not retried here */
+    int32_t is_scaled;      /* a queue whose batches run concurrently */
+    int32_t is_fifo; /* a scaled queue with message groups: what was fetched together stays in one slot (ESM-91) */
     /* the batching window starts with its first record, not with the last result (ESM-53) */
     int32_t is_window_of_record;
-    int32_t is_mixing;               /* a batch may have records of several partitions (ESM-142); n_slots is 1 then */
-    int32_t needs_positions;         /* the first checkpoint waits until all partitions have a position (ESM-105) */
+    int32_t is_mixing;       /* a batch may have records of several partitions (ESM-142); n_slots is 1 then */
+    int32_t needs_positions; /* the first checkpoint waits until all partitions have a position (ESM-105) */
 } lii_plan_options;
 
 typedef struct lii_plan {
     lii_plan_options options;
     lii_plan_partition *first, *last;
-    lii_plan_partition *at;          /* the next one in the round robin */
-    lii_plan_partition *starting;    /* where the search for one without a position goes on */
-    lii_plan_record *finished;       /* records of a scaled queue that are the caller's again; the caller empties the list */
+    lii_plan_partition *at;       /* the next one in the round robin */
+    lii_plan_partition *starting; /* where the search for one without a position goes on */
+    lii_plan_record *finished; /* records of a scaled queue that are the caller's again; the caller empties the list */
     size_t n_partitions;
-    size_t n_starting;               /* partitions without a position */
+    size_t n_starting; /* partitions without a position */
     size_t n_passing;
-    uint64_t save_ms;                /* no checkpoint before this time, because the store has failed */
+    uint64_t save_ms; /* no checkpoint before this time, because the store has failed */
     /* scale.c: the limit has been reached since then, less the time that growing has used up; 0: it is not */
     uint64_t busy_since_ms;
-    uint64_t full_ms;                /* scale.c: when it was last reached */
-    uint32_t limit;                  /* how many batches may run at present */
+    uint64_t full_ms; /* scale.c: when it was last reached */
+    uint32_t limit;   /* how many batches may run at present */
     uint32_t n_running;
-    uint32_t n_batches;              /* of a scaled queue: those that run, and those that wait for a retry */
-    uint32_t n_before;               /* set by the caller: running batches of the mapping that this one replaced (ESM-76) */
-    uint32_t n_unsaved;              /* consecutive errors of the store */
-    int32_t is_wanted;               /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
+    uint32_t n_batches; /* of a scaled queue: those that run, and those that wait for a retry */
+    uint32_t n_before;  /* set by the caller: running batches of the mapping that this one replaced (ESM-76) */
+    uint32_t n_unsaved; /* consecutive errors of the store */
+    int32_t is_wanted;  /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
     /* set by the caller: nothing is fetched or invoked, and a scaled queue gets its messages back (ESM-211) */
     int32_t is_held;
-    int32_t is_full;                 /* the records of all partitions together fill a batch; -1: not computed yet */
+    int32_t is_full; /* the records of all partitions together fill a batch; -1: not computed yet */
 } lii_plan;
 
 enum {
-    LII_ACTION_WAIT = 0,      /* until at_ms, or until something happens */
-    LII_ACTION_START = 1,     /* start the partition at the source */
-    LII_ACTION_FETCH = 2,     /* at most n records of the partition; with n 0, only its position */
-    LII_ACTION_SAVE = 3,      /* the checkpoint of each partition that is_passing */
-    LII_ACTION_INVOKE = 4,    /* the function, with the first n records of the slot */
-    LII_ACTION_DISCARD = 5,   /* the first n records of the slot */
-    LII_ACTION_STOP = 6,      /* stop the partition at the source */
-    LII_ACTION_ADD_SLOT = 7   /* allocate a slot for the partition, and call lii_plan_add_slot */
+    LII_ACTION_WAIT = 0,    /* until at_ms, or until something happens */
+    LII_ACTION_START = 1,   /* start the partition at the source */
+    LII_ACTION_FETCH = 2,   /* at most n records of the partition; with n 0, only its position */
+    LII_ACTION_SAVE = 3,    /* the checkpoint of each partition that is_passing */
+    LII_ACTION_INVOKE = 4,  /* the function, with the first n records of the slot */
+    LII_ACTION_DISCARD = 5, /* the first n records of the slot */
+    LII_ACTION_STOP = 6,    /* stop the partition at the source */
+    LII_ACTION_ADD_SLOT = 7 /* allocate a slot for the partition, and call lii_plan_add_slot */
 };
 
 /* Why records are discarded. UNWANTED: a scaled queue gets its messages back, because no batch may start. */
@@ -160,35 +160,36 @@ enum { LII_DISCARD_RETRIES = 1, LII_DISCARD_AGE = 2, LII_DISCARD_UNDELIVERABLE =
 
 typedef struct lii_action {
     lii_plan_partition *partition;
-    lii_plan_slot *slot;     /* INVOKE, DISCARD */
-    lii_plan_slot *first;    /* INVOKE, DISCARD: all slots that have records in the batch, linked by joined */
+    lii_plan_slot *slot;  /* INVOKE, DISCARD */
+    lii_plan_slot *first; /* INVOKE, DISCARD: all slots that have records in the batch, linked by joined */
     size_t n;
-    size_t wanted;           /* FETCH: the number of records for which batches could start now, including n */
-    uint64_t at_ms;          /* WAIT; UINT64_MAX: there is no deadline */
-    int32_t kind;            /* LII_ACTION_* */
-    uint32_t attempts;       /* INVOKE: including this one; DISCARD: in total */
-    int32_t reason;          /* DISCARD: LII_DISCARD_* */
-    int32_t last_call;       /* INVOKE: LII_LAST_*; n is 0 then */
-    int32_t is_alone;        /* the batch was bisected, so no other partition joins it */
+    size_t wanted;     /* FETCH: the number of records for which batches could start now, including n */
+    uint64_t at_ms;    /* WAIT; UINT64_MAX: there is no deadline */
+    int32_t kind;      /* LII_ACTION_* */
+    uint32_t attempts; /* INVOKE: including this one; DISCARD: in total */
+    int32_t reason;    /* DISCARD: LII_DISCARD_* */
+    int32_t last_call; /* INVOKE: LII_LAST_*; n is 0 then */
+    int32_t is_alone;  /* the batch was bisected, so no other partition joins it */
 } lii_action;
 
 void lii_plan_begin(lii_plan *plan, const lii_plan_options *options);
 /* Fills in the next action and returns its kind. */
 int32_t lii_plan_next(lii_plan *plan, uint64_t now_ms, lii_action *action);
-uint64_t lii_plan_backoff_ms(uint32_t times);                                        /* 1 s, doubling up to 60 s (ESM-174) */
+uint64_t lii_plan_backoff_ms(uint32_t times); /* 1 s, doubling up to 60 s (ESM-174) */
 
 /* ---- facts about partitions */
 void lii_plan_add(lii_plan *plan, lii_plan_partition *partition, uint64_t now_ms);
 void lii_plan_add_slot(lii_plan_partition *partition, lii_plan_slot *slot);
 /* records is a list by next, or NULL. is_all: the partition has no more until lii_plan_ready. */
-void lii_plan_fetched(lii_plan *plan, lii_plan_partition *partition, lii_plan_record *records, int is_all, uint64_t now_ms);
-void lii_plan_ready(lii_plan *plan);                                                 /* the source has more records */
+void lii_plan_fetched(lii_plan *plan, lii_plan_partition *partition, lii_plan_record *records, int is_all,
+                      uint64_t now_ms);
+void lii_plan_ready(lii_plan *plan); /* the source has more records */
 /* START failed, or with is_started a later action */
 void lii_plan_troubled(lii_plan_partition *partition, int is_started, uint64_t now_ms);
 /* The partition is revoked. Its checkpoint may be saved until deadline_ms; 0 means that it is lost already
  * (ESM-358). */
 void lii_plan_revoked(lii_plan *plan, lii_plan_partition *partition, uint64_t deadline_ms);
-int lii_plan_is_over(const lii_plan_partition *partition);                           /* it is stopped, and all its slots are idle */
+int lii_plan_is_over(const lii_plan_partition *partition); /* it is stopped, and all its slots are idle */
 /* Takes out all partitions that have is_removed, and returns them as a list by next. Their records are the caller's
  * again. An unfinished parent must be removed together with its children, because they would no longer wait for it. */
 lii_plan_partition *lii_plan_remove(lii_plan *plan);
@@ -200,7 +201,7 @@ void lii_plan_answered(lii_plan *plan, lii_plan_slot *slot, size_t n_done, int i
 /* the function was not invoked, or no failure record written */
 void lii_plan_refused(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);
 void lii_plan_discarded(lii_plan *plan, lii_plan_slot *slot);
-void lii_plan_early(lii_plan_slot *slot);                                      /* the state of its tumbling window is too large */
+void lii_plan_early(lii_plan_slot *slot); /* the state of its tumbling window is too large */
 
 /* ---- facts for scale.c, to be reported before lii_plan_answered. is_late: the batch had to wait for a thread. */
 void lii_scale_succeeded(lii_plan *plan, int is_late, uint64_t now_ms);

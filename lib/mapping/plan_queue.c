@@ -22,7 +22,7 @@ void lii_plan_queue_park(lii_plan *p, lii_plan_slot *slot)
     lii_plan_slot **link = &queue->waiting;
 
     if (queue->troubles == 0)
-        queue->ready_ms = 0;         /* settled messages may have come back, or unblocked their groups */
+        queue->ready_ms = 0; /* settled messages may have come back, or unblocked their groups */
     if (slot == queue->slots[0])
         return;
     if (!slot->first || queue->state == LII_PARTITION_STOPPED) {
@@ -104,12 +104,15 @@ int lii_plan_queue_next(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms,
         return 1;
     if (room == 0)
         return 0;
-    is_due = gathering->first && (gathering->cut.is_closed || lii_is_due(gathering->since_ms + p->options.window_ms, now_ms, a));
-    if (!gathering->cut.is_closed && !(is_due && (p->options.is_fifo || queue->n_fetches >= FETCHES_MOST)) && lii_is_due(queue->ready_ms, now_ms, a))
+    is_due = gathering->first &&
+             (gathering->cut.is_closed || lii_is_due(gathering->since_ms + p->options.window_ms, now_ms, a));
+    if (!gathering->cut.is_closed && !(is_due && (p->options.is_fifo || queue->n_fetches >= FETCHES_MOST)) &&
+        lii_is_due(queue->ready_ms, now_ms, a))
         return fetch(p, queue, room, a);
     if (!is_due)
         return 0;
     if (queue->spare)
         return start_batch(p, queue, now_ms, a);
-    return (queue->troubles == 0 || lii_is_due(queue->ready_ms, now_ms, a)) && lii_action_set(a, LII_ACTION_ADD_SLOT, queue, 0);
+    return (queue->troubles == 0 || lii_is_due(queue->ready_ms, now_ms, a)) &&
+           lii_action_set(a, LII_ACTION_ADD_SLOT, queue, 0);
 }

@@ -190,9 +190,9 @@ static void sweep(lii_poller *p)
 
 /* What a turn knows about the mapping when it begins. */
 typedef struct turn {
-    int is_wanted;                     /* it is enabled and not removed */
-    int has_before;                    /* a mapping that it replaced has not ended */
-    uint32_t n_before;                 /* the batches that those mappings have in flight */
+    int is_wanted;     /* it is enabled and not removed */
+    int has_before;    /* a mapping that it replaced has not ended */
+    uint32_t n_before; /* the batches that those mappings have in flight */
 } turn;
 
 /* Returns when the next turn is due, or UINT64_MAX if it is not due before something happens.
@@ -213,8 +213,8 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         return UINT64_MAX;
     p->is_stopping = !lii_engine_starts_work(m->engine, m->is_volatile);
     lii_poller_take_posted(p, now_ms);
-    can_run = t->is_wanted && !p->is_stopping && lii_function_timeout(m->engine, m->name, &p->timeout_ms) == LI_OK && !lii_schema_lacks(p) &&
-              !lii_function_is_for_others(m->engine, m->name);
+    can_run = t->is_wanted && !p->is_stopping && lii_function_timeout(m->engine, m->name, &p->timeout_ms) == LI_OK &&
+              !lii_schema_lacks(p) && !lii_function_is_for_others(m->engine, m->name);
     lease = lii_lease_update(p, can_run);
     is_wanted = t->is_wanted && lease != LII_LEASE_ELSEWHERE && (can_run || p->lease == 0);
     set_wanted(p, is_wanted || !m->ops.traits);
@@ -235,7 +235,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
     if (t->is_wanted && p->plan.is_held)
         again_ms = now_ms + AGAIN_MS;
     if (is_wanted && (p->plan.is_wanted ? p->has_partitions && again_ms == UINT64_MAX : !p->plan.first))
-        return now_ms;                 /* partitions must be listed, or it was enabled again while it was being stopped */
+        return now_ms; /* partitions must be listed, or it was enabled again while it was being stopped */
     return due_ms < again_ms ? due_ms : again_ms;
 }
 
@@ -261,9 +261,10 @@ static uint64_t turn_locked(li_mapping *m)
     if (m->poller)
         due_ms = take_turn(m->poller, &t);
     else if (status == LI_E_NOMEM || (status != LI_OK && status != LI_E_NOTSUP && may_be_local_queue(m)))
-        due_ms = li_engine_now_ms(m->engine) + AGAIN_MS;           /* li_local_queue_new wakes nobody */
+        due_ms = li_engine_now_ms(m->engine) + AGAIN_MS; /* li_local_queue_new wakes nobody */
     pthread_mutex_lock(&m->registry->lock);
-    return m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before ? m->locked.list_ms : due_ms;
+    return m->poller && m->locked.list_ms != 0 && m->locked.list_ms < due_ms && !t.has_before ? m->locked.list_ms
+                                                                                              : due_ms;
 }
 
 void lii_mapping_poll(lii_timer *timer)

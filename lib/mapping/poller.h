@@ -13,7 +13,7 @@
 
 enum { LII_PARTITIONS_MOST = 10000 };
 
-enum { LII_LISTED_AGAIN = 2 };         /* is_listed of a partition that was reassigned to us while it is still being stopped */
+enum { LII_LISTED_AGAIN = 2 }; /* is_listed of a partition that was reassigned to us while it is still being stopped */
 
 typedef struct lii_fetched lii_fetched;
 typedef struct lii_delivery_state lii_delivery_state;
@@ -22,17 +22,17 @@ typedef struct lii_done lii_done;
 
 typedef struct lii_polled_record {
     lii_plan_record plan;
-    const li_item *item;               /* NULL: it only marks a position, which is fetched->fetch.position */
+    const li_item *item; /* NULL: it only marks a position, which is fetched->fetch.position */
     lii_fetched *fetched;
-    lii_decoded *decoded;              /* schema.c; NULL: it is delivered unmodified */
+    lii_decoded *decoded; /* schema.c; NULL: it is delivered unmodified */
 } lii_polled_record;
 
 /* One fetch from the source. It lives until its last record is finished. */
 struct lii_fetched {
     li_fetch fetch;
     size_t refs;
-    size_t capacity;                   /* of items */
-    lii_polled_record *records;        /* after the items; there is one more, for a position */
+    size_t capacity;            /* of items */
+    lii_polled_record *records; /* after the items; there is one more, for a position */
     li_item items[];
 };
 
@@ -47,51 +47,51 @@ typedef struct lii_failure_record {
 typedef struct lii_polled_batch {
     lii_plan_slot slot;
     lii_poller *poller;
-    struct lii_polled_batch *next;            /* registry lock: of the same partition */
-    struct lii_polled_batch *next_answered;   /* registry lock */
-    int32_t is_in_flight;              /* registry lock */
-    lii_plan_slot *first;              /* the slots that have records in the batch, including its own, linked by joined */
-    lii_timer timer;                   /* starts it on a worker */
-    li_id id;                          /* of the invocation; a retry keeps it (ESM-175) */
+    struct lii_polled_batch *next;          /* registry lock: of the same partition */
+    struct lii_polled_batch *next_answered; /* registry lock */
+    int32_t is_in_flight;                   /* registry lock */
+    lii_plan_slot *first; /* the slots that have records in the batch, including its own, linked by joined */
+    lii_timer timer;      /* starts it on a worker */
+    li_id id;             /* of the invocation; a retry keeps it (ESM-175) */
     const li_item **items;
-    unsigned char *failed;             /* for each item, whether a partial batch response has reported it */
-    const lii_decoded **decoded;       /* for each item; NULL if the mapping has no schema registry */
+    unsigned char *failed;       /* for each item, whether a partial batch response has reported it */
+    const lii_decoded **decoded; /* for each item; NULL if the mapping has no schema registry */
     size_t n;
-    uint64_t until_ms;                 /* of a scaled queue: when the first visibility timeout ends */
+    uint64_t until_ms; /* of a scaled queue: when the first visibility timeout ends */
     uint64_t started_ms;
-    lii_buf text;                      /* the event, or the failure records */
-    lii_buf state;                     /* the state of the tumbling window in the response */
+    lii_buf text;  /* the event, or the failure records */
+    lii_buf state; /* the state of the tumbling window in the response */
     lii_failure_record *failure_records;
     size_t n_failure_records;
-    lii_target_entry *target;          /* the on-failure destination */
-    lii_delivery_state *delivery;      /* NULL: no failure records are being delivered */
+    lii_target_entry *target;     /* the on-failure destination */
+    lii_delivery_state *delivery; /* NULL: no failure records are being delivered */
     uint32_t attempts;
-    uint32_t tries;                    /* to deliver the failure records */
-    int32_t reason;                    /* LII_DISCARD_*; 0: it is an invocation */
-    int32_t last_call;                 /* LII_LAST_* */
-    li_status status;                  /* of the invocation or the delivery */
-    int32_t is_too_large;              /* the event was refused for its size */
-    int32_t is_late;                   /* the invocation took much longer than the function ran */
-    int32_t function_error;            /* of the last response */
-    int32_t status_code;               /* 0: there was no response */
+    uint32_t tries;         /* to deliver the failure records */
+    int32_t reason;         /* LII_DISCARD_*; 0: it is an invocation */
+    int32_t last_call;      /* LII_LAST_* */
+    li_status status;       /* of the invocation or the delivery */
+    int32_t is_too_large;   /* the event was refused for its size */
+    int32_t is_late;        /* the invocation took much longer than the function ran */
+    int32_t function_error; /* of the last response */
+    int32_t status_code;    /* 0: there was no response */
     char version[24];
-    size_t n_done;                     /* records of this slot that succeeded */
-    size_t n_all_done;                 /* records of the whole batch that succeeded */
+    size_t n_done;     /* records of this slot that succeeded */
+    size_t n_all_done; /* records of the whole batch that succeeded */
 } lii_polled_batch;
 
 typedef struct lii_partition {
     lii_plan_partition plan;
     lii_poller *poller;
-    lii_polled_batch *batches;                /* changed under the registry's lock */
-    li_source_lane lane;               /* how the source knows it */
+    lii_polled_batch *batches; /* changed under the registry's lock */
+    li_source_lane lane;       /* how the source knows it */
     char id[LII_PARTITION_ID_MOST + 1];
-    int32_t is_late;                   /* it appeared after the mapping had begun, so it is read from its first record (ESM-274) */
+    int32_t is_late; /* it appeared after the mapping had begun, so it is read from its first record (ESM-274) */
     int32_t is_listed;
-    int32_t is_astray;                 /* fetched records were lost, so it must be started again after the last one that it has */
-    int32_t is_revoked;                /* registry lock: until revoked_ms; the next turn tells the plan */
+    int32_t is_astray;  /* fetched records were lost, so it must be started again after the last one that it has */
+    int32_t is_revoked; /* registry lock: until revoked_ms; the next turn tells the plan */
     uint64_t revoked_ms;
-    uint32_t failures;                 /* of a queue: consecutive batches with failed messages */
-    lii_buf state;                     /* of the open tumbling window: a JSON object, or empty for {} */
+    uint32_t failures; /* of a queue: consecutive batches with failed messages */
+    lii_buf state;     /* of the open tumbling window: a JSON object, or empty for {} */
 } lii_partition;
 
 struct lii_poller {
@@ -100,21 +100,21 @@ struct lii_poller {
     const li_allocator *allocator;
     lii_plan plan;
     lii_plan_options options;
-    lii_table partitions;              /* by ID; changed under the registry's lock */
-    lii_polled_batch *answered, *last_answered;   /* registry lock */
-    li_source_position from;           /* where the mapping begins */
-    uint64_t timeout_ms;               /* of the function, as of this turn */
-    lii_fetched *spare;                /* memory for the next fetch, or NULL */
-    lii_buf view;                      /* the metadata of the record that is being filtered */
-    lii_done *done;                    /* done.c */
-    li_slice registry;                 /* SchemaRegistryConfig, or empty */
-    uint64_t lease;                    /* lease.c; 0: this server does not have it */
-    int32_t is_decoding[2];            /* keys, values */
-    int32_t is_counting, is_counting_errors;   /* the metric groups EventCount and ErrorCount are on */
-    int32_t is_stopping;               /* the engine is shutting down, so this turn starts no batch */
-    int32_t has_begun;                 /* the store has a checkpoint of this mapping */
-    int32_t is_listed;                 /* the partitions have been listed at least once */
-    int32_t has_partitions;            /* they must be listed again */
+    lii_table partitions;                       /* by ID; changed under the registry's lock */
+    lii_polled_batch *answered, *last_answered; /* registry lock */
+    li_source_position from;                    /* where the mapping begins */
+    uint64_t timeout_ms;                        /* of the function, as of this turn */
+    lii_fetched *spare;                         /* memory for the next fetch, or NULL */
+    lii_buf view;                               /* the metadata of the record that is being filtered */
+    lii_done *done;                             /* done.c */
+    li_slice registry;                          /* SchemaRegistryConfig, or empty */
+    uint64_t lease;                             /* lease.c; 0: this server does not have it */
+    int32_t is_decoding[2];                     /* keys, values */
+    int32_t is_counting, is_counting_errors;    /* the metric groups EventCount and ErrorCount are on */
+    int32_t is_stopping;                        /* the engine is shutting down, so this turn starts no batch */
+    int32_t has_begun;                          /* the store has a checkpoint of this mapping */
+    int32_t is_listed;                          /* the partitions have been listed at least once */
+    int32_t has_partitions;                     /* they must be listed again */
 };
 
 static inline lii_partition *lii_partition_of(lii_plan_partition *partition)
@@ -133,7 +133,7 @@ static inline const lii_polled_record *lii_record_of(const lii_plan_record *reco
 }
 
 /* ---- host.c */
-li_status lii_write_to_buf(void *buf, const char *data, size_t len);            /* a li_writer.write */
+li_status lii_write_to_buf(void *buf, const char *data, size_t len); /* a li_writer.write */
 void lii_mapping_measure(const li_mapping *mapping, const char *metric, uint64_t value);
 /* a metric of the group EventCount (ESM-243) */
 void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);
@@ -145,49 +145,50 @@ void lii_poller_take_posted(lii_poller *poller, uint64_t now_ms);
 
 /* ---- partition.c */
 li_status lii_partitions_list(lii_poller *poller);
-void lii_partitions_remove(lii_poller *poller, int is_all);     /* all, or those that have plan.is_removed */
+void lii_partitions_remove(lii_poller *poller, int is_all); /* all, or those that have plan.is_removed */
 li_status lii_partition_start(lii_partition *partition);
 void lii_partition_stop(const lii_partition *partition);
 
 /* ---- fetch.c */
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms);
-void lii_records_release(lii_poller *poller, lii_plan_record *records);         /* a list by next */
+void lii_records_release(lii_poller *poller, lii_plan_record *records); /* a list by next */
 
 /* ---- invoke.c */
-lii_plan_slot *lii_batch_new(lii_partition *partition);         /* NULL: out of memory */
+lii_plan_slot *lii_batch_new(lii_partition *partition); /* NULL: out of memory */
 void lii_batch_free(lii_polled_batch *batch);
 /* the event of n items, from index at */
 li_status lii_batch_encode(const lii_polled_batch *batch, size_t at, size_t n, lii_buf *event);
-void lii_batch_begin(const lii_action *action, uint64_t now_ms);                /* INVOKE or DISCARD */
-void lii_batch_post(lii_polled_batch *batch);                          /* hands its result to the next turn; any thread */
-void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);          /* takes that result */
+void lii_batch_begin(const lii_action *action, uint64_t now_ms); /* INVOKE or DISCARD */
+void lii_batch_post(lii_polled_batch *batch);                    /* hands its result to the next turn; any thread */
+void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);    /* takes that result */
 
 /* ---- response.c */
 /* Sets n_done and the other results of the batch. The thread that ran the function calls it. */
 void lii_response_read(lii_polled_batch *batch, li_status status, const li_invoke_result *result);
-int lii_batch_is_refused(const lii_polled_batch *batch);               /* the function was not invoked, and a retry may succeed */
+int lii_batch_is_refused(const lii_polled_batch *batch); /* the function was not invoked, and a retry may succeed */
 /* its only record is too large for an event, and is not retried */
 int lii_batch_is_undeliverable(const lii_polled_batch *batch);
-void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms);               /* updates counters and metrics */
+void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms); /* updates counters and metrics */
 
 /* ---- settle.c: only for queues */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms);
 void lii_settle_batch(const lii_polled_batch *batch);
-void lii_settle_give_back(const lii_polled_batch *batch);              /* all messages of its slot */
+void lii_settle_give_back(const lii_polled_batch *batch); /* all messages of its slot */
 void lii_settle_extend(const lii_partition *queue, lii_plan_record *record, uint64_t hold_ms, uint64_t now_ms);
 void lii_settle_extend_batch(lii_polled_batch *batch, uint64_t now_ms);
 
 /* ---- checkpoint.c */
 typedef struct lii_checkpoint {
     int32_t is_found;
-    int32_t is_end;                    /* the partition was read to its end */
+    int32_t is_end; /* the partition was read to its end */
     size_t len;
-    char position[LII_POSITION_MOST / 3 * 4 + 4];      /* with room to decode its base64 */
+    char position[LII_POSITION_MOST / 3 * 4 + 4]; /* with room to decode its base64 */
 } lii_checkpoint;
 /* The empty ID has a checkpoint once the mapping has begun. restore is the partition that gets the stored tumbling
  * window, or NULL. */
-li_status lii_checkpoint_read(const li_mapping *mapping, li_slice id, lii_checkpoint *checkpoint, lii_partition *restore);
-li_slice lii_checkpoint_of(const lii_plan_record *record);      /* the position after it */
+li_status lii_checkpoint_read(const li_mapping *mapping, li_slice id, lii_checkpoint *checkpoint,
+                              lii_partition *restore);
+li_slice lii_checkpoint_of(const lii_plan_record *record); /* the position after it */
 li_status lii_checkpoints_save(lii_poller *poller);
 li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len);
 li_status lii_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len);
@@ -198,33 +199,33 @@ int lii_lease_is_needed(const lii_poller *poller);
 /* Checks the lease, takes it if may_take and it is free, and returns LII_LEASE_*. A mapping that needs none always
  * holds it. */
 int lii_lease_update(lii_poller *poller, int may_take);
-void lii_lease_give_up(lii_poller *poller);                     /* all partitions have been removed */
-li_status lii_lease_save(lii_poller *poller, const li_store_change *changes, size_t n);         /* writes checkpoints */
+void lii_lease_give_up(lii_poller *poller); /* all partitions have been removed */
+li_status lii_lease_save(lii_poller *poller, const li_store_change *changes, size_t n); /* writes checkpoints */
 
 /* ---- done.c */
-void lii_done_keep(const lii_partition *partition);             /* it is being removed */
-int lii_done_has(lii_poller *poller, li_slice id, li_slice sequence);           /* must be asked once for each record, in order */
+void lii_done_keep(const lii_partition *partition);                   /* it is being removed */
+int lii_done_has(lii_poller *poller, li_slice id, li_slice sequence); /* must be asked once for each record, in order */
 void lii_done_free(lii_poller *poller);
 
 /* ---- failure_record.c, failure_delivery.c */
 li_status lii_failure_records_write(lii_polled_batch *batch);
 /* those that are unsent; the batch is posted when all have a result */
 void lii_failure_records_send(lii_polled_batch *batch);
-void lii_failure_records_detach(lii_polled_batch *batch);              /* results that are still due no longer reach the batch */
+void lii_failure_records_detach(lii_polled_batch *batch); /* results that are still due no longer reach the batch */
 
 /* ---- window.c */
-li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event);             /* adds the members of the tumbling window */
+li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event); /* adds the members of the tumbling window */
 /* adds timeWindowInfo to a failure record */
 void lii_window_describe(const lii_polled_batch *batch, lii_json_writer *w);
 /* 0: the response has no state, so the batch has failed */
 int lii_window_take(lii_polled_batch *batch, const li_invoke_result *result);
-void lii_window_answered(lii_polled_batch *batch);                                     /* the batch has succeeded */
-void lii_window_save(const lii_partition *partition, lii_buf *row);             /* adds members to its checkpoint */
+void lii_window_answered(lii_polled_batch *batch);                  /* the batch has succeeded */
+void lii_window_save(const lii_partition *partition, lii_buf *row); /* adds members to its checkpoint */
 void lii_window_restore(lii_partition *partition, lii_json_value row);
 
 /* ---- schema.c */
 void lii_schema_options(lii_poller *poller);
-int lii_schema_lacks(lii_poller *poller);                       /* the mapping has a schema registry, but the engine has no decoder */
+int lii_schema_lacks(lii_poller *poller); /* the mapping has a schema registry, but the engine has no decoder */
 /* LI_E_BUSY: try again later */
 li_status lii_schema_read(lii_poller *poller, lii_polled_record *record, int32_t *is_wanted);
 void lii_schema_end(const lii_poller *poller, lii_polled_record *record);

@@ -65,7 +65,8 @@ static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, 
     lii_buf offsets;
 
     lii_buf_init(&offsets, b->poller->allocator);
-    if (traits && traits->report == LI_REPORT_OFFSET && response.len > 0 && lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) == 0)
+    if (traits && traits->report == LI_REPORT_OFFSET && response.len > 0 &&
+        lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) == 0)
         list = lii_json_get(lii_json_root(response.ptr, response.len), "batchItemFailures", LI_Z);
     if (list.type == LII_JSON_ARRAY) {
         write_offsets(b, slot, list, &offsets);
@@ -84,7 +85,8 @@ static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, 
 /* A retry would be refused for the same reason, so such a refusal counts as a failed attempt (ESM-52, 171). */
 int lii_batch_is_refused(const lii_polled_batch *b)
 {
-    return b->status != LI_OK && b->status != LI_E_TOO_LARGE && b->status != LI_E_JSON && b->status != LI_E_DEPTH && b->status != LI_E_RECURSION;
+    return b->status != LI_OK && b->status != LI_E_TOO_LARGE && b->status != LI_E_JSON && b->status != LI_E_DEPTH &&
+           b->status != LI_E_RECURSION;
 }
 
 int lii_batch_is_undeliverable(const lii_polled_batch *b)
@@ -104,29 +106,33 @@ static void log_failure(li_mapping *m, const li_invoke_result *result)
     m->locked.result = call_failed;
     pthread_mutex_unlock(&m->registry->lock);
     if (!is_known)
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %.*s", m->name, m->info.uuid,
-                (int)(result->payload_len < LOGGED_MOST ? result->payload_len : LOGGED_MOST), result->payload ? result->payload : "");
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: a batch of mapping %s failed: %.*s", m->name,
+                m->info.uuid, (int)(result->payload_len < LOGGED_MOST ? result->payload_len : LOGGED_MOST),
+                result->payload ? result->payload : "");
 }
 
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)
 {
     const lii_poller *p = b->poller;
-    int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE || (p->options.tumbling_ms && !lii_window_take(b, result));
+    int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE ||
+                    (p->options.tumbling_ms && !lii_window_take(b, result));
     int is_reporting = lii_report_counts(p->mapping->info.response_types, result->payload, result->payload_len);
     lii_plan_slot *slot;
     size_t at = 0;
 
     b->function_error = result->function_error;
     b->status_code = result->status_code;
-    b->is_late = p->options.is_scaled && li_engine_now_ms(p->engine) - b->started_ms > 2 * (result->duration_ns / 1000000) + LATE_MS;
+    b->is_late = p->options.is_scaled &&
+                 li_engine_now_ms(p->engine) - b->started_ms > 2 * (result->duration_ns / 1000000) + LATE_MS;
     memcpy(b->version, result->executed_version, sizeof b->version);
     for (slot = b->first; slot && !is_failed; at += slot->n_joined, slot = slot->joined) {
-        size_t n = is_reporting && b->n > 0 ? read_report(b, slot, lii_piece(result->payload, result->payload_len), at) : slot->n_joined;
+        size_t n = is_reporting && b->n > 0 ? read_report(b, slot, lii_piece(result->payload, result->payload_len), at)
+                                            : slot->n_joined;
 
         lii_batch_of(slot)->n_done = n;
         b->n_all_done += n;
     }
-    if (b->n == 0 && !is_failed)       /* the final invocation of a tumbling window */
+    if (b->n == 0 && !is_failed) /* the final invocation of a tumbling window */
         b->n_done = b->n_all_done = 1;
     if (b->n_all_done == 0 && b->n > 0)
         log_failure(p->mapping, result);
@@ -150,11 +156,14 @@ void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_re
         li_slice id = b->items[0]->sequence.len > 0 ? b->items[0]->sequence : b->items[0]->identifier;
 
         b->n_done = b->n_all_done = 1;
-        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN, "%s: mapping %s drops record %.*s of %s, which is too large for an event", m->name,
-                m->info.uuid, LII_TEXT(id), lii_partition_of(b->slot.partition)->id);
+        lii_log(lii_engine_logger(m->engine), LI_LOG_WARN,
+                "%s: mapping %s drops record %.*s of %s, which is too large for an event", m->name, m->info.uuid,
+                LII_TEXT(id), lii_partition_of(b->slot.partition)->id);
     }
     lii_engine_journal(m->engine, LI_STEP_BATCH, &b->id, m->name, b->attempts,
-                       status != LI_OK ? li_status_name(status) : b->n_all_done >= (b->poller->options.is_scaled ? 1 : b->n) ? "done" : "failed");
+                       status != LI_OK                                              ? li_status_name(status)
+                       : b->n_all_done >= (b->poller->options.is_scaled ? 1 : b->n) ? "done"
+                                                                                    : "failed");
 }
 
 /* ---- in the mapping's turn */

@@ -39,7 +39,8 @@ void lii_scale_succeeded(lii_plan *p, int is_late, uint64_t now_ms)
     if (p->n_batches > p->n_running)
         return;
     if (p->limit >= p->options.least_running) {
-        if (is_late || p->limit >= p->options.most_running || p->busy_since_ms == 0 || now_ms < p->busy_since_ms + ONE_MORE_MS)
+        if (is_late || p->limit >= p->options.most_running || p->busy_since_ms == 0 ||
+            now_ms < p->busy_since_ms + ONE_MORE_MS)
             return;
         p->busy_since_ms += ONE_MORE_MS;
     }

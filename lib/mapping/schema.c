@@ -10,10 +10,10 @@
 static const char *const names[] = { "key", "value" };
 
 struct lii_decoded {
-    const char *why;                   /* the condition of its failure record; NULL: it was decoded */
-    lii_buf text;                      /* the key, followed by the value */
+    const char *why; /* the condition of its failure record; NULL: it was decoded */
+    lii_buf text;    /* the key, followed by the value */
     size_t key_len;
-    li_schema_data parts[2];           /* size 0: it is delivered unmodified */
+    li_schema_data parts[2]; /* size 0: it is delivered unmodified */
 };
 
 /* ---- options */
@@ -46,7 +46,7 @@ int lii_schema_lacks(lii_poller *p)
     li_mapping *m = p->mapping;
     int lacks = p->registry.len > 0 && !li_schema_decoder_get(p->engine);
 
-    if (lacks == m->locked.lacks_decoder)      /* only the turn writes it */
+    if (lacks == m->locked.lacks_decoder) /* only the turn writes it */
         return lacks;
     pthread_mutex_lock(&m->registry->lock);
     m->locked.lacks_decoder = lacks;
@@ -98,7 +98,8 @@ static size_t point_at_parts(lii_decoded *d, li_slice data[2])
     size_t more = 0, i;
 
     for (i = 0; i < 2; i++) {
-        li_slice now = { d->text.data ? d->text.data + (i ? d->key_len : 0) : "", i ? d->text.len - d->key_len : d->key_len };
+        li_slice now = { d->text.data ? d->text.data + (i ? d->key_len : 0) : "",
+                         i ? d->text.len - d->key_len : d->key_len };
 
         if (d->parts[i].size == 0)
             continue;
@@ -130,12 +131,12 @@ li_status lii_schema_read(lii_poller *p, lii_polled_record *r, int32_t *is_wante
     }
     if (status != LI_OK && r->plan.until_ms > li_engine_now_ms(p->engine))
         return status;
-    if (status != LI_OK) {             /* it has expired, and is discarded without being decoded */
+    if (status != LI_OK) { /* it has expired, and is discarded without being decoded */
         lii_schema_end(p, r);
         return LI_OK;
     }
     if (d->why) {
-        r->plan.until_ms = 0;          /* it is discarded at once */
+        r->plan.until_ms = 0; /* it is discarded at once */
         note(p, d->why);
         return LI_OK;
     }

@@ -32,8 +32,14 @@ void lii_settle(const lii_partition *queue, const li_item *const *items, size_t 
     size_t most = m->ops.traits ? n : kind == LI_SETTLE_DONE ? DELETED_AT_ONCE : 1, len, n_done = 0;
 
     if (m->ops.change) {
-        li_source_change change = { .size = sizeof change, .lane = &queue->lane, .items = items, .n = n, .delay_ms = delay_ms, .kind = kind,
-                                    .done = kind == LI_SETTLE_DONE ? count_deleted : ignore, .user = m };
+        li_source_change change = { .size = sizeof change,
+                                    .lane = &queue->lane,
+                                    .items = items,
+                                    .n = n,
+                                    .delay_ms = delay_ms,
+                                    .kind = kind,
+                                    .done = kind == LI_SETTLE_DONE ? count_deleted : ignore,
+                                    .user = m };
 
         m->ops.change(m->source.self, &change);
     } else if (kind == LI_SETTLE_EXTEND) {
@@ -117,7 +123,8 @@ void lii_settle_batch(const lii_polled_batch *b)
         for (to = b->n_done == b->n ? b->n : i + 1; to < b->n && fate(b, to) == kind;)
             to++;
         if (kind != 0)
-            lii_settle(queue, b->items + i, to - i, kind, kind == LI_SETTLE_RETRY ? lii_plan_backoff_ms(queue->failures) : 0);
+            lii_settle(queue, b->items + i, to - i, kind,
+                       kind == LI_SETTLE_RETRY ? lii_plan_backoff_ms(queue->failures) : 0);
     }
     if (b->n_done == b->n)
         return;
@@ -162,7 +169,9 @@ void lii_mappings_stopped(void *registry)
     lii_buf_init(&list, r->allocator);
     pthread_mutex_lock(&r->lock);
     for (m = r->made; m; m = m->next_made)
-        for (i = 0; m->locked.is_open && m->poller && m->is_local && (queue = lii_table_next(&m->poller->partitions, &i)) != NULL; i++)
+        for (i = 0; m->locked.is_open && m->poller && m->is_local &&
+                    (queue = lii_table_next(&m->poller->partitions, &i)) != NULL;
+             i++)
             for (b = ((const lii_partition *)queue->value)->batches; b; b = b->next)
                 if (!m->locked.is_busy)
                     list_slot(b, &list);

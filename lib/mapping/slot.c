@@ -120,7 +120,7 @@ static void take_result(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_
     } else if (n_done > 0) {
         finish(p, slot, n_done);
     } else if (is_error && p->options.is_bisecting && slot->is_mixed && part->n > 0) {
-        part->attempts = 0;            /* the records of each partition are retried separately */
+        part->attempts = 0; /* the records of each partition are retried separately */
     } else if (is_error && p->options.is_bisecting && part->n > 1 && slot->n_parts < LII_PARTS_MOST) {
         bisect(slot);
     } else {
@@ -212,7 +212,8 @@ int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action 
 {
     lii_plan_part *part = part_of(slot);
 
-    if (slot->state != LII_BATCH_IDLE || slot->partition->is_passing || (slot->is_unreported && !lii_is_due(slot->not_before_ms, now_ms, a)))
+    if (slot->state != LII_BATCH_IDLE || slot->partition->is_passing ||
+        (slot->is_unreported && !lii_is_due(slot->not_before_ms, now_ms, a)))
         return 0;
     if (!part && slot->has_tumbling && lii_tumble_ends(p, slot, now_ms, a)) {
         part = &slot->parts[slot->n_parts++];
@@ -226,7 +227,8 @@ int lii_slot_next(lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action 
         return 1;
     if (!lii_is_due(slot->not_before_ms, now_ms, a))
         return 0;
-    if (!part && !slot->partition->is_ended && !lii_cut_is_due(&slot->cut, slot->since_ms, p->options.window_ms, now_ms) && !lii_mix_is_full(p)) {
+    if (!part && !slot->partition->is_ended &&
+        !lii_cut_is_due(&slot->cut, slot->since_ms, p->options.window_ms, now_ms) && !lii_mix_is_full(p)) {
         lii_is_due(slot->since_ms + p->options.window_ms, now_ms, a);
         return 0;
     }

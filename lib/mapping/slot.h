@@ -31,7 +31,7 @@ void lii_plan_update_passing(lii_plan *plan, lii_plan_partition *partition);
 /* finds out anew which of its records make the next batch */
 void lii_slot_cut(const lii_plan *plan, lii_plan_slot *slot);
 void lii_slot_add(const lii_plan *plan, lii_plan_slot *slot, lii_plan_record *record, uint64_t now_ms);
-int lii_slot_next(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms, lii_action *action);    /* INVOKE or DISCARD */
+int lii_slot_next(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms, lii_action *action); /* INVOKE or DISCARD */
 int lii_slot_expire(lii_plan_slot *slot, uint64_t now_ms, lii_action *action);
 int lii_slot_discard(lii_plan_slot *slot, size_t n, int32_t reason, lii_action *action);
 int lii_slot_invoke(lii_plan *plan, lii_plan_slot *slot, lii_action *action);
@@ -39,14 +39,14 @@ int lii_slot_invoke(lii_plan *plan, lii_plan_slot *slot, lii_action *action);
 /* ---- plan_queue.c */
 int lii_plan_queue_next(lii_plan *plan, lii_plan_partition *queue, uint64_t now_ms, lii_action *action);
 int lii_plan_queue_give_back(lii_plan_partition *queue, lii_action *action);
-void lii_plan_queue_park(lii_plan *plan, lii_plan_slot *slot);          /* the slot has become idle */
+void lii_plan_queue_park(lii_plan *plan, lii_plan_slot *slot); /* the slot has become idle */
 
 /* ---- scale.c */
-uint32_t lii_scale_room(lii_plan *plan, uint64_t now_ms);               /* how many more batches may start */
+uint32_t lii_scale_room(lii_plan *plan, uint64_t now_ms); /* how many more batches may start */
 void lii_scale_refused(lii_plan *plan);
 
 /* ---- tumble.c */
-void lii_tumble_open(const lii_plan *plan, lii_plan_slot *slot);        /* opens the window of the slot's first record */
+void lii_tumble_open(const lii_plan *plan, lii_plan_slot *slot); /* opens the window of the slot's first record */
 /* Returns 1 if the window is over, so that the next batch is its final invocation. */
 int lii_tumble_ends(const lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms, lii_action *action);
 void lii_tumble_ended(lii_plan_slot *slot);

@@ -74,7 +74,8 @@ li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t change
         return LI_OK;
     write_settings(m, is_enabled, changed_ms, &row);
     change.value = lii_piece(row.data, row.len);
-    status = row.status == LI_OK ? lii_store_write(m->engine, &change, 1, err) : lii_no_memory(err, "the row of a mapping");
+    status = row.status == LI_OK ? lii_store_write(m->engine, &change, 1, err)
+                                 : lii_no_memory(err, "the row of a mapping");
     lii_buf_fini(&row);
     return status;
 }
@@ -155,7 +156,8 @@ static li_status read_interned(const li_mapping *m, lii_json_value row, const ch
 
     if (value.type == LII_JSON_OBJECT)
         return lii_mapping_intern(m->registry, lii_piece(value.ptr, value.len), out);
-    return lii_mapping_intern(m->registry, lii_slice(read_text(row, name, text, sizeof text) == 0 ? text : "", LI_Z), out);
+    return lii_mapping_intern(m->registry, lii_slice(read_text(row, name, text, sizeof text) == 0 ? text : "", LI_Z),
+                              out);
 }
 
 static li_status read_options(li_mapping *m, lii_json_value row)
@@ -172,12 +174,15 @@ static li_status read_options(li_mapping *m, lii_json_value row)
     o->parallel = (uint32_t)number_of(more, "parallel");
     o->is_bisecting = number_of(more, "is_halving") != 0;
     o->tumbling_ms = number_of(more, "tumbling_ms");
-    if (read_interned(m, row, "kind", &m->info.kind) != LI_OK || read_interned(m, more, "on_failure", &o->on_failure) != LI_OK)
+    if (read_interned(m, row, "kind", &m->info.kind) != LI_OK ||
+        read_interned(m, more, "on_failure", &o->on_failure) != LI_OK)
         return LI_E_NOMEM;
     if (!m->info.kind)
         m->info.kind = o->has_kind ? "" : "sqs";
     row = o->has_traits ? more : row;
-    return lii_json_get(row, "properties", LI_Z).type == LII_JSON_OBJECT ? read_interned(m, row, "properties", &o->properties) : LI_OK;
+    return lii_json_get(row, "properties", LI_Z).type == LII_JSON_OBJECT
+               ? read_interned(m, row, "properties", &o->properties)
+               : LI_OK;
 }
 
 static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
@@ -186,7 +191,8 @@ static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
 
     m->info.batch_size = (uint32_t)number_of(row, "batch_size");
     if (read_text(row, "source", m->info.source_arn, sizeof m->info.source_arn) != 0 ||
-        read_text(row, "function", m->info.function, sizeof m->info.function) != 0 || m->info.batch_size == 0 || uuid.len >= sizeof m->info.uuid)
+        read_text(row, "function", m->info.function, sizeof m->info.function) != 0 || m->info.batch_size == 0 ||
+        uuid.len >= sizeof m->info.uuid)
         return LI_E_INVALID;
     memcpy(m->info.uuid, uuid.ptr, uuid.len);
     m->info.uuid[uuid.len] = '\0';
@@ -196,7 +202,7 @@ static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
     m->sequence = number_of(row, "sequence");
     m->info.created_ms = number_of(row, "created_ms");
     m->info.changed_ms = number_of(row, "changed_ms");
-    if (m->info.changed_ms == 0)       /* release 0.1 did not store it */
+    if (m->info.changed_ms == 0) /* release 0.1 did not store it */
         m->info.changed_ms = m->info.created_ms;
     m->locked.is_enabled = lii_json_get(row, "enabled", LI_Z).type == LII_JSON_TRUE;
     m->locked.is_restored = 1;
@@ -233,13 +239,14 @@ static int32_t load_row(void *user, li_slice key, li_slice value)
     li_status status = LI_E_JSON;
 
     if (lii_mapping_find(l->registry, key))
-        return 0;        /* loaded by an earlier attempt that ran out of memory */
+        return 0; /* loaded by an earlier attempt that ran out of memory */
     if (lii_json_check(value.ptr, value.len, LII_JSON_DEPTH, NULL) == 0)
         status = take_row(l->registry, key, lii_json_root(value.ptr, value.len));
     if (status == LI_E_NOMEM)
         l->status = status;
     else if (status != LI_OK)
-        lii_engine_journal(l->registry->engine, LI_STEP_ENGINE, NULL, "", 0, "a stored setting is damaged and was skipped");
+        lii_engine_journal(l->registry->engine, LI_STEP_ENGINE, NULL, "", 0,
+                           "a stored setting is damaged and was skipped");
     return 0;
 }
 
@@ -261,7 +268,8 @@ static int has_same_settings(const li_mapping *a, const li_mapping *b)
 
     write_settings(a, 0, 0, &of_a);
     write_settings(b, 0, 0, &of_b);
-    is_same = of_a.status == LI_OK && of_b.status == LI_OK && lii_slice_equal(lii_piece(of_a.data, of_a.len), lii_piece(of_b.data, of_b.len));
+    is_same = of_a.status == LI_OK && of_b.status == LI_OK &&
+              lii_slice_equal(lii_piece(of_a.data, of_a.len), lii_piece(of_b.data, of_b.len));
     lii_buf_fini(&of_a);
     lii_buf_fini(&of_b);
     return is_same;

@@ -11,8 +11,9 @@ static li_status key_of(li_engine *engine, const char *uuid, size_t uuid_len, ch
     li_mapping_info info = { .size = sizeof info };
 
     if (li_mapping_describe(engine, uuid, uuid_len, &info) != LI_OK)
-        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_MAPPING_NOT_FOUND, uuid, uuid_len, "The resource you requested does not exist.");
-    snprintf(key, KEY_SIZE, "%s/\ttags", info.uuid);      /* no partition ID begins with a tab */
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_MAPPING_NOT_FOUND, uuid, uuid_len,
+                        "The resource you requested does not exist.");
+    snprintf(key, KEY_SIZE, "%s/\ttags", info.uuid); /* no partition ID begins with a tab */
     return LI_OK;
 }
 
@@ -25,7 +26,8 @@ li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_l
 
     text = lii_measured(text);
     if (status == LI_OK && (text.len > TAGS_MOST || lii_json_check(text.ptr, text.len, LII_JSON_DEPTH, NULL) != 0))
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "text", LI_Z, "annotations must be JSON of at most 64 KiB");
+        status =
+            lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "text", LI_Z, "annotations must be JSON of at most 64 KiB");
     if (status != LI_OK)
         return status;
     snprintf(id, sizeof id, "%.*s", (int)strcspn(key, "/"), key);
@@ -34,8 +36,8 @@ li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_l
     return lii_checkpoint_write(engine, id, &change, 1, err);
 }
 
-li_status li_mapping_get_annotations(li_engine *engine, const char *uuid, size_t uuid_len, void (*write)(void *user, const char *text, size_t len),
-                                     void *user)
+li_status li_mapping_get_annotations(li_engine *engine, const char *uuid, size_t uuid_len,
+                                     void (*write)(void *user, const char *text, size_t len), void *user)
 {
     char key[KEY_SIZE];
     li_status status = key_of(engine, uuid, uuid_len, key, NULL);

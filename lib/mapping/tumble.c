@@ -17,7 +17,8 @@ void lii_tumble_open(const lii_plan *p, lii_plan_slot *slot)
 /* If the source does not report seen_ms, records are assumed to be at most two minutes late. */
 static int is_over(const lii_plan_partition *partition, uint64_t end_ms, uint64_t now_ms)
 {
-    return partition->is_ended || partition->seen_ms >= end_ms || (partition->seen_ms == 0 && now_ms >= end_ms + UNKNOWN_MS);
+    return partition->is_ended || partition->seen_ms >= end_ms ||
+           (partition->seen_ms == 0 && now_ms >= end_ms + UNKNOWN_MS);
 }
 
 int lii_tumble_ends(const lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii_action *a)
@@ -35,7 +36,7 @@ int lii_tumble_ends(const lii_plan *p, lii_plan_slot *slot, uint64_t now_ms, lii
         slot->looked_ms = now_ms;
         lii_is_due(now_ms + LOOK_MS, now_ms, a);
         if (partition->troubles == 0)
-            partition->ready_ms = 0;   /* a fetch updates seen_ms */
+            partition->ready_ms = 0; /* a fetch updates seen_ms */
     }
     return 0;
 }

@@ -4,8 +4,18 @@
 #include "mapping/mapping.h"
 #include "mapping/plan.h"
 
-enum { BATCH_MAX = 10000, FREE_BATCH = 10, WINDOW_MAX_MS = 300000, CONCURRENCY_MIN = 2, CONCURRENCY_MAX = 1000, PROPERTIES_MAX = 16384,
-       ATTEMPTS_MOST = 10001, AGE_LEAST_MS = 60000, AGE_MOST_MS = 604800000, TUMBLING_MOST_MS = 900000 };
+enum {
+    BATCH_MAX = 10000,
+    FREE_BATCH = 10,
+    WINDOW_MAX_MS = 300000,
+    CONCURRENCY_MIN = 2,
+    CONCURRENCY_MAX = 1000,
+    PROPERTIES_MAX = 16384,
+    ATTEMPTS_MOST = 10001,
+    AGE_LEAST_MS = 60000,
+    AGE_MOST_MS = 604800000,
+    TUMBLING_MOST_MS = 900000
+};
 
 static li_status wrong(li_error *err, const char *member, const char *rule)
 {
@@ -17,8 +27,8 @@ static li_status check_range(const char *member, uint64_t value, int least, int 
 {
     if ((value >= (uint64_t)least && value <= (uint64_t)most) || (is_optional && value == 0))
         return LI_OK;
-    return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, member, "%s must be between %d and %d, but is %llu", member, least, most,
-                     (unsigned long long)value);
+    return lii_error(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, member,
+                     "%s must be between %d and %d, but is %llu", member, least, most, (unsigned long long)value);
 }
 
 lii_json_value lii_mapping_property(const li_mapping *m, const char *name)
@@ -38,8 +48,9 @@ static int begins_with(li_slice text, const char *start)
 /* Functions, event buses and FIFO queues do not take the failure records of batches (ESM-200). */
 static int is_destination(li_slice target)
 {
-    return target.len <= LII_ON_FAILURE_MOST && !memchr(target.ptr, '\0', target.len) && !begins_with(target, "arn:aws:lambda:") &&
-           !begins_with(target, "arn:aws:events:") && !(target.len > 5 && memcmp(target.ptr + target.len - 5, ".fifo", 5) == 0);
+    return target.len <= LII_ON_FAILURE_MOST && !memchr(target.ptr, '\0', target.len) &&
+           !begins_with(target, "arn:aws:lambda:") && !begins_with(target, "arn:aws:events:") &&
+           !(target.len > 5 && memcmp(target.ptr + target.len - 5, ".fifo", 5) == 0);
 }
 
 li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li_error *err)
@@ -47,26 +58,34 @@ li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li
     li_slice properties = lii_measured(s->properties), on_failure = lii_measured(s->on_failure);
     li_function_info info = { .size = sizeof info };
 
-    if (s->source_arn.len == 0 || s->source_arn.len >= sizeof ((li_mapping_info *)0)->source_arn)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->source_arn.ptr, s->source_arn.len, "Unrecognized event source.");
-    if (check_range("batch_size", s->batch_size, 1, BATCH_MAX, 0, err) != LI_OK || check_range("window_ms", s->window_ms, 0, WINDOW_MAX_MS, 0, err) != LI_OK ||
+    if (s->source_arn.len == 0 || s->source_arn.len >= sizeof((li_mapping_info *)0)->source_arn)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->source_arn.ptr, s->source_arn.len,
+                        "Unrecognized event source.");
+    if (check_range("batch_size", s->batch_size, 1, BATCH_MAX, 0, err) != LI_OK ||
+        check_range("window_ms", s->window_ms, 0, WINDOW_MAX_MS, 0, err) != LI_OK ||
         check_range("max_concurrency", s->max_concurrency, CONCURRENCY_MIN, CONCURRENCY_MAX, 1, err) != LI_OK)
         return LI_E_VALIDATION;
     if (s->response_types > LI_MAPPING_REPORT_BATCH_ITEM_FAILURES && s->response_types != LI_MAPPING_REPORT_IF_PRESENT)
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "response_types", "unknown bits in response_types: 0x%x", s->response_types);
-    if (properties.len > 0 && (properties.len > PROPERTIES_MAX || lii_json_check(properties.ptr, properties.len, LII_JSON_DEPTH, NULL) != 0 ||
-                               lii_json_root(properties.ptr, properties.len).type != LII_JSON_OBJECT))
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "response_types",
+                         "unknown bits in response_types: 0x%x", s->response_types);
+    if (properties.len > 0 &&
+        (properties.len > PROPERTIES_MAX || lii_json_check(properties.ptr, properties.len, LII_JSON_DEPTH, NULL) != 0 ||
+         lii_json_root(properties.ptr, properties.len).type != LII_JSON_OBJECT))
         return wrong(err, "properties", "must be a JSON object of at most 16 KiB");
-    if (s->function.len == 0 || s->function.len >= sizeof ((li_mapping_info *)0)->function ||
+    if (s->function.len == 0 || s->function.len >= sizeof((li_mapping_info *)0)->function ||
         li_function_describe(engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NOT_FOUND, s->function.ptr, s->function.len, "Function does not exist");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NOT_FOUND, s->function.ptr, s->function.len,
+                        "Function does not exist");
     if (info.flags & LI_FUNCTION_PER_TENANT)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_TENANT, s->function.ptr, s->function.len,
-                        "%s has tenant isolation, which event source mappings do not support; map to a function that invokes it with a tenant ID",
-                        info.name);
+        return lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_TENANT, s->function.ptr, s->function.len,
+            "%s has tenant isolation, which event source mappings do not support; map to a function that invokes it with a tenant ID",
+            info.name);
     if (on_failure.len > 0 && !is_destination(on_failure))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, "on_failure", LI_Z,
-                        "on_failure must be a standard queue, a topic, a bucket or a target of li_destination_add, but is %.*s", LII_TEXT(on_failure));
+        return lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, "on_failure", LI_Z,
+            "on_failure must be a standard queue, a topic, a bucket or a target of li_destination_add, but is %.*s",
+            LII_TEXT(on_failure));
     return LI_OK;
 }
 
@@ -79,16 +98,21 @@ li_status lii_mapping_check_source(li_mapping *m, li_error *err)
 
     if (status != LI_OK)
         return status;
-    if (!ops->open || !ops->lanes || !ops->start || !ops->fetch || !ops->encoded_size || !ops->encode || !ops->settle || !ops->release || !ops->close)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "source",
-                         "an event source must implement open, lanes, start, fetch, encoded_size, encode, settle, release and close");
+    if (!ops->open || !ops->lanes || !ops->start || !ops->fetch || !ops->encoded_size || !ops->encode || !ops->settle ||
+        !ops->release || !ops->close)
+        return lii_error(
+            err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "source",
+            "an event source must implement open, lanes, start, fetch, encoded_size, encode, settle, release and close");
     if (!ops->traits && ops->caps & (LI_SOURCE_SHARDED | LI_SOURCE_REVOKES | LI_SOURCE_GROUPS))
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name,
-                        "a custom source with shards, partitions or message groups must implement li_source_ops.traits");
-    if (ops->traits && (ops->traits->size < sizeof *ops->traits ||
-                        (!(ops->traits->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED)) && !(ops->caps & LI_SOURCE_GROUPS))))
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name,
-                         "a custom source's traits() must set size, and one of LI_TRAIT_KEEPS, LI_TRAIT_ORDERED or LI_SOURCE_GROUPS");
+        return lii_error(
+            err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name,
+            "a custom source with shards, partitions or message groups must implement li_source_ops.traits");
+    if (ops->traits &&
+        (ops->traits->size < sizeof *ops->traits ||
+         (!(ops->traits->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED)) && !(ops->caps & LI_SOURCE_GROUPS))))
+        return lii_error(
+            err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, ops->name,
+            "a custom source's traits() must set size, and one of LI_TRAIT_KEEPS, LI_TRAIT_ORDERED or LI_SOURCE_GROUPS");
     return LI_OK;
 }
 
@@ -99,29 +123,37 @@ static li_status check_position(const li_mapping *m, uint32_t allowed, li_error 
     if (o->position < 0 || o->position > LI_POSITION_TIME)
         return wrong(err, "position", "must be LI_POSITION_LATEST, LI_POSITION_TRIM_HORIZON or LI_POSITION_TIME");
     if (allowed != 0 && o->position == 0)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "position", LI_Z,
-                        "1 validation error detected: Value null at 'startingPosition' failed to satisfy constraint: Member must not be null.");
+        return lii_fail(
+            err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "position", LI_Z,
+            "1 validation error detected: Value null at 'startingPosition' failed to satisfy constraint: Member must not be null.");
     if (o->position != 0 && !(allowed & (1u << o->position)))
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_OPTIONS, "position", LI_Z,
                         "Unsupported starting position for arn type: %s", m->info.source_arn);
     if ((o->position == LI_POSITION_TIME) != (o->position_ms != 0) || o->position_ms > li_engine_now_ms(m->engine))
-        return wrong(err, "position_ms", "must be a time in the past with LI_POSITION_TIME, and must not be set otherwise");
+        return wrong(err, "position_ms",
+                     "must be a time in the past with LI_POSITION_TIME, and must not be set otherwise");
     return LI_OK;
 }
 
 static li_status check_traits(const li_mapping *m, const li_source_traits *t, li_error *err)
 {
-    int is_fifo = !(t->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED)), is_sharded = (t->features & LI_TRAIT_PARALLEL) != 0;
+    int is_fifo = !(t->features & (LI_TRAIT_KEEPS | LI_TRAIT_ORDERED)),
+        is_sharded = (t->features & LI_TRAIT_PARALLEL) != 0;
     const lii_mapping_options *o = &m->options;
 
-    if (is_fifo && (m->info.batch_size > FREE_BATCH || m->info.window_ms > 0) && lii_mapping_property(m, "ProvisionedPollerConfig").type != LII_JSON_OBJECT)
-        return wrong(err, "batch_size", "must be 1 to 10 for a FIFO queue, without a window, unless the mapping has a ProvisionedPollerConfig");
+    if (is_fifo && (m->info.batch_size > FREE_BATCH || m->info.window_ms > 0) &&
+        lii_mapping_property(m, "ProvisionedPollerConfig").type != LII_JSON_OBJECT)
+        return wrong(
+            err, "batch_size",
+            "must be 1 to 10 for a FIFO queue, without a window, unless the mapping has a ProvisionedPollerConfig");
     if (!is_fifo && m->info.max_concurrency != 0)
         return wrong(err, "max_concurrency", "is only supported for SQS queues; for a stream, set parallel");
     if (!(t->features & LI_TRAIT_LIMITS) && (o->max_attempts || o->max_age_ms || o->is_bisecting || o->on_failure))
-        return wrong(err, "max_attempts, max_age_ms, is_halving or on_failure", "is not supported for this kind of source");
+        return wrong(err, "max_attempts, max_age_ms, is_halving or on_failure",
+                     "is not supported for this kind of source");
     if (!is_sharded && (o->tumbling_ms != 0 || o->parallel > 1))
-        return wrong(err, o->tumbling_ms ? "tumbling_ms" : "parallel", "is only supported for Kinesis and DynamoDB streams");
+        return wrong(err, o->tumbling_ms ? "tumbling_ms" : "parallel",
+                     "is only supported for Kinesis and DynamoDB streams");
     if (check_range("max_attempts", o->max_attempts, 0, ATTEMPTS_MOST, 0, err) != LI_OK ||
         check_range("max_age_ms", o->max_age_ms, AGE_LEAST_MS, AGE_MOST_MS, 1, err) != LI_OK ||
         check_range("parallel", o->parallel, 1, LII_SLOTS_MOST, 1, err) != LI_OK)
@@ -138,11 +170,13 @@ li_status lii_mapping_check_options(const li_mapping *m, li_error *err)
     const lii_mapping_options *o = &m->options;
 
     if (strcmp(m->info.kind, "sqs") == 0 && m->info.batch_size > FREE_BATCH && m->info.window_ms < 1000)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_BATCH_WINDOW, "window_ms",
-                         "Maximum batch window in seconds must be greater than 0 if maximum batch size is greater than 10");
+        return lii_error(
+            err, LI_E_INVALID, LI_DETAIL_BATCH_WINDOW, "window_ms",
+            "Maximum batch window in seconds must be greater than 0 if maximum batch size is greater than 10");
     if (m->ops.traits)
         return check_traits(m, m->ops.traits, err);
-    if (o->on_failure || o->max_age_ms || o->position_ms || o->tumbling_ms || o->position || o->max_attempts || o->parallel || o->is_bisecting)
+    if (o->on_failure || o->max_age_ms || o->position_ms || o->tumbling_ms || o->position || o->max_attempts ||
+        o->parallel || o->is_bisecting)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, "on_failure",
                          "on_failure, retry limits, parallel, tumbling_ms and position are only supported for streams");
     return LI_OK;

@@ -44,11 +44,12 @@ li_status lii_window_write(const lii_polled_batch *batch, lii_buf *event)
     lii_json_writer w;
 
     lii_json_begin(&w, event);
-    event->len--;                      /* removes the closing brace */
+    event->len--; /* removes the closing brace */
     w.needs_comma = 1;
     write_span(&w, partition);
     lii_json_key(&w, "state");
-    lii_json_raw(&w, partition->state.len ? partition->state.data : "{}", partition->state.len ? partition->state.len : 2);
+    lii_json_raw(&w, partition->state.len ? partition->state.data : "{}",
+                 partition->state.len ? partition->state.len : 2);
     lii_json_member_string(&w, "shardId", partition->lane.id.ptr, partition->lane.id.len);
     lii_json_member_string(&w, "eventSourceARN", partition->poller->mapping->info.source_arn, LI_Z);
     write_last(&w, batch);
@@ -97,8 +98,8 @@ void lii_window_restore(lii_partition *partition, lii_json_value row)
     lii_json_value state = lii_json_get(row, "state", LI_Z);
     int64_t start = 0;
 
-    if (partition->plan.slots[0]->has_tumbling || partition->poller->options.tumbling_ms == 0 || state.type != LII_JSON_OBJECT ||
-        lii_json_i64(lii_json_get(row, "window", LI_Z), &start) != 0)
+    if (partition->plan.slots[0]->has_tumbling || partition->poller->options.tumbling_ms == 0 ||
+        state.type != LII_JSON_OBJECT || lii_json_i64(lii_json_get(row, "window", LI_Z), &start) != 0)
         return;
     lii_buf_clear(&partition->state);
     if (lii_buf_add(&partition->state, state.ptr, state.len) != LI_OK)

@@ -30,7 +30,8 @@ int clock_start(server *s)
         return 0;
     s->clock_fd = s->context.options.data ? open_kept(s) : -1;
     if (s->context.options.data && (s->clock_fd < 0 ? errno != ENOENT : read(s->clock_fd, text, sizeof text - 1) < 0)) {
-        log_line(LI_LOG_ERROR, "cannot open %s/clock, which stores the virtual time: %s", s->context.options.data, strerror(errno));
+        log_line(LI_LOG_ERROR, "cannot open %s/clock, which stores the virtual time: %s", s->context.options.data,
+                 strerror(errno));
         return -1;
     }
     if (strtoull(text, NULL, 10) > options.wall_ms)
@@ -47,6 +48,7 @@ li_status clock_move(server *s, uint64_t ns, uint64_t *left)
     if (s->context.options.data && s->clock_fd < 0)
         s->clock_fd = open_kept(s);
     if (s->context.options.data && (s->clock_fd < 0 || pwrite(s->clock_fd, text, (size_t)len, 0) != len))
-        log_line(LI_LOG_WARN, "cannot write %s/clock: %s; a restart will set the virtual clock back", s->context.options.data, strerror(errno));
+        log_line(LI_LOG_WARN, "cannot write %s/clock: %s; a restart will set the virtual clock back",
+                 s->context.options.data, strerror(errno));
     return status;
 }

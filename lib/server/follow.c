@@ -16,7 +16,8 @@ static void *follow(void *user)
 
         status = li_settings_refresh(f->engine, &err);
         if (status != LI_OK && before == LI_OK)
-            log_line(LI_LOG_WARN, "cannot read the cluster's configuration, so this server keeps the one it has: %s", err.text);
+            log_line(LI_LOG_WARN, "cannot read the cluster's configuration, so this server keeps the one it has: %s",
+                     err.text);
         else if (status == LI_OK && before != LI_OK)
             log_line(LI_LOG_INFO, "the cluster's configuration is up to date again");
         before = status;

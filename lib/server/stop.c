@@ -14,7 +14,7 @@ static int has_work(const server *s, const generation *g)
 {
     int is_busy = li_engine_drain(g->engine) == LI_E_BUSY;
 
-    li_local_queue_end_polls(g->engine);     /* a long poll would hold the shutdown up */
+    li_local_queue_end_polls(g->engine); /* a long poll would hold the shutdown up */
     if (s->context.options.clock == CLOCK_REAL)
         return is_busy;
     return li_engine_external(g->engine) > 0 || li_engine_next_deadline(g->engine) <= li_clock_now_ns(s->context.clock);
@@ -35,18 +35,18 @@ void stop_begin(server *s, int signal_number)
     const postgres_part *postgres = parts_postgres(&s->context);
 
     s->context.shutdown_phase = SHUTDOWN_DRAINING;
-    is_busy(s);                  /* this starts the drain of every engine */
+    is_busy(s); /* this starts the drain of every engine */
     if (postgres)
         postgres->leave(&s->context.current->store);
     api_ports_close(&s->http);
     notify("STOPPING=1");
-    log_line(LI_LOG_INFO, "%s: shutting down; running work has %u seconds to finish (--stop-time)", strsignal(signal_number),
-             s->context.options.stop_time);
+    log_line(LI_LOG_INFO, "%s: shutting down; running work has %u seconds to finish (--stop-time)",
+             strsignal(signal_number), s->context.options.stop_time);
 }
 
 int stop_advance(server *s, uint64_t elapsed_ms)
 {
-    enum { GRACE_MS = 300 };     /* a client that is connected and about to send gets 503 instead of a connection reset */
+    enum { GRACE_MS = 300 }; /* a client that is connected and about to send gets 503 instead of a connection reset */
     int is_late = elapsed_ms >= (uint64_t)s->context.options.stop_time * 1000;
 
     if (!is_late && is_busy(s))
@@ -65,15 +65,16 @@ static void log_cut(void *user, const li_id *id, const char *function)
     char text[LI_ID_TEXT_SIZE];
 
     li_id_format(id, text);
-    log_line(LI_LOG_WARN, "function %s, request %s: interrupted, because it did not finish within --stop-time", function, text);
+    log_line(LI_LOG_WARN, "function %s, request %s: interrupted, because it did not finish within --stop-time",
+             function, text);
     ++*(int *)user;
 }
 
 static void log_lost(const char *kind, const char *name, uint64_t n, const char *what)
 {
     if (n > 0)
-        log_line(LI_LOG_WARN, "%s %s: %llu %s are lost, because they are in memory only; use --data to keep them", kind, name,
-                 (unsigned long long)n, what);
+        log_line(LI_LOG_WARN, "%s %s: %llu %s are lost, because they are in memory only; use --data to keep them", kind,
+                 name, (unsigned long long)n, what);
 }
 
 static void log_lost_events(void *user, const li_function_info *function)
@@ -110,7 +111,7 @@ static void log_losses(const server *s, li_engine *engine)
 
 int stop_engines(server *s, uint64_t left_ms)
 {
-    enum { LEAST_MS = 100 };     /* for idle threads to exit. With 0, an engine would not prepare its queue for our exit */
+    enum { LEAST_MS = 100 }; /* for idle threads to exit. With 0, an engine would not prepare its queue for our exit */
     int n_cut = 0, is_stopped = 1;
     const generation *g;
     sigset_t set;
@@ -120,10 +121,12 @@ int stop_engines(server *s, uint64_t left_ms)
     pthread_sigmask(SIG_UNBLOCK, &set, NULL);
     for (g = s->old; g; g = g->next)
         is_stopped &= li_engine_stop(g->engine, LEAST_MS, log_cut, &n_cut) == LI_OK;
-    is_stopped &= li_engine_stop(s->context.current->engine, left_ms > LEAST_MS ? left_ms : LEAST_MS, log_cut, &n_cut) == LI_OK;
+    is_stopped &=
+        li_engine_stop(s->context.current->engine, left_ms > LEAST_MS ? left_ms : LEAST_MS, log_cut, &n_cut) == LI_OK;
     log_losses(s, s->context.current->engine);
     if (!is_stopped && n_cut == 0)
-        log_line(LI_LOG_WARN, "some work did not finish within --stop-time, such as the delivery of a record to a destination");
+        log_line(LI_LOG_WARN,
+                 "some work did not finish within --stop-time, such as the delivery of a record to a destination");
     log_line(n_cut > 0 ? LI_LOG_WARN : LI_LOG_INFO, "server stopped; %d invocations were interrupted", n_cut);
     return is_stopped;
 }

@@ -14,7 +14,7 @@ li_trigger *lii_authorizer_find(li_engine *engine, li_slice api, li_slice id);
 int lii_authorizer_cached(const li_trigger *t, li_slice identity, lii_buf *result);
 /* Invokes the function and caches its result. The occurrence is JSON with authorizer, apiId, methodArn, and the event
  * itself. The status that done gets is 200, 401, 403, 500 or 501, and the body is the function's result. */
-li_status lii_authorizer_invoke(li_trigger *t, li_slice identity, li_slice occurrence, const lii_occurrence *request, li_trigger_answered done,
-                                void *user);
+li_status lii_authorizer_invoke(li_trigger *t, li_slice identity, li_slice occurrence, const lii_occurrence *request,
+                                li_trigger_answered done, void *user);
 
 #endif

@@ -49,7 +49,7 @@ static inline li_slice lii_buf_slice(const lii_buf *buf)
 /* The admit hook of the routes. It ends by delivering the request to the integration, or by calling
  * lii_gateway_finish. */
 void lii_gateway_admit(li_trigger *t, lii_occasion *occasion);
-void lii_gateway_authorized(li_trigger *t, lii_occasion *occasion);      /* continues after the authorizer */
+void lii_gateway_authorized(li_trigger *t, lii_occasion *occasion); /* continues after the authorizer */
 /* sends the occasion's response without an integration */
 void lii_gateway_finish(li_trigger *t, lii_occasion *occasion);
 
@@ -63,14 +63,16 @@ int lii_gateway_jwt_accepts(const li_trigger *t, const lii_occurrence *o, lii_re
 
 /* ---- gateway_websocket.c */
 
-void lii_ws_event(const li_trigger *t, const lii_occurrence *o, lii_buf *event);     /* the proxy event; rows_edge.c */
+void lii_ws_event(const li_trigger *t, const lii_occurrence *o, lii_buf *event); /* the proxy event; rows_edge.c */
 /* The hooks of the kind apigw-ws. */
 li_status lii_gateway_websocket_prepare(li_trigger *t, li_error *err);
 void lii_gateway_websocket_build(const li_trigger *t, const lii_occurrence *o, lii_buf *event);
 void lii_gateway_websocket_admit(li_trigger *t, lii_occasion *occasion);
-void lii_gateway_websocket_answer(const li_trigger *t, const lii_occurrence *o, li_status status, const li_invoke_result *result, lii_reaction *a);
+void lii_gateway_websocket_answer(const li_trigger *t, const lii_occurrence *o, li_status status,
+                                  const li_invoke_result *result, lii_reaction *a);
 int lii_gateway_websocket_is_direct(const li_trigger *t);
-li_status lii_gateway_websocket_direct(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *a, lii_direct_done done, void *user);
+li_status lii_gateway_websocket_direct(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *a,
+                                       lii_direct_done done, void *user);
 /* If an authorizer has allowed the connection, points o->json at a copy in json that has the member "authorizer". */
 void lii_gateway_websocket_add_authorizer(lii_occurrence *o, lii_buf *json);
 
@@ -79,8 +81,8 @@ void lii_gateway_websocket_add_authorizer(lii_occurrence *o, lii_buf *json);
 typedef struct lii_gateway_scope {
     const li_trigger *route;
     const lii_occurrence *request;
-    const li_trigger_answer *response;       /* for integration.response.*; may be NULL */
-    li_slice error;                          /* the JSON of $context.error; may be empty */
+    const li_trigger_answer *response; /* for integration.response.*; may be NULL */
+    li_slice error;                    /* the JSON of $context.error; may be empty */
 } lii_gateway_scope;
 
 /* Appends the value of an expression in the syntax of any type of API. Returns 0 if it has none. */
@@ -105,16 +107,32 @@ li_status lii_gateway_check_pattern(const li_trigger *t, const char *option, li_
 /* ---- gateway_error.c */
 
 typedef enum lii_gateway_error {
-    LII_GATEWAY_NO_ROUTE, LII_GATEWAY_TOO_LARGE, LII_GATEWAY_UNAUTHORIZED, LII_GATEWAY_TOKEN_EXPIRED, LII_GATEWAY_DENIED,
-    LII_GATEWAY_NOT_ALLOWED, LII_GATEWAY_AUTHORIZER_FAILED, LII_GATEWAY_AUTHORIZER_INVALID, LII_GATEWAY_INVALID_KEY, LII_GATEWAY_BAD_PARAMETERS,
-    LII_GATEWAY_BAD_BODY, LII_GATEWAY_NOT_JSON, LII_GATEWAY_MEDIA_TYPE, LII_GATEWAY_TIMEOUT, LII_GATEWAY_REFUSED, LII_GATEWAY_UNMAPPED,
-    LII_GATEWAY_FUNCTION_ERROR, LII_GATEWAY_MALFORMED, LII_GATEWAY_UNDECODABLE
+    LII_GATEWAY_NO_ROUTE,
+    LII_GATEWAY_TOO_LARGE,
+    LII_GATEWAY_UNAUTHORIZED,
+    LII_GATEWAY_TOKEN_EXPIRED,
+    LII_GATEWAY_DENIED,
+    LII_GATEWAY_NOT_ALLOWED,
+    LII_GATEWAY_AUTHORIZER_FAILED,
+    LII_GATEWAY_AUTHORIZER_INVALID,
+    LII_GATEWAY_INVALID_KEY,
+    LII_GATEWAY_BAD_PARAMETERS,
+    LII_GATEWAY_BAD_BODY,
+    LII_GATEWAY_NOT_JSON,
+    LII_GATEWAY_MEDIA_TYPE,
+    LII_GATEWAY_TIMEOUT,
+    LII_GATEWAY_REFUSED,
+    LII_GATEWAY_UNMAPPED,
+    LII_GATEWAY_FUNCTION_ERROR,
+    LII_GATEWAY_MALFORMED,
+    LII_GATEWAY_UNDECODABLE
 } lii_gateway_error;
 
 /* Replaces the response with one of API Gateway's errors, as the route's gateway responses customize it. t is NULL if
  * the API has no route. detail may be NULL; it is the list of missing parameters, or
  * $context.error.validationErrorString. */
-void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_gateway_error error, const char *detail);
+void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_gateway_error error,
+                      const char *detail);
 /* Logs why a request failed, where API Gateway tells only its execution log. */
 void lii_gateway_log(const li_trigger *t, const lii_occurrence *o, const char *what, const char *why);
 
@@ -128,9 +146,11 @@ int lii_custom_map_request(const li_trigger *t, const lii_occurrence *o, lii_rea
  * has none. */
 int lii_custom_parameter(const lii_http *h, const char *location, li_slice name, lii_buf *out);
 /* Selects the integration response, and maps the backend's response with it. */
-void lii_custom_respond(const li_trigger *t, const lii_occurrence *o, const li_trigger_answer *backend, lii_reaction *a);
+void lii_custom_respond(const li_trigger *t, const lii_occurrence *o, const li_trigger_answer *backend,
+                        lii_reaction *a);
 void lii_custom_mock(const li_trigger *t, const lii_occurrence *o, lii_reaction *a);
-void lii_custom_answer(const li_trigger *t, const lii_occurrence *o, li_status status, const li_invoke_result *result, lii_reaction *a);
+void lii_custom_answer(const li_trigger *t, const lii_occurrence *o, li_status status, const li_invoke_result *result,
+                       lii_reaction *a);
 
 /* ---- gateway_parameters.c */
 
@@ -147,6 +167,7 @@ void lii_gateway_parameters_response(const li_trigger *t, const lii_occurrence *
 
 li_status lii_gateway_service_prepare(const li_trigger *t, li_error *err);
 /* Like the direct hook of a kind. */
-li_status lii_gateway_service_call(li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_direct_done done, void *user);
+li_status lii_gateway_service_call(li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_direct_done done,
+                                   void *user);
 
 #endif

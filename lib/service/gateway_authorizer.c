@@ -15,8 +15,13 @@ static void refuse(li_trigger *t, lii_occasion *occasion, lii_gateway_error erro
 
 static void write_method_arn(const li_trigger *t, const lii_http *h, lii_buf *out)
 {
-    const char *parts[] = { "arn:", li_engine_get_partition(t->engine), ":execute-api:", li_engine_get_region(t->engine), ":",
-                            li_engine_get_account(t->engine), ":" };
+    const char *parts[] = { "arn:",
+                            li_engine_get_partition(t->engine),
+                            ":execute-api:",
+                            li_engine_get_region(t->engine),
+                            ":",
+                            li_engine_get_account(t->engine),
+                            ":" };
     li_slice api = lii_option_text(t, "apiId"), stage = lii_option_text(t, "stage"), path = lii_resource_path(h->path);
     size_t i;
 
@@ -46,7 +51,7 @@ static void read_result(li_slice text, result *r)
     lii_json_value document = { text.ptr, (uint32_t)text.len, LII_JSON_OBJECT }, key, value;
     size_t at = 0;
 
-    if (text.len == 0 || text.ptr[0] != '{')         /* otherwise one pass over the text is saved */
+    if (text.len == 0 || text.ptr[0] != '{') /* otherwise one pass over the text is saved */
         document = lii_json_root(text.ptr, text.len);
     memset(r, 0, sizeof *r);
     while (lii_json_next(document, &at, &key, &value))
@@ -122,7 +127,8 @@ static void apply(li_trigger *t, lii_occasion *occasion, li_slice text, uint64_t
         refuse(t, occasion, decision == LII_IAM_DENIED ? LII_GATEWAY_DENIED : LII_GATEWAY_NOT_ALLOWED);
     } else if (!write_context(t, &r, latency_ms, &h->authorizer)) {
         lii_buf_clear(&h->authorizer);
-        lii_gateway_log(t, &occasion->occurrence, "the authorizer's response is malformed", "each value in context must be a string, a number or a boolean");
+        lii_gateway_log(t, &occasion->occurrence, "the authorizer's response is malformed",
+                        "each value in context must be a string, a number or a boolean");
         refuse(t, occasion, LII_GATEWAY_AUTHORIZER_INVALID);
     } else if (arn.status != LI_OK || h->authorizer.status != LI_OK) {
         lii_buf_clear(&h->authorizer);
@@ -142,13 +148,16 @@ static void answered(void *user, const li_trigger_answer *answer)
     if (answer->status == 200 || answer->status == 403) {
         apply(t, occasion, lii_slice(answer->body, answer->body_len), now_ms > start_ms ? now_ms - start_ms : 0);
     } else if (answer->status == 501) {
-        lii_gateway_message(&occasion->answer, 501, "unsupported",
-                            "The authorizer's policy cannot be evaluated: each statement must have Action and Resource, and no Condition.");
+        lii_gateway_message(
+            &occasion->answer, 501, "unsupported",
+            "The authorizer's policy cannot be evaluated: each statement must have Action and Resource, and no Condition.");
         lii_gateway_finish(t, occasion);
     } else if (answer->status == 401) {
         refuse(t, occasion, LII_GATEWAY_UNAUTHORIZED);
     } else {
-        refuse(t, occasion, strcmp(answer->verdict, "malformed") == 0 ? LII_GATEWAY_AUTHORIZER_INVALID : LII_GATEWAY_AUTHORIZER_FAILED);
+        refuse(t, occasion,
+               strcmp(answer->verdict, "malformed") == 0 ? LII_GATEWAY_AUTHORIZER_INVALID
+                                                         : LII_GATEWAY_AUTHORIZER_FAILED);
     }
 }
 
@@ -207,7 +216,8 @@ static void write_request(lii_json_writer *w, const li_trigger *t, const lii_occ
 static li_status invoke(li_trigger *authorizer, const li_trigger *t, lii_occasion *occasion, li_slice identity)
 {
     li_slice format = lii_option_text(authorizer, "format");
-    int is_token = lii_slice_is(format, "TOKEN"), is_v1 = lii_slice_is(format, "1.0"), is_v2 = lii_slice_is(format, "2.0");
+    int is_token = lii_slice_is(format, "TOKEN"), is_v1 = lii_slice_is(format, "1.0"),
+        is_v2 = lii_slice_is(format, "2.0");
     lii_json_writer w;
     lii_buf text, arn;
     li_status status;
@@ -233,7 +243,8 @@ static li_status invoke(li_trigger *authorizer, const li_trigger *t, lii_occasio
     lii_buf_add_z(&text, "}}");
     status = arn.status != LI_OK ? arn.status : text.status;
     if (status == LI_OK)
-        status = lii_authorizer_invoke(authorizer, identity, lii_buf_slice(&text), &occasion->occurrence, answered, occasion);
+        status = lii_authorizer_invoke(authorizer, identity, lii_buf_slice(&text), &occasion->occurrence, answered,
+                                       occasion);
     lii_buf_fini(&arn);
     lii_buf_fini(&text);
     return status;
@@ -247,33 +258,40 @@ static int read_identity(const li_trigger *authorizer, const li_trigger *t, cons
 {
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
     lii_json_value sources = lii_option_json(authorizer, "identitySources"), source;
-    li_slice format = lii_option_text(authorizer, "format"), validation = lii_option_text(authorizer, "identityValidation");
+    li_slice format = lii_option_text(authorizer, "format"),
+             validation = lii_option_text(authorizer, "identityValidation");
     size_t at = 0, start;
 
     if (lii_slice_is(format, "REQUEST") && lii_gateway_is_rest(t) && lii_option_number(authorizer, "ttl") == 0)
         return 1;
     while (lii_json_next(sources, &at, NULL, &source)) {
         start = identity->len;
-        if (!lii_gateway_value_of(&scope, source, identity) || identity->len == start || memchr(identity->data + start, 0, identity->len - start))
+        if (!lii_gateway_value_of(&scope, source, identity) || identity->len == start ||
+            memchr(identity->data + start, 0, identity->len - start))
             return 0;
         lii_buf_add_byte(identity, '\0');
     }
     if (identity->len == 0 && lii_slice_is(format, "TOKEN")) {
-        if (!lii_gateway_value(&scope, LII_S("header.Authorization"), identity) || identity->len == 0 || memchr(identity->data, 0, identity->len))
+        if (!lii_gateway_value(&scope, LII_S("header.Authorization"), identity) || identity->len == 0 ||
+            memchr(identity->data, 0, identity->len))
             return 0;
         lii_buf_add_byte(identity, '\0');
     }
-    return validation.len == 0 || (identity->len > 0 && lii_gateway_matches(identity->allocator, validation, lii_piece(identity->data, identity->len - 1)));
+    return validation.len == 0 ||
+           (identity->len > 0 &&
+            lii_gateway_matches(identity->allocator, validation, lii_piece(identity->data, identity->len - 1)));
 }
 
 void lii_gateway_authorize(li_trigger *t, lii_occasion *occasion)
 {
-    li_trigger *authorizer = lii_authorizer_find(t->engine, lii_option_text(t, "apiId"), lii_option_text(t, "authorizer"));
+    li_trigger *authorizer =
+        lii_authorizer_find(t->engine, lii_option_text(t, "apiId"), lii_option_text(t, "authorizer"));
     lii_http *h = occasion->occurrence.state;
     lii_buf identity, cached;
 
     if (!authorizer) {
-        lii_gateway_log(t, &occasion->occurrence, "the request was refused", "the route's authorizer does not exist, or is disabled");
+        lii_gateway_log(t, &occasion->occurrence, "the request was refused",
+                        "the route's authorizer does not exist, or is disabled");
         refuse(t, occasion, LII_GATEWAY_AUTHORIZER_INVALID);
         return;
     }

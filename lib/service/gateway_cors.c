@@ -25,7 +25,7 @@ int lii_gateway_answers(const li_trigger *t, const lii_http *h)
 
     if (!lii_slice_is(h->method, "OPTIONS"))
         return 0;
-    if (lii_option_json(t, "preflight").type == LII_JSON_OBJECT)         /* of a REST API */
+    if (lii_option_json(t, "preflight").type == LII_JSON_OBJECT) /* of a REST API */
         return !lii_slice_is(lii_option_text(t, "method"), "OPTIONS");
     cors = read_cors(t, h);
     return cors.allowed.type == LII_JSON_OBJECT && cors.origin.ptr && cors.method.ptr;

@@ -9,34 +9,42 @@
 #define NOT_AUTHORIZED "User is not authorized to access this resource "
 
 static const struct error {
-    const char *type;            /* of the gateway response; NULL: only DEFAULT_4XX or DEFAULT_5XX applies */
+    const char *type; /* of the gateway response; NULL: only DEFAULT_4XX or DEFAULT_5XX applies */
     int32_t status;
     const char *verdict;
-    const char *exception;       /* x-amzn-ErrorType; NULL: none */
-    const char *message;         /* NULL: null */
-    const char *body_start;      /* API Gateway's spelling varies; NULL: {"message": */
+    const char *exception;  /* x-amzn-ErrorType; NULL: none */
+    const char *message;    /* NULL: null */
+    const char *body_start; /* API Gateway's spelling varies; NULL: {"message": */
 } errors[] = {
     [LII_GATEWAY_NO_ROUTE] = { "MISSING_AUTHENTICATION_TOKEN", 403, "nobody", "MissingAuthenticationTokenException",
                                "Missing Authentication Token", NULL },
     [LII_GATEWAY_TOO_LARGE] = { "REQUEST_TOO_LARGE", 413, "too-large", NULL, "Request Too Long", NULL },
     [LII_GATEWAY_UNAUTHORIZED] = { "UNAUTHORIZED", 401, "unauthorized", "UnauthorizedException", "Unauthorized", NULL },
-    [LII_GATEWAY_TOKEN_EXPIRED] = { "UNAUTHORIZED", 401, "unauthorized", "UnauthorizedException", "The incoming token has expired", NULL },
+    [LII_GATEWAY_TOKEN_EXPIRED] = { "UNAUTHORIZED", 401, "unauthorized", "UnauthorizedException",
+                                    "The incoming token has expired", NULL },
     [LII_GATEWAY_DENIED] = { "ACCESS_DENIED", 403, "deny", "AccessDeniedException",
                              NOT_AUTHORIZED "with an explicit deny in an identity-based policy", "{\"Message\":" },
     [LII_GATEWAY_NOT_ALLOWED] = { "ACCESS_DENIED", 403, "deny", "AccessDeniedException",
-                                  NOT_AUTHORIZED "because no identity-based policy allows the execute-api:Invoke action", "{\"Message\":" },
-    [LII_GATEWAY_AUTHORIZER_FAILED] = { "AUTHORIZER_FAILURE", 500, "authorizer-error", "AuthorizerConfigurationException", NULL, NULL },
-    [LII_GATEWAY_AUTHORIZER_INVALID] = { "AUTHORIZER_CONFIGURATION_ERROR", 500, "authorizer-error", "AuthorizerConfigurationException", NULL,
-                                         NULL },
+                                  NOT_AUTHORIZED
+                                  "because no identity-based policy allows the execute-api:Invoke action",
+                                  "{\"Message\":" },
+    [LII_GATEWAY_AUTHORIZER_FAILED] = { "AUTHORIZER_FAILURE", 500, "authorizer-error",
+                                        "AuthorizerConfigurationException", NULL, NULL },
+    [LII_GATEWAY_AUTHORIZER_INVALID] = { "AUTHORIZER_CONFIGURATION_ERROR", 500, "authorizer-error",
+                                         "AuthorizerConfigurationException", NULL, NULL },
     [LII_GATEWAY_INVALID_KEY] = { "INVALID_API_KEY", 403, "invalid-key", "ForbiddenException", "Forbidden", NULL },
-    [LII_GATEWAY_BAD_PARAMETERS] = { "BAD_REQUEST_PARAMETERS", 400, "invalid", "BadRequestException", "Missing required request parameters: ",
-                                     "{\"message\": " },
-    [LII_GATEWAY_BAD_BODY] = { "BAD_REQUEST_BODY", 400, "invalid", "BadRequestException", "Invalid request body", "{\"message\": " },
+    [LII_GATEWAY_BAD_PARAMETERS] = { "BAD_REQUEST_PARAMETERS", 400, "invalid", "BadRequestException",
+                                     "Missing required request parameters: ", "{\"message\": " },
+    [LII_GATEWAY_BAD_BODY] = { "BAD_REQUEST_BODY", 400, "invalid", "BadRequestException", "Invalid request body",
+                               "{\"message\": " },
     [LII_GATEWAY_NOT_JSON] = { NULL, 400, "malformed", NULL, "Could not parse request body into json", NULL },
-    [LII_GATEWAY_MEDIA_TYPE] = { "UNSUPPORTED_MEDIA_TYPE", 415, "invalid", "BadRequestException", "Unsupported Media Type", "{\"message\": " },
+    [LII_GATEWAY_MEDIA_TYPE] = { "UNSUPPORTED_MEDIA_TYPE", 415, "invalid", "BadRequestException",
+                                 "Unsupported Media Type", "{\"message\": " },
     [LII_GATEWAY_TIMEOUT] = { "INTEGRATION_TIMEOUT", 504, "timeout", NULL, "Endpoint request timed out", NULL },
-    [LII_GATEWAY_REFUSED] = { "API_CONFIGURATION_ERROR", 500, "refused", "InternalServerErrorException", INTERNAL, NULL },
-    [LII_GATEWAY_UNMAPPED] = { "API_CONFIGURATION_ERROR", 500, "unmapped", "InternalServerErrorException", INTERNAL, NULL },
+    [LII_GATEWAY_REFUSED] = { "API_CONFIGURATION_ERROR", 500, "refused", "InternalServerErrorException", INTERNAL,
+                              NULL },
+    [LII_GATEWAY_UNMAPPED] = { "API_CONFIGURATION_ERROR", 500, "unmapped", "InternalServerErrorException", INTERNAL,
+                               NULL },
     [LII_GATEWAY_FUNCTION_ERROR] = { NULL, 502, "function-error", "InternalServerErrorException", INTERNAL, NULL },
     [LII_GATEWAY_MALFORMED] = { NULL, 502, "malformed", "InternalServerErrorException", INTERNAL, NULL },
     [LII_GATEWAY_UNDECODABLE] = { NULL, 500, "malformed", "InternalServerErrorException", INTERNAL, NULL },
@@ -46,8 +54,8 @@ void lii_gateway_log(const li_trigger *t, const lii_occurrence *o, const char *w
 {
     const lii_http *h = o->state;
 
-    lii_log(lii_failure_logger(lii_engine_logger(t->engine)), LI_LOG_ERROR, "%s: %.*s %.*s: %s: %s", lii_trigger_label(t), LII_TEXT(h->method),
-            LII_TEXT(lii_http_route_path(t)), what, why);
+    lii_log(lii_failure_logger(lii_engine_logger(t->engine)), LI_LOG_ERROR, "%s: %.*s %.*s: %s: %s",
+            lii_trigger_label(t), LII_TEXT(h->method), LII_TEXT(lii_http_route_path(t)), what, why);
 }
 
 /* The JSON of $context.error. */
@@ -60,10 +68,14 @@ static void write_error(lii_buf *out, const struct error *e, li_slice quoted, co
     lii_json_key(&w, "message");
     lii_json_raw(&w, quoted.ptr, quoted.len);
     lii_json_member_string(&w, "messageString", quoted.ptr, quoted.len);
-    lii_json_member_string(&w, "responseType", e->type ? e->type : e->status < 500 ? "DEFAULT_4XX" : "DEFAULT_5XX", LI_Z);
+    lii_json_member_string(&w, "responseType",
+                           e->type           ? e->type
+                           : e->status < 500 ? "DEFAULT_4XX"
+                                             : "DEFAULT_5XX",
+                           LI_Z);
     lii_json_key(&w, "validationErrorString");
     lii_buf_add_byte(out, '"');
-    if (validation) {            /* API Gateway escapes it, so that a template can put it between quotes. */
+    if (validation) { /* API Gateway escapes it, so that a template can put it between quotes. */
         lii_buf escaped;
 
         lii_buf_init(&escaped, out->allocator);
@@ -76,7 +88,8 @@ static void write_error(lii_buf *out, const struct error *e, li_slice quoted, co
 
 static void customize(const lii_gateway_scope *scope, lii_json_value response, lii_reaction *a)
 {
-    lii_json_value type, template = lii_gateway_response_template(lii_gateway_get(response, "responseTemplates"), scope->request->state, &type);
+    lii_json_value type, template = lii_gateway_response_template(lii_gateway_get(response, "responseTemplates"),
+                                                                  scope->request->state, &type);
     int64_t status;
     lii_buf text;
 
@@ -99,11 +112,15 @@ static void customize(const lii_gateway_scope *scope, lii_json_value response, l
 
 static void fail_http_api(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, const struct error *e)
 {
-    lii_gateway_message(a, e->status, e->verdict, e->status == 403 ? "Forbidden" : e->status == 500 ? "Internal Server Error" : e->message);
+    lii_gateway_message(a, e->status, e->verdict,
+                        e->status == 403   ? "Forbidden"
+                        : e->status == 500 ? "Internal Server Error"
+                                           : e->message);
     lii_gateway_cors(t, o, a);
 }
 
-void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_gateway_error error, const char *detail)
+void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_gateway_error error,
+                      const char *detail)
 {
     const struct error *e = &errors[error];
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
@@ -134,7 +151,8 @@ void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction
     if (response.type != LII_JSON_OBJECT)
         return;
     lii_buf_init(&json, a->body.allocator);
-    write_error(&json, e, lii_piece(a->body.data + start, a->body.len - start - 1), error == LII_GATEWAY_BAD_BODY ? detail : NULL);
+    write_error(&json, e, lii_piece(a->body.data + start, a->body.len - start - 1),
+                error == LII_GATEWAY_BAD_BODY ? detail : NULL);
     scope.error = lii_buf_slice(&json);
     customize(&scope, response, a);
     lii_buf_fini(&json);
@@ -158,13 +176,15 @@ int lii_http_is_unsupported(const li_trigger *t)
     return lii_option_text(t, "unsupported").len > 0;
 }
 
-li_status lii_http_unsupported(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *a, lii_direct_done done, void *user)
+li_status lii_http_unsupported(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *a,
+                               lii_direct_done done, void *user)
 {
     char reason[LII_UNSUPPORTED_MAX * 4 + 1];
 
     (void)o;
     (void)event;
-    snprintf(reason, sizeof reason, "%.*s", (int)lii_option_text(t, "unsupported").len, lii_option_text(t, "unsupported").ptr);
+    snprintf(reason, sizeof reason, "%.*s", (int)lii_option_text(t, "unsupported").len,
+             lii_option_text(t, "unsupported").ptr);
     if (a)
         lii_gateway_message(a, 501, "unsupported", reason);
     done(user, LI_OK);

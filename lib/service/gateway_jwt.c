@@ -17,7 +17,8 @@ li_status lii_gateway_jwt_prepare(const li_trigger *t, li_error *err)
 
     if (jwt.type == LII_JSON_NONE)
         return LI_OK;
-    return lii_shape_check(jwt, "identitySource:s! issuers:a audience:a audiencePattern:s scopes:a", 1, "jwt", LI_DETAIL_TRIGGER_OPTIONS, err);
+    return lii_shape_check(jwt, "identitySource:s! issuers:a audience:a audiencePattern:s scopes:a", 1, "jwt",
+                           LI_DETAIL_TRIGGER_OPTIONS, err);
 }
 
 /* Decodes a segment in place. Its type is NONE unless it is a JSON object in base64url. */
@@ -47,7 +48,9 @@ static const char *read_claims(lii_buf *token, lii_json_value *claims)
     if (!second || memchr(second + 1, '.', (size_t)(end - second - 1)))
         return "token contains an invalid number of segments";
     *claims = decode(first + 1, (size_t)(second - first - 1));
-    return decode(start, (size_t)(first - start)).type == LII_JSON_NONE || claims->type == LII_JSON_NONE ? "the token is malformed" : NULL;
+    return decode(start, (size_t)(first - start)).type == LII_JSON_NONE || claims->type == LII_JSON_NONE
+               ? "the token is malformed"
+               : NULL;
 }
 
 /* The whole seconds of a NumericDate. Returns 0 if the claim is not one. */
@@ -129,7 +132,8 @@ static int matches_audience(lii_json_value pattern, lii_json_value audience, lii
         return 1;
     n = scratch->len;
     return lii_gateway_text(audience, scratch) && scratch->status == LI_OK &&
-           lii_gateway_matches(scratch->allocator, lii_piece(scratch->data, n), lii_piece(scratch->data + n, scratch->len - n));
+           lii_gateway_matches(scratch->allocator, lii_piece(scratch->data, n),
+                               lii_piece(scratch->data + n, scratch->len - n));
 }
 
 static lii_json_value either(lii_json_value claims, const char *name, const char *other)
@@ -156,7 +160,8 @@ static const char *check_claims(const li_trigger *t, lii_json_value jwt, lii_jso
     if (!accepts(lii_gateway_get(jwt, "audience"), either(claims, "aud", "client_id"), '\0', scratch) ||
         !matches_audience(lii_gateway_get(jwt, "audiencePattern"), lii_gateway_get(claims, "aud"), scratch))
         return "the token does not have a valid audience";
-    if (lii_gateway_is_rest(t) && scopes.type == LII_JSON_NONE && lii_json_text_is(lii_gateway_get(claims, "token_use"), "access", 6))
+    if (lii_gateway_is_rest(t) && scopes.type == LII_JSON_NONE &&
+        lii_json_text_is(lii_gateway_get(claims, "token_use"), "access", 6))
         return "a method without authorization scopes needs an ID token, not an access token";
     return accepts(scopes, either(claims, "scope", "scp"), ' ', scratch) ? NULL : no_scope;
 }
@@ -170,7 +175,8 @@ static void add_date(lii_buf *out, int64_t seconds)
 
     lii_date_read((uint64_t)seconds * 1000, &d);
     lii_buf_addf(out, "%.3s %.3s %02d %02d:%02d:%02d UTC %d", &"SunMonTueWedThuFriSat"[3 * (size_t)d.weekday],
-                 &"JanFebMarAprMayJunJulAugSepOctNovDec"[3 * (size_t)(d.month - 1)], d.day, d.hour, d.minute, d.second, d.year);
+                 &"JanFebMarAprMayJunJulAugSepOctNovDec"[3 * (size_t)(d.month - 1)], d.day, d.hour, d.minute, d.second,
+                 d.year);
 }
 
 /* Every claim becomes a string. An array is "a,b" in a REST API, and "[a b]" in an HTTP API. */
@@ -191,8 +197,8 @@ static void write_claims(const li_trigger *t, lii_json_value claims, lii_json_wr
         lii_json_key_text(w, lii_buf_slice(text).ptr, text->len);
         text->len = 0;
         lii_buf_add(text, "[", has_brackets);
-        if (is_rest && (lii_json_text_is(key, "exp", 3) || lii_json_text_is(key, "iat", 3)) && read_time(value, &seconds) && seconds >= 0 &&
-            seconds < INT64_C(253402300800))
+        if (is_rest && (lii_json_text_is(key, "exp", 3) || lii_json_text_is(key, "iat", 3)) &&
+            read_time(value, &seconds) && seconds >= 0 && seconds < INT64_C(253402300800))
             add_date(text, seconds);
         else
             join(value, is_rest ? ',' : ' ', text);
@@ -202,7 +208,8 @@ static void write_claims(const li_trigger *t, lii_json_value claims, lii_json_wr
     lii_json_close(w, '}');
 }
 
-static void write_authorizer(const li_trigger *t, lii_json_value jwt, lii_json_value claims, lii_buf *out, lii_buf *scratch)
+static void write_authorizer(const li_trigger *t, lii_json_value jwt, lii_json_value claims, lii_buf *out,
+                             lii_buf *scratch)
 {
     lii_json_writer w;
     li_slice text, word;
@@ -225,12 +232,14 @@ static void write_authorizer(const li_trigger *t, lii_json_value jwt, lii_json_v
     lii_json_close(&w, '}');
 }
 
-static void refuse(const li_trigger *t, const lii_occurrence *o, lii_json_value jwt, const char *why, lii_reaction *a, lii_buf *header)
+static void refuse(const li_trigger *t, const lii_occurrence *o, lii_json_value jwt, const char *why, lii_reaction *a,
+                   lii_buf *header)
 {
     if (lii_gateway_is_rest(t)) {
         lii_gateway_fail(t, o, a, why == expired ? LII_GATEWAY_TOKEN_EXPIRED : LII_GATEWAY_UNAUTHORIZED, NULL);
         if (why != missing)
-            lii_gateway_log(t, o, "the Cognito authorizer refused the token", why == no_scope ? "it has none of the method's scopes" : why);
+            lii_gateway_log(t, o, "the Cognito authorizer refused the token",
+                            why == no_scope ? "it has none of the method's scopes" : why);
         return;
     }
     lii_gateway_fail(t, o, a, why == no_scope ? LII_GATEWAY_NOT_ALLOWED : LII_GATEWAY_UNAUTHORIZED, NULL);
@@ -239,7 +248,8 @@ static void refuse(const li_trigger *t, const lii_occurrence *o, lii_json_value 
     if (why != missing) {
         lii_buf_add_z(header, " scope=\"");
         join(lii_gateway_get(jwt, "scopes"), ' ', header);
-        lii_buf_addf(header, "\" error=\"%s\" error_description=\"%s", why == no_scope ? "insufficient_scope" : "invalid_token", why);
+        lii_buf_addf(header, "\" error=\"%s\" error_description=\"%s",
+                     why == no_scope ? "insufficient_scope" : "invalid_token", why);
         if (why == no_scope) {
             lii_buf_add_z(header, ": [");
             join(lii_gateway_get(jwt, "scopes"), ' ', header);

@@ -8,13 +8,14 @@
 
 typedef struct mapping {
     int adds, removes;
-    li_slice location, name;     /* "header", "querystring", "path" or "statuscode"; the last two have no name */
+    li_slice location, name; /* "header", "querystring", "path" or "statuscode"; the last two have no name */
 } mapping;
 
 /* Returns 0 if the key is not ACTION:LOCATION or ACTION:LOCATION.NAME. */
 static int read_mapping(lii_json_value key, mapping *m)
 {
-    const char *start = key.ptr + 1, *end = key.ptr + key.len - 1, *colon = memchr(start, ':', (size_t)(end - start)), *dot;
+    const char *start = key.ptr + 1, *end = key.ptr + key.len - 1, *colon = memchr(start, ':', (size_t)(end - start)),
+               *dot;
     int action = colon ? lii_word_place("append overwrite remove", ' ', lii_piece(start, (size_t)(colon - start))) : -1;
 
     if (action < 0)
@@ -25,7 +26,8 @@ static int read_mapping(lii_json_value key, mapping *m)
     return 1;
 }
 
-static li_status check_keys(const char *option, lii_json_value map, const char *named, const char *single, li_error *err)
+static li_status check_keys(const char *option, lii_json_value map, const char *named, const char *single,
+                            li_error *err)
 {
     lii_json_value key, value;
     size_t at = 0;
@@ -34,9 +36,13 @@ static li_status check_keys(const char *option, lii_json_value map, const char *
     if (map.type != LII_JSON_NONE && map.type != LII_JSON_OBJECT)
         return lii_option_wrong(option, err, "the parameters must be an object");
     while (lii_json_next(map, &at, &key, &value))
-        if (!read_mapping(key, &m) || (m.name.len > 0 ? lii_word_place(named, ' ', m.location) < 0 : !lii_slice_is(m.location, single) || !m.adds))
-            return lii_option_wrong(option, err, "%.*s must be append:, overwrite: or remove: followed by a location such as header.NAME, "
-                                                 "or overwrite:%s", LII_TEXT(key), single);
+        if (!read_mapping(key, &m) || (m.name.len > 0 ? lii_word_place(named, ' ', m.location) < 0
+                                                      : !lii_slice_is(m.location, single) || !m.adds))
+            return lii_option_wrong(
+                option, err,
+                "%.*s must be append:, overwrite: or remove: followed by a location such as header.NAME, "
+                "or overwrite:%s",
+                LII_TEXT(key), single);
     return LI_OK;
 }
 
@@ -47,7 +53,8 @@ li_status lii_gateway_parameters_prepare(const li_trigger *t, li_error *err)
     size_t at = 0;
 
     if (lii_option_text(t, "integrationSubtype").len == 0)
-        status = check_keys("requestParameters", lii_option_json(t, "requestParameters"), "header querystring", "path", err);
+        status =
+            check_keys("requestParameters", lii_option_json(t, "requestParameters"), "header querystring", "path", err);
     while (status == LI_OK && lii_json_next(lii_option_json(t, "responseParameters"), &at, &code, &map))
         status = check_keys("responseParameters", map, "header", "statuscode", err);
     return status;
@@ -96,7 +103,8 @@ static void add_header(lii_reaction *to, li_slice name, li_slice value)
 /* ---- the request */
 
 /* Writes the target and the headers that stay, and then those that are added. */
-static void map_request(const lii_gateway_scope *scope, lii_json_value map, lii_buf *target, lii_reaction *headers, lii_buf *value)
+static void map_request(const lii_gateway_scope *scope, lii_json_value map, lii_buf *target, lii_reaction *headers,
+                        lii_buf *value)
 {
     lii_http *h = scope->request->state;
     lii_json_value key, expression;
@@ -111,7 +119,8 @@ static void map_request(const lii_gateway_scope *scope, lii_json_value map, lii_
     for (i = 0; i < h->n_parameters && lii_buf_reserve(value, h->parameters[i].name.len + 1) == LI_OK; i++) {
         const lii_pair *p = &h->parameters[i];
 
-        if (is_removed(map, "querystring", lii_piece(value->data, lii_percent_decode_in(p->name, LII_PERCENT_PLUS, value->data))))
+        if (is_removed(map, "querystring",
+                       lii_piece(value->data, lii_percent_decode_in(p->name, LII_PERCENT_PLUS, value->data))))
             continue;
         lii_buf_add_byte(target, separator);
         lii_buf_add(target, p->name.ptr, (size_t)(p->value.ptr + p->value.len - p->name.ptr));
@@ -166,7 +175,8 @@ li_status lii_gateway_parameters_event(const li_trigger *t, const lii_occurrence
     request.protocol = h->protocol;
     request.scheme = h->scheme;
     request.port = h->port;
-    if (target.status == LI_OK && value.status == LI_OK && headers.headers.status == LI_OK && h->mapped_path.status == LI_OK)
+    if (target.status == LI_OK && value.status == LI_OK && headers.headers.status == LI_OK &&
+        h->mapped_path.status == LI_OK)
         status = lii_http_keep(mapped, &request, NULL);
     if (status == LI_OK) {
         copy = mapped->state;
@@ -212,7 +222,8 @@ void lii_gateway_parameters_response(const li_trigger *t, const lii_occurrence *
             continue;
         if (m.name.len > 0)
             add_header(a, m.name, lii_buf_slice(&value));
-        else if (value.len == 3 && lii_json_check(value.data, 3, 1, NULL) == 0 && lii_http_status(lii_json_root(value.data, 3), &status))
+        else if (value.len == 3 && lii_json_check(value.data, 3, 1, NULL) == 0 &&
+                 lii_http_status(lii_json_root(value.data, 3), &status))
             a->status = (int32_t)status;
     }
     if (value.status != LI_OK)

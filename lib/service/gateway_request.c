@@ -59,7 +59,8 @@ static int has_parameters(const li_trigger *t, const lii_occurrence *o, lii_reac
             lii_buf_add_byte(&expression, '.');
             start = expression.len;
             lii_gateway_text(name, &expression);
-            if (expression.status != LI_OK || (lii_gateway_value(&scope, lii_buf_slice(&expression), &value) && value.len > 0))
+            if (expression.status != LI_OK ||
+                (lii_gateway_value(&scope, lii_buf_slice(&expression), &value) && value.len > 0))
                 continue;
             lii_buf_add_z(&missing, missing.len ? ", " : "[");
             lii_buf_add(&missing, expression.data + start, expression.len - start);
@@ -91,8 +92,8 @@ static int has_valid_body(const li_trigger *t, const lii_occurrence *o, lii_reac
     if (schema.type == LII_JSON_NONE)
         return 1;
     models = lii_option_json(t, "models");
-    status = lii_json_schema_validate(a->body.allocator, lii_piece(schema.ptr, schema.len), lii_piece(models.ptr, models.len),
-                                      h->body.len > 0 ? h->body : LII_S("{}"), &err);
+    status = lii_json_schema_validate(a->body.allocator, lii_piece(schema.ptr, schema.len),
+                                      lii_piece(models.ptr, models.len), h->body.len > 0 ? h->body : LII_S("{}"), &err);
     if (status == LI_E_INVALID || status == LI_E_JSON) {
         lii_gateway_fail(t, o, a, LII_GATEWAY_BAD_BODY, err.text);
     } else if (status != LI_OK) {
@@ -127,7 +128,8 @@ static int is_asynchronous(const li_trigger *t, const lii_http *h)
     int is_event;
 
     lii_buf_init(&type, lii_engine_allocator(t->engine));
-    is_event = lii_custom_parameter(h, "header", LII_S("X-Amz-Invocation-Type"), &type) && lii_slice_is(lii_buf_slice(&type), "Event");
+    is_event = lii_custom_parameter(h, "header", LII_S("X-Amz-Invocation-Type"), &type) &&
+               lii_slice_is(lii_buf_slice(&type), "Event");
     lii_buf_fini(&type);
     return is_event;
 }
@@ -139,7 +141,8 @@ static int stream(const li_trigger *t, const lii_occurrence *o)
     lii_buf event;
     int is_started;
 
-    if (!h->stream || !lii_slice_is(lii_option_text(t, "responseTransferMode"), "STREAM") || lii_trigger_allowed(t) != LI_OK)
+    if (!h->stream || !lii_slice_is(lii_option_text(t, "responseTransferMode"), "STREAM") ||
+        lii_trigger_allowed(t) != LI_OK)
         return 0;
     lii_buf_init(&event, lii_engine_allocator(t->engine));
     lii_http_v1(t, o, &event);
@@ -161,7 +164,8 @@ static void integrate(li_trigger *t, lii_occasion *occasion)
 
         status = lii_trigger_allowed(t);
         if (status == LI_OK)
-            status = li_event_submit(t->engine, t->function.ptr, t->function.len, event.ptr, event.len, NULL, queued, occasion, NULL);
+            status = li_event_submit(t->engine, t->function.ptr, t->function.len, event.ptr, event.len, NULL, queued,
+                                     occasion, NULL);
         if (status != LI_OK)
             queued(occasion, status, NULL);
     } else if (!t->is_foreign && !t->is_direct && stream(t, o)) {

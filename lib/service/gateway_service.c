@@ -25,16 +25,19 @@ typedef struct outgoing {
     char service[40];
     li_slice method;
     lii_buf target, body;
-    lii_reaction headers;        /* only its headers are used */
+    lii_reaction headers; /* only its headers are used */
 } outgoing;
 
 /* The prefix of X-Amz-Target, and the content type, of the services that use the JSON protocol. */
 static const struct json_service {
     const char *name, *prefix, *type;
 } json_services[] = {
-    { "events", "AWSEvents", "application/x-amz-json-1.1" },         { "kinesis", "Kinesis_20131202", "application/x-amz-json-1.1" },
-    { "dynamodb", "DynamoDB_20120810", "application/x-amz-json-1.0" }, { "states", "AWSStepFunctions", "application/x-amz-json-1.0" },
-    { "firehose", "Firehose_20150804", "application/x-amz-json-1.1" }, { "secretsmanager", "secretsmanager", "application/x-amz-json-1.1" },
+    { "events", "AWSEvents", "application/x-amz-json-1.1" },
+    { "kinesis", "Kinesis_20131202", "application/x-amz-json-1.1" },
+    { "dynamodb", "DynamoDB_20120810", "application/x-amz-json-1.0" },
+    { "states", "AWSStepFunctions", "application/x-amz-json-1.0" },
+    { "firehose", "Firehose_20150804", "application/x-amz-json-1.1" },
+    { "secretsmanager", "secretsmanager", "application/x-amz-json-1.1" },
 };
 
 /* Returns 0 if the service does not use the JSON protocol. */
@@ -46,7 +49,8 @@ static int set_operation(outgoing *out, li_slice operation)
     for (i = 0; i < sizeof json_services / sizeof *json_services; i++) {
         if (strcmp(json_services[i].name, out->service) != 0)
             continue;
-        snprintf(target, sizeof target, "%s.%.*s", json_services[i].prefix, (int)(operation.len < 100 ? operation.len : 100), operation.ptr);
+        snprintf(target, sizeof target, "%s.%.*s", json_services[i].prefix,
+                 (int)(operation.len < 100 ? operation.len : 100), operation.ptr);
         lii_http_set_header(&out->headers, LII_S("X-Amz-Target"), lii_slice(target, LI_Z));
         lii_http_set_header(&out->headers, LII_S("Content-Type"), lii_slice(json_services[i].type, LI_Z));
         return 1;
@@ -91,7 +95,9 @@ li_status lii_gateway_service_prepare(const li_trigger *t, li_error *err)
 
     if (uri.len == 0 || read_uri(uri, &service, &is_action, &rest))
         return LI_OK;
-    return lii_option_wrong("uri", err, "it must be arn:aws:apigateway:REGION:SERVICE:action/NAME or arn:aws:apigateway:REGION:SERVICE:path/PATH");
+    return lii_option_wrong(
+        "uri", err,
+        "it must be arn:aws:apigateway:REGION:SERVICE:action/NAME or arn:aws:apigateway:REGION:SERVICE:path/PATH");
 }
 
 /* Replaces each {name} with the integration's path parameter. Dot segments are escaped, so that a value cannot leave
@@ -100,20 +106,24 @@ static void add_path(const lii_http *h, li_slice path, lii_buf *target, lii_buf 
 {
     const char *p = path.ptr, *end = p + path.len, *open, *close;
 
-    while ((open = memchr(p, '{', (size_t)(end - p))) != NULL && (close = memchr(open, '}', (size_t)(end - open))) != NULL) {
+    while ((open = memchr(p, '{', (size_t)(end - p))) != NULL &&
+           (close = memchr(open, '}', (size_t)(end - open))) != NULL) {
         lii_buf_add(target, p, (size_t)(open - p));
         value->len = 0;
         lii_custom_parameter(h, "path", lii_piece(open + 1, (size_t)(close - open - 1)), value);
-        lii_percent_encode(target, lii_buf_slice(value), lii_memmem(lii_buf_slice(value).ptr, value->len, "..", 2) ? "-_~" : LII_UNRESERVED "/%");
+        lii_percent_encode(target, lii_buf_slice(value),
+                           lii_memmem(lii_buf_slice(value).ptr, value->len, "..", 2) ? "-_~" : LII_UNRESERVED "/%");
         p = close + 1;
     }
     lii_buf_add(target, p, (size_t)(end - p));
 }
 
 /* Calls add with each mapped parameter of one location. */
-static void each_parameter(const lii_http *h, const char *location, outgoing *out, lii_buf *text, void (*add)(outgoing *, li_slice, li_slice))
+static void each_parameter(const lii_http *h, const char *location, outgoing *out, lii_buf *text,
+                           void (*add)(outgoing *, li_slice, li_slice))
 {
-    lii_json_value map = lii_gateway_get(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location), key, value;
+    lii_json_value map = lii_gateway_get(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location),
+                   key, value;
     size_t at = 0, n;
 
     while (lii_json_next(map, &at, &key, &value)) {
@@ -139,7 +149,8 @@ static void add_header(outgoing *out, li_slice name, li_slice value)
 
 static void build_of_rest(const li_trigger *t, const lii_http *h, outgoing *out, lii_buf *scratch)
 {
-    li_slice service = { "", 0 }, rest = { "", 0 }, type = lii_http_header(h, "content-type"), method = lii_option_text(t, "integrationMethod");
+    li_slice service = { "", 0 }, rest = { "", 0 }, type = lii_http_header(h, "content-type"),
+             method = lii_option_text(t, "integrationMethod");
     int is_action = 0;
 
     read_uri(lii_option_text(t, "uri"), &service, &is_action, &rest);
@@ -166,7 +177,8 @@ static void build_of_rest(const li_trigger *t, const lii_http *h, outgoing *out,
 /* The parameters of these operations that are not strings. */
 static int is_json_parameter(li_slice name)
 {
-    return lii_word_place("Resources MessageAttributes MessageSystemAttributes AttributeNames MessageAttributeNames", ' ', name) >= 0;
+    return lii_word_place("Resources MessageAttributes MessageSystemAttributes AttributeNames MessageAttributeNames",
+                          ' ', name) >= 0;
 }
 
 /* The query protocol numbers the entries of lists and maps: MessageAttribute.1.Name,
@@ -185,7 +197,8 @@ static void add_form_entries(lii_buf *form, li_slice plural, lii_json_value entr
         lii_gateway_text(entries.type == LII_JSON_OBJECT ? key : entry, text);
         add_form_field(form, lii_slice(name, LI_Z), lii_buf_slice(text));
         for (inner = 0; entry.type == LII_JSON_OBJECT && lii_json_next(entry, &inner, &member, &value);) {
-            snprintf(name + len, sizeof name - (size_t)len, ".Value.%.*s", (int)(member.len < 50 ? member.len - 2 : 0), member.ptr + 1);
+            snprintf(name + len, sizeof name - (size_t)len, ".Value.%.*s", (int)(member.len < 50 ? member.len - 2 : 0),
+                     member.ptr + 1);
             text->len = 0;
             lii_gateway_text(value, text);
             add_form_field(form, lii_slice(name, LI_Z), lii_buf_slice(text));
@@ -221,7 +234,8 @@ static int add_parameter(outgoing *out, lii_json_writer *w, li_slice name, li_sl
 }
 
 /* Returns 0 if a parameter is invalid. */
-static int add_parameters(const li_trigger *t, const lii_occurrence *o, outgoing *out, lii_json_writer *w, lii_buf *scratch)
+static int add_parameters(const li_trigger *t, const lii_occurrence *o, outgoing *out, lii_json_writer *w,
+                          lii_buf *scratch)
 {
     lii_gateway_scope scope = { t, o, NULL, { NULL, 0 } };
     lii_json_value key, expression;
@@ -311,7 +325,8 @@ static li_status send_request(const call *c, const outgoing *out)
     return status;
 }
 
-li_status lii_gateway_service_call(li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_direct_done done, void *user)
+li_status lii_gateway_service_call(li_trigger *t, const lii_occurrence *o, lii_reaction *a, lii_direct_done done,
+                                   void *user)
 {
     const call c = { t, o, a, done, user };
     const lii_http *h = o->state;
@@ -328,13 +343,16 @@ li_status lii_gateway_service_call(li_trigger *t, const lii_occurrence *o, lii_r
         build_of_rest(t, h, &out, &scratch);
     else
         is_valid = build_of_subtype(t, o, &out, &scratch);
-    if (out.target.status != LI_OK || out.body.status != LI_OK || out.headers.headers.status != LI_OK || scratch.status != LI_OK) {
+    if (out.target.status != LI_OK || out.body.status != LI_OK || out.headers.headers.status != LI_OK ||
+        scratch.status != LI_OK) {
         status = LI_E_NOMEM;
     } else if (is_valid && h->send) {
         status = send_request(&c, &out);
     } else {
-        lii_gateway_message(a, is_valid ? 501 : 400, is_valid ? "unsupported" : "invalid",
-                            is_valid ? "This route calls an AWS service, which works only for requests to /_aws/execute-api/." : "Bad Request");
+        lii_gateway_message(
+            a, is_valid ? 501 : 400, is_valid ? "unsupported" : "invalid",
+            is_valid ? "This route calls an AWS service, which works only for requests to /_aws/execute-api/."
+                     : "Bad Request");
         lii_gateway_cors(t, o, a);
         done(user, LI_OK);
     }

@@ -76,7 +76,9 @@ li_status lii_gateway_check_pattern(const li_trigger *t, const char *option, li_
         return lii_no_memory(err, "a trigger");
     else
         return lii_option_wrong(option, err, "the regular expression \"%.*s\" %s", LII_TEXT(pattern),
-                                status == LI_E_NOTSUP ? "uses a feature that is not supported, such as lookaround or a back reference" : "is malformed");
+                                status == LI_E_NOTSUP
+                                    ? "uses a feature that is not supported, such as lookaround or a back reference"
+                                    : "is malformed");
     return LI_OK;
 }
 
@@ -119,7 +121,8 @@ static int add_named(const lii_pair *list, size_t n, li_slice name, int is_heade
     int is_found = 0;
 
     for (i = 0; i < n; i++) {
-        if (list[i].name.len != name.len || (is_header ? strncasecmp : strncmp)(list[i].name.ptr, name.ptr, name.len) != 0)
+        if (list[i].name.len != name.len ||
+            (is_header ? strncasecmp : strncmp)(list[i].name.ptr, name.ptr, name.len) != 0)
             continue;
         if (!is_joined)
             out->len = start;
@@ -143,7 +146,8 @@ static int add_query(const lii_http *h, li_slice name, int is_joined, lii_buf *o
 }
 
 /* A member of the object that write produces. */
-static int add_written(const lii_gateway_scope *s, void (*write)(const li_trigger *, const lii_occurrence *, lii_json_writer *), li_slice path,
+static int add_written(const lii_gateway_scope *s,
+                       void (*write)(const li_trigger *, const lii_occurrence *, lii_json_writer *), li_slice path,
                        lii_buf *out)
 {
     lii_json_writer w;
@@ -240,7 +244,8 @@ void lii_gateway_map_headers(const lii_gateway_scope *s, lii_json_value paramete
         li_slice name = lii_piece(key.ptr + 1, key.len - 2);
 
         value.len = 0;
-        if ((skip(&name, "method.response.header.") || skip(&name, "gatewayresponse.header.")) && lii_gateway_value_of(s, expression, &value))
+        if ((skip(&name, "method.response.header.") || skip(&name, "gatewayresponse.header.")) &&
+            lii_gateway_value_of(s, expression, &value))
             lii_http_set_header(a, name, lii_buf_slice(&value));
     }
     if (value.status != LI_OK)
@@ -250,8 +255,8 @@ void lii_gateway_map_headers(const lii_gateway_scope *s, lii_json_value paramete
 
 static int is_variable(li_slice name)
 {
-    return skip(&name, "context.") || skip(&name, "stageVariables.") || skip(&name, "method.request.") || skip(&name, "request.") ||
-           skip(&name, "response.");
+    return skip(&name, "context.") || skip(&name, "stageVariables.") || skip(&name, "method.request.") ||
+           skip(&name, "request.") || skip(&name, "response.");
 }
 
 void lii_gateway_substitute(const lii_gateway_scope *s, li_slice text, lii_buf *out)

@@ -103,7 +103,8 @@ static void write_map(lii_json_writer *w, const char *name, lii_json_value map)
 
 /* Appends the body, or what the template in this option makes of it. $context is the requestContext of the proxy
  * event. */
-static li_status add_mapped(const li_trigger *t, const lii_occurrence *o, const char *option, li_slice body, lii_buf *out)
+static li_status add_mapped(const li_trigger *t, const lii_occurrence *o, const char *option, li_slice body,
+                            lii_buf *out)
 {
     lii_json_value variables = lii_option_json(t, "stageVariables"), context;
     li_error err = LI_ERROR_INIT;
@@ -125,13 +126,16 @@ static li_status add_mapped(const li_trigger *t, const lii_occurrence *o, const 
     status = text.status;
     if (status == LI_OK) {
         context = lii_gateway_get(lii_json_root(text.data, params_at), "requestContext");
-        status = lii_vtl_render(lii_option_text(t, option), &(lii_vtl_input){ body, lii_piece(text.data + params_at, text.len - params_at),
-                                                                              lii_piece(context.ptr, context.len),
-                                                                              lii_piece(variables.ptr, variables.len) }, out, NULL, &err);
+        status = lii_vtl_render(lii_option_text(t, option),
+                                &(lii_vtl_input){ body, lii_piece(text.data + params_at, text.len - params_at),
+                                                  lii_piece(context.ptr, context.len),
+                                                  lii_piece(variables.ptr, variables.len) },
+                                out, NULL, &err);
     }
     if (status != LI_OK)
-        lii_log(lii_failure_logger(lii_engine_logger(t->engine)), LI_LOG_ERROR, "%s: route %.*s: %s failed: %s", lii_trigger_label(t),
-                LII_TEXT(lii_option_text(t, "routeKey")), option, err.text[0] ? err.text : li_strerror(status));
+        lii_log(lii_failure_logger(lii_engine_logger(t->engine)), LI_LOG_ERROR, "%s: route %.*s: %s failed: %s",
+                lii_trigger_label(t), LII_TEXT(lii_option_text(t, "routeKey")), option,
+                err.text[0] ? err.text : li_strerror(status));
     lii_buf_fini(&text);
     return status;
 }
@@ -147,7 +151,8 @@ void lii_gateway_websocket_build(const li_trigger *t, const lii_occurrence *o, l
     }
     lii_buf_init(&message, event->allocator);
     lii_gateway_text(lii_occurrence_get(o, "body"), &message);
-    status = message.status == LI_OK ? add_mapped(t, o, "requestTemplate", lii_buf_slice(&message), event) : message.status;
+    status = message.status == LI_OK ? add_mapped(t, o, "requestTemplate", lii_buf_slice(&message), event)
+                                     : message.status;
     if (status != LI_OK)
         event->status = status;
     else if (event->len == 0)
@@ -160,12 +165,14 @@ static void respond(const li_trigger *t, const lii_occurrence *o, li_slice resul
 {
     a->status = 200;
     a->verdict = "ok";
-    if (lii_option_number(t, "routeResponse") && lii_json_text_is(lii_occurrence_get(o, "eventType"), "MESSAGE", LI_Z) &&
+    if (lii_option_number(t, "routeResponse") &&
+        lii_json_text_is(lii_occurrence_get(o, "eventType"), "MESSAGE", LI_Z) &&
         add_mapped(t, o, "responseTemplate", result, &a->body) != LI_OK)
         lii_ws_answer(t, o, LI_E_INVALID, NULL, a);
 }
 
-void lii_gateway_websocket_answer(const li_trigger *t, const lii_occurrence *o, li_status status, const li_invoke_result *result, lii_reaction *a)
+void lii_gateway_websocket_answer(const li_trigger *t, const lii_occurrence *o, li_status status,
+                                  const li_invoke_result *result, lii_reaction *a)
 {
     if (t->is_foreign && status == LI_OK && result->function_error == LI_FUNCTION_ERROR_NONE)
         respond(t, o, lii_slice(result->payload, result->payload_len), a);
@@ -179,7 +186,8 @@ int lii_gateway_websocket_is_direct(const li_trigger *t)
     return lii_http_is_unsupported(t) || lii_option_number(t, "mock");
 }
 
-li_status lii_gateway_websocket_direct(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *a, lii_direct_done done, void *user)
+li_status lii_gateway_websocket_direct(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *a,
+                                       lii_direct_done done, void *user)
 {
     if (lii_http_is_unsupported(t))
         return lii_http_unsupported(t, o, event, a, done, user);

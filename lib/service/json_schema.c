@@ -27,12 +27,12 @@ typedef lii_json_value json;
 
 typedef struct validator {
     const li_allocator *allocator;
-    json root, models;           /* root: the model that the current schema is part of */
+    json root, models; /* root: the model that the current schema is part of */
     int64_t steps_left;
     unsigned depth;
-    lii_buf text;                /* the string that was unescaped last */
-    lii_table checked;           /* the targets of $ref that li_json_schema_check has visited */
-    unsigned n_trials;           /* inside anyOf, oneOf or not, where a violation is no error yet */
+    lii_buf text;      /* the string that was unescaped last */
+    lii_table checked; /* the targets of $ref that li_json_schema_check has visited */
+    unsigned n_trials; /* inside anyOf, oneOf or not, where a violation is no error yet */
     li_status status;
     li_error *err;
 } validator;
@@ -69,8 +69,8 @@ static int next(validator *v, json container, size_t *at, json *key, json *value
 {
     size_t before = *at;
 
-    return (container.type == LII_JSON_OBJECT || container.type == LII_JSON_ARRAY) && lii_json_next(container, at, key, value) &&
-           spend(v, *at - before);
+    return (container.type == LII_JSON_OBJECT || container.type == LII_JSON_ARRAY) &&
+           lii_json_next(container, at, key, value) && spend(v, *at - before);
 }
 
 static json get(validator *v, json object, li_slice name)
@@ -152,8 +152,10 @@ static uint64_t hash_of(validator *v, json x)
     json key, each;
 
     while (next(v, x, &at, &key, &each))
-        hash = x.type == LII_JSON_ARRAY ? hash * 31 + hash_of(v, each) : hash + (hash_of(v, key) | 1) * hash_of(v, each);
-    hash = lii_fnv(hash ^ LII_FNV_START, x.type == LII_JSON_STRING ? text_of(v, x) : lii_piece((const char *)&number, sizeof number));
+        hash = x.type == LII_JSON_ARRAY ? hash * 31 + hash_of(v, each)
+                                        : hash + (hash_of(v, key) | 1) * hash_of(v, each);
+    hash = lii_fnv(hash ^ LII_FNV_START,
+                   x.type == LII_JSON_STRING ? text_of(v, x) : lii_piece((const char *)&number, sizeof number));
     return hash ^ hash >> 32;
 }
 
@@ -163,7 +165,8 @@ static int compile(validator *v, li_slice pattern, lii_regex *regex, uint32_t **
 
     if (status == LI_E_NOMEM)
         return fail(v, status, "out of memory");
-    return status == LI_OK || fail(v, LI_E_NOTSUP, "the pattern \"%.*s\" is malformed or not supported", LII_TEXT(pattern));
+    return status == LI_OK ||
+           fail(v, LI_E_NOTSUP, "the pattern \"%.*s\" is malformed or not supported", LII_TEXT(pattern));
 }
 
 static int matches(validator *v, li_slice pattern, json string)
@@ -192,7 +195,8 @@ static json follow_pointer(validator *v, json x, char *c, const char *end)
         for (; c < end && *c != '/'; c++)
             *out++ = (char)(*c == '~' && c + 1 < end ? (*++c == '1' ? '/' : '~') : *c);
         len = lii_percent_decode_in(lii_piece(token, (size_t)(out - token)), 0, token);
-        if (x.type == LII_JSON_ARRAY && lii_number_read(lii_piece(token, len), &index) && index >= 0 && index < (double)count(v, x))
+        if (x.type == LII_JSON_ARRAY && lii_number_read(lii_piece(token, len), &index) && index >= 0 &&
+            index < (double)count(v, x))
             for (len = (size_t)index + 1; len > 0; len--)
                 next(v, x, &at, &key, &each);
         x = x.type == LII_JSON_ARRAY ? each : get(v, x, lii_piece(token, len));
@@ -221,9 +225,11 @@ static int resolve(validator *v, json ref, json *target)
         for (pointer = name; pointer < end && *pointer != '/' && *pointer != '#';)
             pointer++;
         v->root = get(v, v->models, lii_piece(name, (size_t)(pointer - name)));
-        *target = follow_pointer(v, v->root, v->text.data + (pointer - text.ptr) + (pointer < end && *pointer == '#'), end);
+        *target =
+            follow_pointer(v, v->root, v->text.data + (pointer - text.ptr) + (pointer < end && *pointer == '#'), end);
     }
-    return target->type == LII_JSON_OBJECT || fail(v, LI_E_NOTSUP, "the $ref %.*s names no model of the API", LII_TEXT(ref));
+    return target->type == LII_JSON_OBJECT ||
+           fail(v, LI_E_NOTSUP, "the $ref %.*s names no model of the API", LII_TEXT(ref));
 }
 
 /* ---- the keywords. Each function gets the schema, the value of its keyword, and the instance. */
@@ -239,7 +245,8 @@ typedef struct use {
 static const char *type_name(json x)
 {
     static const char *const names[] = { "", "object", "array", "string", "number", "boolean", "boolean", "null" };
-    int is_integer = x.type == LII_JSON_NUMBER && !memchr(x.ptr, '.', x.len) && !memchr(x.ptr, 'e', x.len) && !memchr(x.ptr, 'E', x.len);
+    int is_integer = x.type == LII_JSON_NUMBER && !memchr(x.ptr, '.', x.len) && !memchr(x.ptr, 'e', x.len) &&
+                     !memchr(x.ptr, 'E', x.len);
 
     return is_integer ? "integer" : names[x.type];
 }
@@ -259,8 +266,8 @@ static int apply_type(validator *v, const use *u)
 
     while (!is_valid && next(v, u->value, &at, &key, &each))
         is_valid = has_type(v, each, u->x);
-    return is_valid || VIOLATION(v, "instance type (%s) does not match any allowed primitive type (allowed: %s%.*s%s)", type_name(u->x),
-                                 is_list ? "" : "[", SHOW(u->value), is_list ? "" : "]");
+    return is_valid || VIOLATION(v, "instance type (%s) does not match any allowed primitive type (allowed: %s%.*s%s)",
+                                 type_name(u->x), is_list ? "" : "[", SHOW(u->value), is_list ? "" : "]");
 }
 
 static int apply_enum(validator *v, const use *u)
@@ -280,10 +287,12 @@ static int apply_bound(validator *v, const use *u)
     const char *name = is_least ? "minimum" : "maximum";
 
     if (order < 0)
-        return VIOLATION(v, "numeric instance is %s than the required %s (%s: %.*s, found: %.*s)", is_least ? "lower" : "greater", name, name,
-                         SHOW(u->value), SHOW(u->x));
-    return order > 0 || get(v, u->schema, is_least ? LII_S("exclusiveMinimum") : LII_S("exclusiveMaximum")).type != LII_JSON_TRUE ||
-           VIOLATION(v, "numeric instance is not strictly %s than the required %s %.*s", is_least ? "greater" : "lower", name, SHOW(u->value));
+        return VIOLATION(v, "numeric instance is %s than the required %s (%s: %.*s, found: %.*s)",
+                         is_least ? "lower" : "greater", name, name, SHOW(u->value), SHOW(u->x));
+    return order > 0 ||
+           get(v, u->schema, is_least ? LII_S("exclusiveMinimum") : LII_S("exclusiveMaximum")).type != LII_JSON_TRUE ||
+           VIOLATION(v, "numeric instance is not strictly %s than the required %s %.*s", is_least ? "greater" : "lower",
+                     name, SHOW(u->value));
 }
 
 /* API Gateway divides exactly, so the rounding error of a quotient such as 0.3 / 0.1 is tolerated. */
@@ -293,7 +302,9 @@ static int apply_multiple(validator *v, const use *u)
     double error = size < 1e18 ? size - (double)(int64_t)(size + 0.5) : 0;
     int64_t i, j;
 
-    if (lii_json_i64(u->x, &i) == 0 && lii_json_i64(u->value, &j) == 0 && j > 0 ? i % j == 0 : error <= size * 1e-15 && -error <= size * 1e-15)
+    if (lii_json_i64(u->x, &i) == 0 && lii_json_i64(u->value, &j) == 0 && j > 0
+            ? i % j == 0
+            : error <= size * 1e-15 && -error <= size * 1e-15)
         return 1;
     return VIOLATION(v, "remainder of division is not zero (%.*s / %.*s)", SHOW(u->x), SHOW(u->value));
 }
@@ -312,10 +323,10 @@ static int apply_size(validator *v, const use *u)
         return VIOLATION(v, "string %.*s is too %s (length: %zu, %s: %.*s)", SHOW(u->x), is_least ? "short" : "long", n,
                          is_least ? "required minimum" : "maximum allowed", SHOW(u->value));
     if (u->x.type == LII_JSON_ARRAY)
-        return VIOLATION(v, "array is too %s: must have at %s %.*s elements but instance has %zu elements", is_least ? "short" : "long",
-                         is_least ? "least" : "most", SHOW(u->value), n);
-    return VIOLATION(v, "object has too %s properties (found %zu but schema requires at %s %.*s)", is_least ? "few" : "many", n,
-                     is_least ? "least" : "most", SHOW(u->value));
+        return VIOLATION(v, "array is too %s: must have at %s %.*s elements but instance has %zu elements",
+                         is_least ? "short" : "long", is_least ? "least" : "most", SHOW(u->value), n);
+    return VIOLATION(v, "object has too %s properties (found %zu but schema requires at %s %.*s)",
+                     is_least ? "few" : "many", n, is_least ? "least" : "most", SHOW(u->value));
 }
 
 static int apply_pattern(validator *v, const use *u)
@@ -328,7 +339,8 @@ static int apply_pattern(validator *v, const use *u)
 static int apply_format(validator *v, const use *u)
 {
     static const char *const formats[][2] = {
-        { "date-time", "^\\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\\d|3[01])T([01]\\d|2[0-3]):[0-5]\\d:[0-6]\\d(\\.\\d+)?(Z|[+-]\\d\\d:?\\d\\d)$" },
+        { "date-time",
+          "^\\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\\d|3[01])T([01]\\d|2[0-3]):[0-5]\\d:[0-6]\\d(\\.\\d+)?(Z|[+-]\\d\\d:?\\d\\d)$" },
         { "email", "^[^@\\s]+@[^@\\s]+$" },
         { "hostname", "^\\w([\\w-]*\\w)?(\\.\\w([\\w-]*\\w)?)*\\.?$" },
         { "ipv4", "^((25[0-5]|2[0-4]\\d|1?\\d?\\d)\\.){3}(25[0-5]|2[0-4]\\d|1?\\d?\\d)$" },
@@ -356,7 +368,8 @@ static int apply_items(validator *v, const use *u)
             is_tuple = 0;
         }
         if (schema.type == LII_JSON_FALSE)
-            return VIOLATION(v, "schema only allows %zu elements in array but instance has %zu elements", count(v, u->value), count(v, u->x));
+            return VIOLATION(v, "schema only allows %zu elements in array but instance has %zu elements",
+                             count(v, u->value), count(v, u->x));
         if (!validate(v, schema, each))
             return 0;
     }
@@ -435,7 +448,8 @@ static int apply_additional_properties(validator *v, const use *u)
         for (pattern_at = 0; !is_listed && next(v, patterns, &pattern_at, &pattern, &schema);)
             is_listed = matches(v, text_of(v, pattern), name);
         if (!is_listed && u->value.type == LII_JSON_FALSE)
-            return VIOLATION(v, "object instance has properties which are not allowed by the schema: [%.*s]", SHOW(name));
+            return VIOLATION(v, "object instance has properties which are not allowed by the schema: [%.*s]",
+                             SHOW(name));
         if (!is_listed && !validate(v, u->value, each))
             return 0;
     }
@@ -450,7 +464,8 @@ static int apply_dependencies(validator *v, const use *u)
 
     while (next(v, u->value, &at, &name, &dependency.value))
         if (get(v, u->x, text_of(v, name)).type != LII_JSON_NONE &&
-            !(dependency.value.type == LII_JSON_ARRAY ? apply_required(v, &dependency) : validate(v, dependency.value, u->x)))
+            !(dependency.value.type == LII_JSON_ARRAY ? apply_required(v, &dependency)
+                                                      : validate(v, dependency.value, u->x)))
             return 0;
     return 1;
 }
@@ -473,9 +488,11 @@ static int apply_combination(validator *v, const use *u)
     for (; !(u->variant == ANY && n_valid > 0) && next(v, u->value, &at, &key, &schema); n++)
         n_valid += (size_t)passes_trial(v, schema, u->x);
     if (u->variant == ALL)
-        return n_valid == n || VIOLATION(v, "instance failed to match all required schemas (matched only %zu out of %zu)", n_valid, n);
+        return n_valid == n ||
+               VIOLATION(v, "instance failed to match all required schemas (matched only %zu out of %zu)", n_valid, n);
     if (u->variant == ONE)
-        return n_valid == 1 || VIOLATION(v, "instance failed to match exactly one schema (matched %zu out of %zu)", n_valid, n);
+        return n_valid == 1 ||
+               VIOLATION(v, "instance failed to match exactly one schema (matched %zu out of %zu)", n_valid, n);
     return n_valid > 0 || VIOLATION(v, "instance failed to match at least one required schema among %zu", n);
 }
 
@@ -489,9 +506,9 @@ static int apply_not(validator *v, const use *u)
 
 typedef struct keyword {
     const char *name;
-    unsigned types;              /* of its value */
+    unsigned types; /* of its value */
     enum { PLAIN, SCHEMAS, NAMED_SCHEMAS } holds;
-    int instance_type;           /* it applies only to these instances; NONE: to all */
+    int instance_type; /* it applies only to these instances; NONE: to all */
     int variant;
     int (*apply)(validator *v, const use *u); /* NULL: another keyword reads it */
 } keyword;
@@ -544,7 +561,8 @@ static const keyword *find_keyword(validator *v, json name)
 
 static int descend(validator *v)
 {
-    return ++v->depth <= DEPTH_MAX || fail(v, LI_E_TOO_LARGE, "schemas are nested or refer to each other more than %d levels deep", DEPTH_MAX);
+    return ++v->depth <= DEPTH_MAX ||
+           fail(v, LI_E_TOO_LARGE, "schemas are nested or refer to each other more than %d levels deep", DEPTH_MAX);
 }
 
 /* A schema that is missing or true accepts everything. Keywords beside a $ref are ignored, as draft 4 says. */
@@ -557,10 +575,12 @@ static int validate(validator *v, json schema, json x)
 
     if (is_valid && ref.type != LII_JSON_NONE)
         is_valid = resolve(v, ref, &schema) && validate(v, schema, x);
-    while (is_valid && ref.type == LII_JSON_NONE && schema.type == LII_JSON_OBJECT && next(v, schema, &at, &name, &u.value)) {
+    while (is_valid && ref.type == LII_JSON_NONE && schema.type == LII_JSON_OBJECT &&
+           next(v, schema, &at, &name, &u.value)) {
         const keyword *k = find_keyword(v, name);
 
-        if (k && k->apply && k->types >> u.value.type & 1 && (k->instance_type == LII_JSON_NONE || k->instance_type == x.type)) {
+        if (k && k->apply && k->types >> u.value.type & 1 &&
+            (k->instance_type == LII_JSON_NONE || k->instance_type == x.type)) {
             u.variant = k->variant;
             is_valid = k->apply(v, &u);
         }
@@ -597,7 +617,8 @@ static void check_keyword(validator *v, json name, json value)
     if (!k)
         return;
     if (!(k->types >> value.type & 1))
-        fail(v, LI_E_INVALID, "the value of \"%s\" must not be of type %s in JSON Schema draft 4", k->name, type_name(value));
+        fail(v, LI_E_INVALID, "the value of \"%s\" must not be of type %s in JSON Schema draft 4", k->name,
+             type_name(value));
     if (k->apply == apply_pattern)
         check_pattern(v, value);
     if (k->apply == apply_type && value.type == LII_JSON_STRING)
@@ -645,14 +666,17 @@ static void check(validator *v, json schema)
 
 static validator begin(const li_allocator *allocator, li_slice schema, li_slice models, li_error *err)
 {
-    validator v = { .allocator = allocator, .root = lii_json_root(schema.ptr, schema.len), .steps_left = STEPS_MAX, .err = err };
+    validator v = {
+        .allocator = allocator, .root = lii_json_root(schema.ptr, schema.len), .steps_left = STEPS_MAX, .err = err
+    };
 
     v.models = models.len ? lii_json_root(models.ptr, models.len) : lii_json_root("{}", 2);
     lii_buf_init(&v.text, allocator);
     return v;
 }
 
-li_status lii_json_schema_validate(const li_allocator *allocator, li_slice schema, li_slice models, li_slice body, li_error *err)
+li_status lii_json_schema_validate(const li_allocator *allocator, li_slice schema, li_slice models, li_slice body,
+                                   li_error *err)
 {
     validator v = begin(allocator, schema, models, err);
     int is_valid;
@@ -664,7 +688,8 @@ li_status lii_json_schema_validate(const li_allocator *allocator, li_slice schem
     return is_valid || v.status != LI_OK ? v.status : LI_E_INVALID;
 }
 
-li_status li_json_schema_check(const char *schema, size_t schema_len, const char *models, size_t models_len, li_error *err)
+li_status li_json_schema_check(const char *schema, size_t schema_len, const char *models, size_t models_len,
+                               li_error *err)
 {
     li_slice text = lii_slice(schema, schema_len), others = lii_slice(models, models_len);
     li_status status = schema ? lii_json_validate(text.ptr, text.len, err) : lii_is_null(err, "schema");

@@ -20,6 +20,7 @@
  *     LI_E_NOTSUP       the schema has a $ref or a pattern that li_json_schema_check would have reported
  *     LI_E_TOO_LARGE    validation exceeded the limit on steps or depth
  *     LI_E_NOMEM */
-li_status lii_json_schema_validate(const li_allocator *allocator, li_slice schema, li_slice models, li_slice body, li_error *err);
+li_status lii_json_schema_validate(const li_allocator *allocator, li_slice schema, li_slice models, li_slice body,
+                                   li_error *err);
 
 #endif

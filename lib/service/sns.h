@@ -11,14 +11,14 @@ extern const li_destination_ops lii_topic_destination;
 
 /* ---- sns_topic.c */
 int lii_topic_exists(li_engine *engine, li_slice arn);
-li_status lii_topic_follow(void *engine, const li_store_change *change);     /* for li_settings_watch */
+li_status lii_topic_follow(void *engine, const li_store_change *change); /* for li_settings_watch */
 
 /* A message for a FIFO topic. */
 typedef struct lii_fifo_message {
     li_slice topic, group, text;
-    li_slice deduplication_id;   /* if it is empty, the topic may derive it from the text */
+    li_slice deduplication_id; /* if it is empty, the topic may derive it from the text */
     char hash[64];
-    char id[104];                /* its MessageId; of a duplicate, that of the first message */
+    char id[104]; /* its MessageId; of a duplicate, that of the first message */
     uint64_t sequence;
     int is_duplicate;
 } lii_fifo_message;

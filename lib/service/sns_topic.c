@@ -28,16 +28,16 @@ typedef struct topic {
 } topic;
 
 typedef struct dedup {
-    struct dedup *next;          /* in the order of expiry */
+    struct dedup *next; /* in the order of expiry */
     uint64_t expires_ms, sequence;
     uint8_t key[LII_SHA256_SIZE];
-    char id[sizeof ((lii_fifo_message *)0)->id];
+    char id[sizeof((lii_fifo_message *)0)->id];
 } dedup;
 
 typedef struct topics {
     li_engine *engine;
     const li_allocator *allocator;
-    li_status status;            /* of reading the store */
+    li_status status; /* of reading the store */
     pthread_mutex_t changing, lock;
     lii_table by_arn, dedups;
     dedup *first_dedup, *last_dedup;
@@ -64,8 +64,8 @@ static li_slice arn_of(li_engine *engine, li_slice name, char arn[ARN_SIZE])
 {
     if (lii_looks_like_arn(name.ptr, name.len) || name.len > TOPIC_NAME_MAX)
         return name;
-    snprintf(arn, ARN_SIZE, "arn:%s:sns:%s:%s:%.*s", li_engine_get_partition(engine), li_engine_get_region(engine), li_engine_get_account(engine),
-             (int)name.len, name.len > 0 ? name.ptr : "");
+    snprintf(arn, ARN_SIZE, "arn:%s:sns:%s:%s:%.*s", li_engine_get_partition(engine), li_engine_get_region(engine),
+             li_engine_get_account(engine), (int)name.len, name.len > 0 ? name.ptr : "");
     return lii_slice(arn, LI_Z);
 }
 
@@ -138,12 +138,13 @@ static void *topics_new(li_engine *engine)
         return NULL;
     all->engine = engine;
     all->allocator = lii_engine_allocator(engine);
-    all->sequence = li_engine_now_ms(engine) * SEQUENCES_PER_MS;     /* so that it keeps increasing after a restart */
+    all->sequence = li_engine_now_ms(engine) * SEQUENCES_PER_MS; /* so that it keeps increasing after a restart */
     pthread_mutex_init(&all->changing, NULL);
     pthread_mutex_init(&all->lock, NULL);
     lii_table_init(&all->by_arn, all->allocator);
     lii_table_init(&all->dedups, all->allocator);
-    if (!lii_store_is_given(engine) || (lii_store_each(engine, LII_S("topic"), read_row, all) == LI_OK && all->status == LI_OK))
+    if (!lii_store_is_given(engine) ||
+        (lii_store_each(engine, LII_S("topic"), read_row, all) == LI_OK && all->status == LI_OK))
         return all;
     topics_free(all);
     return NULL;
@@ -218,13 +219,17 @@ static li_status check(const li_local_topic_options *o, li_error *err)
 {
     int is_fifo = lii_is_fifo_arn(o->name);
 
-    if (o->name.len > TOPIC_NAME_MAX || !lii_is_plain(lii_piece(o->name.ptr, o->name.len - (is_fifo ? 5 : 0)), TOPIC_NAME_MAX))
-        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_TEXT, o->name,
-                         "a topic's name must be 1 to 256 characters of a-z, A-Z, 0-9, - and _, and end in .fifo for a FIFO topic, not \"%.*s\"");
+    if (o->name.len > TOPIC_NAME_MAX ||
+        !lii_is_plain(lii_piece(o->name.ptr, o->name.len - (is_fifo ? 5 : 0)), TOPIC_NAME_MAX))
+        return lii_blame(
+            err, LI_E_VALIDATION, LI_DETAIL_TEXT, o->name,
+            "a topic's name must be 1 to 256 characters of a-z, A-Z, 0-9, - and _, and end in .fifo for a FIFO topic, not \"%.*s\"");
     if (!is_fifo && (o->is_content_based || o->is_group_scoped))
-        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name, "deduplication needs a FIFO topic, but %.*s is a standard topic");
+        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name,
+                         "deduplication needs a FIFO topic, but %.*s is a standard topic");
     if (o->annotations.len > ANNOTATIONS_MAX)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, "annotations", "annotations must have at most %d bytes", ANNOTATIONS_MAX);
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, "annotations",
+                         "annotations must have at most %d bytes", ANNOTATIONS_MAX);
     return LI_OK;
 }
 
@@ -242,7 +247,8 @@ static li_status put_changing(topics *all, topic *t, int is_change, li_error *er
         status = lii_blame(err, LI_E_CONFLICT, LI_DETAIL_NONE, name_of(arn), "the topic %.*s already exists");
     else if (!old && all->by_arn.count >= TOPICS_MAX)
         status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, NULL, "too many topics: the limit is %d", TOPICS_MAX);
-    else if (status == LI_OK && !(old && memcmp(old, t, sizeof *t) == 0 && memcmp(old->annotations, t->annotations, t->annotations_len) == 0))
+    else if (status == LI_OK && !(old && memcmp(old, t, sizeof *t) == 0 &&
+                                  memcmp(old->annotations, t->annotations, t->annotations_len) == 0))
         status = write_row(all, name_of(arn), t, err);
     if (status == LI_OK) {
         pthread_mutex_lock(&all->lock);
@@ -281,7 +287,7 @@ li_status li_local_topic_new(li_engine *engine, const li_local_topic_options *op
 }
 
 /* Get the ID of any subscription of a topic. Returns 0 if it has none. */
-static int find_subscription(li_engine *engine, li_slice arn, char id[sizeof ((li_trigger *)0)->id])
+static int find_subscription(li_engine *engine, li_slice arn, char id[sizeof((li_trigger *)0)->id])
 {
     lii_triggers *r = lii_triggers_get(engine);
     const li_trigger *t;
@@ -300,7 +306,7 @@ static int find_subscription(li_engine *engine, li_slice arn, char id[sizeof ((l
 
 li_status li_local_topic_remove(li_engine *engine, const char *name, size_t name_len, li_error *err)
 {
-    char text[ARN_SIZE], id[sizeof ((li_trigger *)0)->id];
+    char text[ARN_SIZE], id[sizeof((li_trigger *)0)->id];
     li_slice arn;
     topics *all;
     li_status status = topics_get(engine, &all, err);
@@ -313,7 +319,8 @@ li_status li_local_topic_remove(li_engine *engine, const char *name, size_t name
     while ((status == LI_OK || status == LI_E_NOT_FOUND) && find_subscription(engine, arn, id))
         status = li_trigger_remove(engine, id, LI_Z, err);
     pthread_mutex_lock(&all->changing);
-    if ((status == LI_OK || status == LI_E_NOT_FOUND) && find(all, arn) && (status = write_row(all, name_of(arn), NULL, err)) == LI_OK) {
+    if ((status == LI_OK || status == LI_E_NOT_FOUND) && find(all, arn) &&
+        (status = write_row(all, name_of(arn), NULL, err)) == LI_OK) {
         pthread_mutex_lock(&all->lock);
         lii_free(all->allocator, lii_table_remove(&all->by_arn, arn.ptr, arn.len));
         pthread_mutex_unlock(&all->lock);
@@ -406,7 +413,8 @@ li_status li_local_topic_each(li_engine *engine, li_local_topic_seen each, void 
     if (list.len > 0)
         qsort(list.data, list.len / ARN_SIZE, ARN_SIZE, by_arn);
     for (i = 0; status == LI_OK && i < list.len; i += ARN_SIZE)
-        if ((i == 0 || by_arn(list.data + i - ARN_SIZE, list.data + i) != 0) && li_local_topic_get(engine, list.data + i, LI_Z, each, user) == LI_E_NOMEM)
+        if ((i == 0 || by_arn(list.data + i - ARN_SIZE, list.data + i) != 0) &&
+            li_local_topic_get(engine, list.data + i, LI_Z, each, user) == LI_E_NOMEM)
             status = LI_E_NOMEM;
     lii_buf_fini(&list);
     return status;
@@ -417,8 +425,9 @@ li_status li_local_topic_each(li_engine *engine, li_local_topic_seen each, void 
 static void key_of(const topic *t, const lii_fifo_message *m, uint8_t key[LII_SHA256_SIZE])
 {
     char text[1500];
-    int n = snprintf(text, sizeof text, "%.*s %.*s %.*s", (int)m->topic.len, m->topic.ptr, t && t->is_group_scoped ? (int)m->group.len : 0,
-                     m->group.ptr, (int)m->deduplication_id.len, m->deduplication_id.ptr);
+    int n = snprintf(text, sizeof text, "%.*s %.*s %.*s", (int)m->topic.len, m->topic.ptr,
+                     t && t->is_group_scoped ? (int)m->group.len : 0, m->group.ptr, (int)m->deduplication_id.len,
+                     m->deduplication_id.ptr);
 
     lii_sha256(text, (size_t)n < sizeof text ? (size_t)n : sizeof text - 1, key);
 }

@@ -15,7 +15,7 @@
 #include "template/sam.h"
 
 typedef struct lii_api_route {
-    lii_resource *owner;         /* the resource that declares it */
+    lii_resource *owner; /* the resource that declares it */
     const lii_node *at;
     /* where its body is included from another file, whose lines mean nothing in the template; or NULL */
     const lii_node *file;
@@ -28,20 +28,20 @@ typedef struct lii_api_route {
     /* WebSocket APIs: the properties of the integration's AWS::ApiGatewayV2::IntegrationResponse resources */
     const lii_node *responses;
 
-    const lii_node *authorizer;  /* as CloudFormation or OpenAPI spells it; NULL: none */
+    const lii_node *authorizer; /* as CloudFormation or OpenAPI spells it; NULL: none */
     const char *authorizer_name;
     const lii_node *scopes;
     int needs_key;
-    const char *unsupported_protection;      /* such as "IAM authorization"; NULL: there is none */
+    const char *unsupported_protection; /* such as "IAM authorization"; NULL: there is none */
     const lii_node *unsupported_at;
 
     int validates_body, validates_parameters;
-    lii_node *required;          /* lists of names by location; NULL: none */
-    lii_node *models;            /* schemas by content type; NULL: none */
+    lii_node *required; /* lists of names by location; NULL: none */
+    lii_node *models;   /* schemas by content type; NULL: none */
 
-    const char *problem;         /* why the integration or the validator cannot work; NULL: they can */
+    const char *problem; /* why the integration or the validator cannot work; NULL: they can */
     const lii_node *problem_at;
-    struct lii_api_route *next;  /* in li_template.preflights */
+    struct lii_api_route *next; /* in li_template.preflights */
 } lii_api_route;
 
 static inline const lii_node *lii_api_first(const lii_node *map_or_list)
@@ -56,7 +56,8 @@ static inline const lii_node *lii_api_members(const lii_node *map)
 
 static inline int lii_api_is_given(const lii_node *node)
 {
-    return node && node->kind != LII_NULL && (lii_tree_is_scalar(node) ? node->text[0] != '\0' || node->is_unknown : node->n > 0);
+    return node && node->kind != LII_NULL &&
+           (lii_tree_is_scalar(node) ? node->text[0] != '\0' || node->is_unknown : node->n > 0);
 }
 
 /* Compares without regard to case. */
@@ -98,22 +99,22 @@ const char *lii_api_id(li_template *t, lii_resource *api);
  *     imported     present if another stack of the project defines the API
  *     unsupported  a text node: the name of a protection of the whole API that is not supported, at its line */
 lii_node *lii_api_settings(li_template *t, const char *api);
-const char *lii_api_stage(li_template *t, const char *kind, const char *api);      /* NULL: $default */
+const char *lii_api_stage(li_template *t, const char *kind, const char *api); /* NULL: $default */
 /* "METHOD path" or "$default", in one spelling for all that mean the same route. method and path may be NULL. */
 const char *lii_api_event_key(li_template *t, const char *method, const char *path);
 /* A member by CloudFormation's name. OpenAPI's extensions have the same names with a small first letter. NULL for null
  * and "". */
 const lii_node *lii_api_get(const lii_node *map, const char *name);
 const char *lii_api_text(const lii_node *map, const char *name);
-lii_node *lii_api_child(li_template *t, lii_node *map, const char *key, lii_kind kind);      /* created if it is not there */
+lii_node *lii_api_child(li_template *t, lii_node *map, const char *key, lii_kind kind); /* created if it is not there */
 void lii_api_add_text(li_template *t, lii_node *list, const char *text);
 /* Copies a map with each value as a string, unless it is empty. prefix goes before each name. */
 void lii_api_put_texts(li_template *t, lii_node *to, const char *key, const char *prefix, const lii_node *map);
 
 /* ---- api_route.c */
 
-lii_api_route lii_api_route_new(li_template *t, lii_resource *owner, const lii_node *at, const char *kind, const char *api, const char *method,
-                                const char *path);
+lii_api_route lii_api_route_new(li_template *t, lii_resource *owner, const lii_node *at, const char *kind,
+                                const char *api, const char *method, const char *path);
 void lii_api_unsupported_protection(lii_api_route *route, const lii_node *at, const char *name);
 /* Only the first problem of a route is reported. */
 void lii_api_problem(lii_api_route *route, const lii_node *at, const char *problem);
@@ -134,7 +135,7 @@ void lii_api_route_add(li_template *t, lii_api_route *route);
 void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options);
 /* The function that a URI names, after its variables have been replaced. */
 lii_target lii_api_target(li_template *t, const lii_api_route *route, const lii_node *uri);
-int lii_api_is_pattern(const char *pattern);     /* a regular expression that routes can match */
+int lii_api_is_pattern(const char *pattern); /* a regular expression that routes can match */
 
 /* ---- the readers */
 
@@ -149,7 +150,8 @@ void lii_api_import(li_template *t, const lii_api_route *route);
 
 /* api_sam.c. Applies the API's Auth and the properties of the route's event, which may be NULL. */
 void lii_sam_route_settings(li_template *t, lii_api_route *route, const lii_node *event);
-void lii_sam_event_route(li_template *t, const lii_sam_event *e, const char *kind, const char *api, const char *method, const char *path);
+void lii_sam_event_route(li_template *t, const lii_sam_event *e, const char *kind, const char *api, const char *method,
+                         const char *path);
 /* Translates an entry of Auth.Authorizers, and gives the route its default scopes. */
 const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const lii_node *given);
 

@@ -8,7 +8,7 @@
 #include "base/regex.h"
 #include "template/api.h"
 
-enum { PATTERN_MAX = 512 };      /* as in lib/service/gateway_custom.c */
+enum { PATTERN_MAX = 512 }; /* as in lib/service/gateway_custom.c */
 
 /* CloudFormation has a prefix in some names: "IntegrationType", "IntegrationUri", "IntegrationHttpMethod" and
  * "IntegrationResponses". */
@@ -36,7 +36,8 @@ static const char *with_variables(li_template *t, const lii_api_route *route, co
 
     while ((begin = strstr(text, "${")) != NULL && (end = strchr(begin, '}')) != NULL) {
         value = variable(route, lii_tree_copy(&t->tree, begin + 2, (size_t)(end - begin) - 2));
-        done = lii_tree_format(&t->tree, "%s%.*s%s", done, (int)((value ? begin : end + 1) - text), text, value ? value : "");
+        done = lii_tree_format(&t->tree, "%s%.*s%s", done, (int)((value ? begin : end + 1) - text), text,
+                               value ? value : "");
         text = end + 1;
     }
     return done[0] ? lii_tree_format(&t->tree, "%s%s", done, text) : text;
@@ -44,7 +45,8 @@ static const char *with_variables(li_template *t, const lii_api_route *route, co
 
 lii_target lii_api_target(li_template *t, const lii_api_route *route, const lii_node *uri)
 {
-    return lii_target_read(t, lii_tree_is_scalar(uri) ? lii_tree_new(&t->tree, LII_TEXT, with_variables(t, route, uri->text), uri) : NULL);
+    return lii_target_read(
+        t, lii_tree_is_scalar(uri) ? lii_tree_new(&t->tree, LII_TEXT, with_variables(t, route, uri->text), uri) : NULL);
 }
 
 int lii_api_is_pattern(const char *pattern)
@@ -71,10 +73,13 @@ static void check_template(li_template *t, lii_api_route *route, const lii_node 
     li_error err = LI_ERROR_INIT;
 
     if (lii_tree_is_scalar(template) && li_vtl_check(template->text, strlen(template->text), &err) != LI_OK)
-        lii_api_problem(route, template, lii_tree_format(&t->tree, "the mapping template for %.100s cannot be used: %s", template->key, err.text));
+        lii_api_problem(
+            route, template,
+            lii_tree_format(&t->tree, "the mapping template for %.100s cannot be used: %s", template->key, err.text));
 }
 
-static void put_templates(li_template *t, lii_api_route *route, lii_node *to, const char *key, const lii_node *templates)
+static void put_templates(li_template *t, lii_api_route *route, lii_node *to, const char *key,
+                          const lii_node *templates)
 {
     const lii_node *each;
 
@@ -94,11 +99,14 @@ static void put_upper(li_template *t, lii_node *to, const char *key, const lii_n
 static void put_responses(li_template *t, lii_api_route *route, lii_node *options)
 {
     const lii_node *all = get(t, route, "Responses"), *each;
-    lii_node *list = lii_api_child(t, options, "responses", LII_LIST), *seen = lii_tree_new(&t->tree, LII_MAP, NULL, NULL), *response;
+    lii_node *list = lii_api_child(t, options, "responses", LII_LIST),
+             *seen = lii_tree_new(&t->tree, LII_MAP, NULL, NULL), *response;
     const char *pattern, *status;
 
     for (each = lii_api_first(all); each; each = each->next) {
-        pattern = lii_tree_is_list(all) ? lii_api_text(each, "SelectionPattern") : strcmp(each->key, "default") == 0 ? NULL : each->key;
+        pattern = lii_tree_is_list(all)               ? lii_api_text(each, "SelectionPattern")
+                  : strcmp(each->key, "default") == 0 ? NULL
+                                                      : each->key;
         status = lii_api_text(each, "StatusCode");
         if (!status || strlen(status) != 3 || strtol(status, NULL, 10) < 100 || strtol(status, NULL, 10) > 599)
             lii_api_problem(route, each, "an integration response must have a status code from 100 to 599");
@@ -149,20 +157,25 @@ static void put_non_proxy(li_template *t, lii_api_route *route, lii_node *option
 
 /* Chooses the template that a constant selection expression names. Without an expression, a message counts as
  * application/json. */
-static void put_selected_template(li_template *t, lii_api_route *route, lii_node *options, const char *option, const lii_node *owner, const char *key)
+static void put_selected_template(li_template *t, lii_api_route *route, lii_node *options, const char *option,
+                                  const lii_node *owner, const char *key)
 {
-    const lii_node *expression = lii_api_get(owner, "TemplateSelectionExpression"), *templates = lii_api_get(owner, key), *template;
+    const lii_node *expression = lii_api_get(owner, "TemplateSelectionExpression"),
+                   *templates = lii_api_get(owner, key), *template;
     const char *name = lii_tree_is_scalar(expression) ? expression->text : "application/json";
 
     template = lii_tree_get(templates, name + (name[0] == '\\'));
     template = template ? template : lii_tree_get(templates, "$default");
-    if (templates && (strstr(name, "request.") || strstr(name, "context.") || strstr(name, "stageVariables.") || strstr(name, "integration.")) &&
+    if (templates &&
+        (strstr(name, "request.") || strstr(name, "context.") || strstr(name, "stageVariables.") ||
+         strstr(name, "integration.")) &&
         (templates->n > 1 || !template))
         unsupported(t, route, expression, "a template selection expression that depends on the message");
     if (!lii_api_is_given(template))
         return;
     check_template(t, route, template);
-    lii_tree_put_text(&t->tree, options, option, lii_tree_is_scalar(template) ? template->text : lii_tree_json(&t->tree, template));
+    lii_tree_put_text(&t->tree, options, option,
+                      lii_tree_is_scalar(template) ? template->text : lii_tree_json(&t->tree, template));
 }
 
 static void put_websocket_non_proxy(li_template *t, lii_api_route *route, lii_node *options, int is_mock)
@@ -181,7 +194,8 @@ static void put_websocket_non_proxy(li_template *t, lii_api_route *route, lii_no
 
 static void put_subtype(li_template *t, lii_api_route *route, lii_node *options, const lii_node *subtype)
 {
-    static const char known[] = " SQS-SendMessage SQS-ReceiveMessage SQS-DeleteMessage SQS-PurgeQueue EventBridge-PutEvents Kinesis-PutRecord ";
+    static const char known[] =
+        " SQS-SendMessage SQS-ReceiveMessage SQS-DeleteMessage SQS-PurgeQueue EventBridge-PutEvents Kinesis-PutRecord ";
     const char *name = lii_tree_is_scalar(subtype) ? subtype->text : "";
 
     if (strchr(name, ' ') || !strstr(known, lii_tree_format(&t->tree, " %s ", name)))
@@ -216,7 +230,8 @@ static void put_response_parameters(li_template *t, const lii_api_route *route, 
             lii_api_put_texts(t, all, code->key, "", code);
         for (each = lii_api_first(list); each; each = each->next)
             if (lii_api_text(each, "Destination"))
-                lii_tree_put_text(&t->tree, lii_api_child(t, all, code->key, LII_MAP), lii_api_text(each, "Destination"),
+                lii_tree_put_text(&t->tree, lii_api_child(t, all, code->key, LII_MAP),
+                                  lii_api_text(each, "Destination"),
                                   lii_api_text(each, "Source") ? lii_api_text(each, "Source") : "");
     }
 }
@@ -228,16 +243,21 @@ static void put_timeout(li_template *t, const lii_api_route *route, lii_node *op
     if (!lii_tree_is_scalar(timeout) || timeout->is_unknown)
         return;
     if (lii_tree_get(options, "responseTransferMode"))
-        lii_api_warn(t, route, timeout, "the integration timeout is not enforced for a streamed response; only the function's timeout applies");
+        lii_api_warn(
+            t, route, timeout,
+            "the integration timeout is not enforced for a streamed response; only the function's timeout applies");
     else
-        lii_tree_put(&t->tree, options, "timeout", lii_tree_new(&t->tree, timeout->text[strspn(timeout->text, "0123456789")] ? LII_TEXT : LII_NUMBER,
-                                                                timeout->text, timeout));
+        lii_tree_put(&t->tree, options, "timeout",
+                     lii_tree_new(&t->tree, timeout->text[strspn(timeout->text, "0123456789")] ? LII_TEXT : LII_NUMBER,
+                                  timeout->text, timeout));
 }
 
 void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *type = get(t, route, "Type"), *uri = get(t, route, "Uri"), *subtype = lii_api_get(route->integration, "IntegrationSubtype");
-    int is_rest = lii_api_is_rest(route), is_websocket = lii_api_is_websocket(route), is_mock = lii_api_is(type, "MOCK");
+    const lii_node *type = get(t, route, "Type"), *uri = get(t, route, "Uri"),
+                   *subtype = lii_api_get(route->integration, "IntegrationSubtype");
+    int is_rest = lii_api_is_rest(route), is_websocket = lii_api_is_websocket(route),
+        is_mock = lii_api_is(type, "MOCK");
     int is_proxy = !type || lii_api_is(type, "AWS_PROXY"), is_aws = is_rest && lii_api_is(type, "AWS");
 
     if (!route->target.function && !is_mock)
@@ -250,13 +270,18 @@ void lii_api_integration(li_template *t, lii_api_route *route, lii_node *options
         put_subtype(t, route, options, subtype);
     else if (is_proxy && route->target.function)
         put_proxy(t, route, options);
-    else if ((is_rest && is_mock) || (is_aws && (route->target.function || (lii_tree_is_scalar(uri) && is_service_uri(with_variables(t, route, uri->text))))))
+    else if ((is_rest && is_mock) ||
+             (is_aws && (route->target.function ||
+                         (lii_tree_is_scalar(uri) && is_service_uri(with_variables(t, route, uri->text))))))
         put_non_proxy(t, route, options, is_mock, uri);
     else if (is_proxy || is_aws)
-        lii_api_problem(route, uri ? uri : route->integration, "the integration's backend is not a function of this template");
+        lii_api_problem(route, uri ? uri : route->integration,
+                        "the integration's backend is not a function of this template");
     else
-        unsupported(t, route, type, lii_tree_format(&t->tree, "an integration of the type \"%.100s\"%s", lii_tree_is_scalar(type) ? type->text : "",
-                                                    is_websocket && lii_api_is(type, "AWS") ? " with a service in a WebSocket API" : ""));
+        unsupported(t, route, type,
+                    lii_tree_format(
+                        &t->tree, "an integration of the type \"%.100s\"%s", lii_tree_is_scalar(type) ? type->text : "",
+                        is_websocket && lii_api_is(type, "AWS") ? " with a service in a WebSocket API" : ""));
     if (!is_rest && !is_websocket)
         put_response_parameters(t, route, options);
     if (route->has_route_response)

@@ -1,7 +1,7 @@
 /* api_openapi.c - reads routes from the OpenAPI 2 or 3 body of an API, with API Gateway's extensions. */
 #include "template/api.h"
 
-enum { REFERENCES_MAX = 20 };    /* that lead to each other */
+enum { REFERENCES_MAX = 20 }; /* that lead to each other */
 
 #define EXTENSION "x-amazon-apigateway-"
 
@@ -41,7 +41,9 @@ static const lii_node *resolve(li_template *t, lii_api_route *route, const lii_n
     const lii_node *found = lii_openapi_resolve(t, lii_tree_get(route->settings, "body"), node);
 
     if (node && !found)
-        lii_api_problem(route, node, lii_tree_format(&t->tree, "the $ref \"%.200s\" is not in the API's definition", lii_tree_text(node, "$ref")));
+        lii_api_problem(route, node,
+                        lii_tree_format(&t->tree, "the $ref \"%.200s\" is not in the API's definition",
+                                        lii_tree_text(node, "$ref")));
     return found;
 }
 
@@ -59,11 +61,14 @@ static const lii_node *read_authorizer(li_template *t, const lii_node *scheme, c
     for (each = lii_api_members(authorizer); each; each = each->next)
         lii_tree_put(&t->tree, copy, each->key, each);
     if (header && (lii_api_is(type, "token") || lii_api_is(type, "cognito_user_pools")))
-        lii_tree_put_text(&t->tree, copy, "identitySource", lii_tree_format(&t->tree, "method.request.header.%s", header));
-    if (discovery && strstr(discovery, "/.well-known/") && !lii_api_get(lii_tree_get(authorizer, "jwtConfiguration"), "Issuer")) {
+        lii_tree_put_text(&t->tree, copy, "identitySource",
+                          lii_tree_format(&t->tree, "method.request.header.%s", header));
+    if (discovery && strstr(discovery, "/.well-known/") &&
+        !lii_api_get(lii_tree_get(authorizer, "jwtConfiguration"), "Issuer")) {
         jwt = lii_tree_put_map(&t->tree, copy, "jwtConfiguration");
         lii_copy(t, jwt, NULL, lii_tree_get(authorizer, "jwtConfiguration"), "audience");
-        lii_tree_put_text(&t->tree, jwt, "issuer", lii_tree_copy(&t->tree, discovery, (size_t)(strstr(discovery, "/.well-known/") - discovery)));
+        lii_tree_put_text(&t->tree, jwt, "issuer",
+                          lii_tree_copy(&t->tree, discovery, (size_t)(strstr(discovery, "/.well-known/") - discovery)));
     }
     return copy;
 }
@@ -71,14 +76,17 @@ static const lii_node *read_authorizer(li_template *t, const lii_node *scheme, c
 static void read_requirement(li_template *t, lii_api_route *route, const lii_node *body, const lii_node *requirement)
 {
     const lii_node *scheme = lii_tree_get(lii_tree_get(body, "securityDefinitions"), requirement->key), *authorizer;
-    const lii_node *of_sam = lii_tree_get(lii_api_get(lii_api_get(lii_tree_get(route->settings, "properties"), "Auth"), "Authorizers"), requirement->key);
+    const lii_node *of_sam = lii_tree_get(
+        lii_api_get(lii_api_get(lii_tree_get(route->settings, "properties"), "Auth"), "Authorizers"), requirement->key);
 
-    scheme = scheme ? scheme : lii_tree_get(lii_tree_get(lii_tree_get(body, "components"), "securitySchemes"), requirement->key);
+    scheme = scheme ? scheme
+                    : lii_tree_get(lii_tree_get(lii_tree_get(body, "components"), "securitySchemes"), requirement->key);
     scheme = lii_openapi_resolve(t, body, scheme);
     authorizer = lii_openapi_resolve(t, body, lii_tree_get(scheme, EXTENSION "authorizer"));
     if (strcmp(requirement->key, "NONE") == 0 && !scheme) {
         route->authorizer_name = "NONE";
-    } else if (lii_api_is(lii_tree_get(scheme, EXTENSION "authtype"), "awsSigv4") || (!scheme && strcmp(requirement->key, "AWS_IAM") == 0)) {
+    } else if (lii_api_is(lii_tree_get(scheme, EXTENSION "authtype"), "awsSigv4") ||
+               (!scheme && strcmp(requirement->key, "AWS_IAM") == 0)) {
         lii_api_unsupported_protection(route, requirement, "IAM authorization");
     } else if ((authorizer || of_sam) && route->authorizer && strcmp(route->authorizer_name, requirement->key) != 0) {
         lii_api_unsupported_protection(route, requirement, "a second authorizer on a route");
@@ -86,13 +94,16 @@ static void read_requirement(li_template *t, lii_api_route *route, const lii_nod
         route->authorizer = of_sam ? lii_sam_authorizer(t, route, of_sam) : read_authorizer(t, scheme, authorizer);
         route->authorizer_name = requirement->key;
         route->scopes = lii_api_is_given(requirement) ? requirement : route->scopes;
-    } else if (scheme ? lii_tree_is(lii_tree_get(scheme, "type"), "apiKey") && lii_api_is(lii_tree_get(scheme, "name"), "x-api-key") &&
+    } else if (scheme ? lii_tree_is(lii_tree_get(scheme, "type"), "apiKey") &&
+                            lii_api_is(lii_tree_get(scheme, "name"), "x-api-key") &&
                             !lii_tree_get(scheme, EXTENSION "authorizer")
                       : strcmp(requirement->key, "api_key") == 0) {
         route->needs_key = 1;
     } else {
-        lii_api_unsupported_protection(route, requirement, lii_tree_format(&t->tree, "the security scheme \"%.100s\", which %s,", requirement->key,
-                                                                          scheme ? "has no " EXTENSION "authorizer" : "is not defined"));
+        lii_api_unsupported_protection(route, requirement,
+                                       lii_tree_format(&t->tree, "the security scheme \"%.100s\", which %s,",
+                                                       requirement->key,
+                                                       scheme ? "has no " EXTENSION "authorizer" : "is not defined"));
     }
 }
 
@@ -110,7 +121,8 @@ static const lii_node *inherited(const lii_node *const owners[3], const char *ke
 /* API Gateway requires all schemes that are listed, although OpenAPI calls them alternatives. */
 static void read_security(li_template *t, lii_api_route *route, const lii_node *const owners[3])
 {
-    const lii_node *security = inherited(owners, "security"), *auth = lii_tree_get(inherited(owners, EXTENSION "auth"), "type"), *entry, *requirement;
+    const lii_node *security = inherited(owners, "security"),
+                   *auth = lii_tree_get(inherited(owners, EXTENSION "auth"), "type"), *entry, *requirement;
 
     if (lii_api_is_given(security) && !lii_tree_is_list(security))
         lii_api_unsupported_protection(route, security, "a security requirement that is not a list");
@@ -137,11 +149,14 @@ static void read_parameters(li_template *t, lii_api_route *route, const lii_node
         name = lii_tree_text(parameter, "name");
         if (location && strcmp(location, "body") == 0) {
             for (type = lii_api_first(types); type; type = type->next)
-                lii_api_use_schema(t, route, lii_tree_is_scalar(type) ? type->text : "", lii_tree_get(parameter, "schema"));
+                lii_api_use_schema(t, route, lii_tree_is_scalar(type) ? type->text : "",
+                                   lii_tree_get(parameter, "schema"));
             if (!lii_api_first(types))
                 lii_api_use_schema(t, route, "application/json", lii_tree_get(parameter, "schema"));
         } else if (location && name && lii_api_is(lii_tree_get(parameter, "required"), "true")) {
-            lii_api_require(t, route, lii_tree_format(&t->tree, "method.request.%s.%s", strcmp(location, "query") == 0 ? "querystring" : location, name));
+            lii_api_require(t, route,
+                            lii_tree_format(&t->tree, "method.request.%s.%s",
+                                            strcmp(location, "query") == 0 ? "querystring" : location, name));
         }
     }
 }
@@ -149,15 +164,19 @@ static void read_parameters(li_template *t, lii_api_route *route, const lii_node
 static void read_validation(li_template *t, lii_api_route *route, const lii_node *const owners[3])
 {
     const lii_node *name = inherited(owners, EXTENSION "request-validator"), *each;
-    const lii_node *validator = lii_tree_is_scalar(name) ? lii_tree_get(lii_tree_get(owners[2], EXTENSION "request-validators"), name->text) : NULL;
+    const lii_node *validator = lii_tree_is_scalar(name)
+                                    ? lii_tree_get(lii_tree_get(owners[2], EXTENSION "request-validators"), name->text)
+                                    : NULL;
 
     if (lii_tree_is_scalar(name) && !validator)
-        lii_api_problem(route, name, lii_tree_format(&t->tree, "the request validator \"%.100s\" is not defined", name->text));
+        lii_api_problem(route, name,
+                        lii_tree_format(&t->tree, "the request validator \"%.100s\" is not defined", name->text));
     route->validates_body = lii_api_is_on(lii_tree_get(validator, "validateRequestBody"));
     route->validates_parameters = lii_api_is_on(lii_tree_get(validator, "validateRequestParameters"));
     read_parameters(t, route, owners, lii_tree_get(owners[1], "parameters"));
     read_parameters(t, route, owners, lii_tree_get(owners[0], "parameters"));
-    for (each = lii_api_members(lii_tree_get(resolve(t, route, lii_tree_get(owners[0], "requestBody")), "content")); each; each = each->next)
+    for (each = lii_api_members(lii_tree_get(resolve(t, route, lii_tree_get(owners[0], "requestBody")), "content"));
+         each; each = each->next)
         lii_api_use_schema(t, route, each->key, lii_tree_get(each, "schema"));
 }
 
@@ -167,7 +186,9 @@ static const char *method_of(li_template *t, const char *key)
 {
     if (strcmp(key, EXTENSION "any-method") == 0)
         return "ANY";
-    return strstr(" GET PUT POST DELETE OPTIONS HEAD PATCH ", lii_tree_format(&t->tree, " %s ", lii_upper(t, key))) ? lii_upper(t, key) : NULL;
+    return strstr(" GET PUT POST DELETE OPTIONS HEAD PATCH ", lii_tree_format(&t->tree, " %s ", lii_upper(t, key)))
+               ? lii_upper(t, key)
+               : NULL;
 }
 
 void lii_openapi_operation(li_template *t, lii_api_route *route)
@@ -187,7 +208,8 @@ void lii_openapi_operation(li_template *t, lii_api_route *route)
         read_validation(t, route, owners);
 }
 
-static void add_operation(li_template *t, lii_resource *api, const char *kind, const char *path, const lii_node *operation)
+static void add_operation(li_template *t, lii_resource *api, const char *kind, const char *path,
+                          const lii_node *operation)
 {
     const lii_node *integration = lii_tree_get(operation, EXTENSION "integration");
     int is_default = strcmp(kind, "apigw-http") == 0 && strstr(path, "$default");
@@ -196,12 +218,14 @@ static void add_operation(li_template *t, lii_resource *api, const char *kind, c
 
     if (!method || !lii_api_is_given(integration))
         return;
-    route = lii_api_route_new(t, api, operation, kind, lii_api_id(t, api), is_default ? NULL : method, is_default ? "$default" : path);
+    route = lii_api_route_new(t, api, operation, kind, lii_api_id(t, api), is_default ? NULL : method,
+                              is_default ? "$default" : path);
     lii_first(t, "operation %s %s", route.api, lii_api_event_key(t, method, path));
     route.file = lii_tree_get(route.settings, "file");
     route.integration = resolve(t, &route, integration);
     lii_openapi_operation(t, &route);
-    lii_sam_route_settings(t, &route, lii_tree_get(lii_tree_get(route.settings, "events"), lii_api_event_key(t, method, path)));
+    lii_sam_route_settings(t, &route,
+                           lii_tree_get(lii_tree_get(route.settings, "events"), lii_api_event_key(t, method, path)));
     if (!lii_cors_mock(t, &route))
         lii_api_route_add(t, &route);
 }
@@ -215,8 +239,11 @@ static void check_events(li_template *t, const char *api)
         return;
     for (event = lii_api_members(lii_tree_get(settings, "events")); event; event = event->next)
         if (lii_api_get(event, "Auth") && lii_first(t, "operation %s %s", api, event->key))
-            lii_api_warn(t, NULL, lii_api_get(event, "Auth"),
-                         lii_tree_format(&t->tree, "this Auth has no effect, because the API's definition has no integration for %.200s", event->key));
+            lii_api_warn(
+                t, NULL, lii_api_get(event, "Auth"),
+                lii_tree_format(&t->tree,
+                                "this Auth has no effect, because the API's definition has no integration for %.200s",
+                                event->key));
 }
 
 void lii_openapi_routes(li_template *t, lii_resource *api, const char *kind)
@@ -226,8 +253,11 @@ void lii_openapi_routes(li_template *t, lii_resource *api, const char *kind)
     for (path = lii_api_members(lii_tree_get(body, "paths")); path; path = path->next) {
         item = lii_openapi_resolve(t, body, path);
         if (!item)
-            lii_api_warn(t, NULL, api->at, lii_tree_format(&t->tree, "the $ref of the path %.200s is not in the API's definition, so that path is "
-                                                                     "not served", path->key));
+            lii_api_warn(t, NULL, api->at,
+                         lii_tree_format(&t->tree,
+                                         "the $ref of the path %.200s is not in the API's definition, so that path is "
+                                         "not served",
+                                         path->key));
         for (operation = lii_api_members(item); operation; operation = operation->next)
             add_operation(t, api, kind, path->key, operation);
     }

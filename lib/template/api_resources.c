@@ -9,7 +9,10 @@ static lii_resource *referred(li_template *t, const char *id, const char *suffix
 {
     lii_resource *r = id ? lii_resource_find(t, id) : NULL;
 
-    return r && !r->is_left_out && strncmp(r->type, "AWS::ApiGateway", 15) == 0 && strcmp(strrchr(r->type, ':'), suffix) == 0 ? r : NULL;
+    return r && !r->is_left_out && strncmp(r->type, "AWS::ApiGateway", 15) == 0 &&
+                   strcmp(strrchr(r->type, ':'), suffix) == 0
+               ? r
+               : NULL;
 }
 
 static const lii_node *referred_properties(li_template *t, const char *id, const char *suffix)
@@ -23,7 +26,8 @@ static const lii_node *referred_properties(li_template *t, const char *id, const
  * in its name. */
 static const lii_node *imported(li_template *t, const char *id)
 {
-    const char *json = id ? lii_tree_text(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:ApiGateway/%s", id)) : NULL;
+    const char *json = id ? lii_tree_text(t->given, lii_tree_format(&t->tree, "Fn::ImportValue:ApiGateway/%s", id))
+                          : NULL;
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
 
     return json ? lii_tree_read_text(t, json, strlen(json), &wrong) : NULL;
@@ -47,7 +51,8 @@ static const char *path_of(li_template *t, const char *id)
 
 const char *lii_gateway_export(li_template *t, const char *id)
 {
-    static const char *const shared[] = { "stage", "stageVariables", "binaryMediaTypes", "gatewayResponses", "apiKeys", "unsupported" };
+    static const char *const shared[] = { "stage",   "stageVariables", "binaryMediaTypes", "gatewayResponses",
+                                          "apiKeys", "unsupported" };
     lii_node *all = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     size_t i;
 
@@ -68,8 +73,9 @@ void lii_api_import(li_template *t, const lii_api_route *route)
     if (lii_api_find(t, route->api) || !lii_first(t, "settings of %s", route->api))
         return;
     for (each = lii_api_members(imported(t, route->api)); each; each = each->next)
-        if (!lii_tree_get(route->settings, each->key))       /* a warning about a text names the route's line */
-            lii_tree_put(&t->tree, route->settings, each->key, lii_tree_is_scalar(each) ? lii_tree_new(&t->tree, LII_TEXT, each->text, route->at) : each);
+        if (!lii_tree_get(route->settings, each->key)) /* a warning about a text names the route's line */
+            lii_tree_put(&t->tree, route->settings, each->key,
+                         lii_tree_is_scalar(each) ? lii_tree_new(&t->tree, LII_TEXT, each->text, route->at) : each);
 }
 
 static void read_protection(li_template *t, lii_api_route *route, const lii_node *p)
@@ -118,7 +124,8 @@ static void add_method(li_template *t, lii_resource *r, const lii_node *p)
 
     if (!api)
         return;
-    route = lii_api_route_new(t, r, r->at, "apigw-rest", api, method ? method : "ANY", path_of(t, lii_tree_text(p, "ResourceId")));
+    route = lii_api_route_new(t, r, r->at, "apigw-rest", api, method ? method : "ANY",
+                              path_of(t, lii_tree_text(p, "ResourceId")));
     route.integration = lii_api_get(p, "Integration");
     read_protection(t, &route, p);
     read_validation(t, &route, p);
@@ -171,7 +178,8 @@ static void add_quick_route(li_template *t, lii_resource *r, const lii_node *p)
     for (each = lii_api_members(lii_api_get(overrides, "Integration")); each; each = each->next)
         lii_tree_put(&t->tree, integration, each->key, each);
     if (lii_api_get(lii_api_get(overrides, "Route"), "Target"))
-        lii_api_problem(&route, lii_api_get(lii_api_get(overrides, "Route"), "Target"), "overriding the target of a quick-create route is not supported");
+        lii_api_problem(&route, lii_api_get(lii_api_get(overrides, "Route"), "Target"),
+                        "overriding the target of a quick-create route is not supported");
     read_protection(t, &route, lii_api_get(overrides, "Route"));
     lii_tree_put(&t->tree, integration, "Uri", lii_api_get(p, "Target"));
     route.integration = integration;

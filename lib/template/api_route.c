@@ -7,8 +7,8 @@
 
 enum { AUTHORIZER_ID_MAX = 50, REASON_MAX = 400 };
 
-lii_api_route lii_api_route_new(li_template *t, lii_resource *owner, const lii_node *at, const char *kind, const char *api, const char *method,
-                                const char *path)
+lii_api_route lii_api_route_new(li_template *t, lii_resource *owner, const lii_node *at, const char *kind,
+                                const char *api, const char *method, const char *path)
 {
     lii_api_route route = { .owner = owner, .at = at, .kind = kind, .api = api, .path = path };
 
@@ -76,14 +76,23 @@ static void put_list(li_template *t, lii_node *to, const char *key, const lii_no
 
 static void refuse_authorizer(li_template *t, lii_api_route *route, const char *which)
 {
-    lii_api_unsupported_protection(route, route->authorizer, lii_tree_format(&t->tree, "the authorizer \"%.100s\", %s,", route->authorizer_name, which));
+    lii_api_unsupported_protection(
+        route, route->authorizer,
+        lii_tree_format(&t->tree, "the authorizer \"%.100s\", %s,", route->authorizer_name, which));
 }
 
 static int is_identity_source(const char *source)
 {
-    static const char *const forms[] = { "method.request.header.", "method.request.querystring.", "route.request.header.",
-                                         "route.request.querystring.", "$request.header.", "$request.querystring.", "stageVariables.",
-                                         "$stageVariables.", "context.", "$context." };
+    static const char *const forms[] = { "method.request.header.",
+                                         "method.request.querystring.",
+                                         "route.request.header.",
+                                         "route.request.querystring.",
+                                         "$request.header.",
+                                         "$request.querystring.",
+                                         "stageVariables.",
+                                         "$stageVariables.",
+                                         "context.",
+                                         "$context." };
     size_t i;
 
     for (i = 0; i < sizeof forms / sizeof *forms; i++)
@@ -101,12 +110,16 @@ static lii_node *read_identity(li_template *t, lii_api_route *route, int has_tok
 
     put_list(t, options, "identitySources", lii_api_get(route->authorizer, "IdentitySource"));
     if (has_token && !options->n)
-        lii_api_add_text(t, lii_api_child(t, options, "identitySources", LII_LIST), "method.request.header.Authorization");
+        lii_api_add_text(t, lii_api_child(t, options, "identitySources", LII_LIST),
+                         "method.request.header.Authorization");
     for (each = lii_api_first(lii_tree_get(options, "identitySources")); each; each = each->next)
         if (!is_identity_source(each->text))
-            refuse_authorizer(t, route, lii_tree_format(&t->tree, "which has the identity source \"%.100s\"", each->text));
+            refuse_authorizer(t, route,
+                              lii_tree_format(&t->tree, "which has the identity source \"%.100s\"", each->text));
     if (pattern && !lii_api_is_pattern(pattern))
-        refuse_authorizer(t, route, "whose validation expression uses a feature of Java's regular expressions that is not implemented");
+        refuse_authorizer(
+            t, route,
+            "whose validation expression uses a feature of Java's regular expressions that is not implemented");
     lii_tree_put_text(&t->tree, options, "identityValidation", pattern);
     return options;
 }
@@ -119,7 +132,8 @@ static const char *issuer_of_pool(li_template *t, const char *arn)
     if (!region || !pool)
         return arn;
     region += strlen(":cognito-idp:");
-    return lii_tree_format(&t->tree, "https://cognito-idp.%.*s.amazonaws.com/%s", (int)strcspn(region, ":"), region, pool + strlen(":userpool/"));
+    return lii_tree_format(&t->tree, "https://cognito-idp.%.*s.amazonaws.com/%s", (int)strcspn(region, ":"), region,
+                           pool + strlen(":userpool/"));
 }
 
 static void put_jwt(li_template *t, lii_api_route *route, lii_node *options)
@@ -143,10 +157,11 @@ static void put_jwt(li_template *t, lii_api_route *route, lii_node *options)
 }
 
 /* Adds the authorizer's trigger for the first route that uses it, and returns its ID. */
-static const char *add_authorizer(li_template *t, const lii_api_route *route, const lii_target *target, const lii_node *given)
+static const char *add_authorizer(li_template *t, const lii_api_route *route, const lii_target *target,
+                                  const lii_node *given)
 {
-    const char *key = lii_tree_format(&t->tree, "%s %s:%s %s", route->authorizer_name, target->name, target->qualifier ? target->qualifier : "",
-                                      lii_tree_json(&t->tree, given));
+    const char *key = lii_tree_format(&t->tree, "%s %s:%s %s", route->authorizer_name, target->name,
+                                      target->qualifier ? target->qualifier : "", lii_tree_json(&t->tree, given));
     lii_node *known = lii_api_child(t, route->settings, "authorizers", LII_MAP), *options;
     const char *id = lii_tree_text(known, key);
     const lii_node *each;
@@ -154,7 +169,8 @@ static const char *add_authorizer(li_template *t, const lii_api_route *route, co
     if (id)
         return id;
     id = lii_tree_format(&t->tree, "%.*s", AUTHORIZER_ID_MAX, route->authorizer_name);
-    if (!id[0] || id[strspn(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")] || !lii_first(t, "authorizer %s %s", route->api, id))
+    if (!id[0] || id[strspn(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")] ||
+        !lii_first(t, "authorizer %s %s", route->api, id))
         id = lii_tree_format(&t->tree, "authorizer.%u", known->n + 1);
     lii_tree_put_text(&t->tree, known, key, id);
     options = lii_trigger(t, route->owner, route->file ? route->file : route->authorizer, "apigw-authorizer", target);
@@ -175,7 +191,11 @@ static void put_lambda_authorizer(li_template *t, lii_api_route *route, int is_t
 
     if (!ttl || lii_api_is_websocket(route) || ttl[strspn(ttl, "0123456789")])
         ttl = !ttl && lii_api_is_rest(route) ? "300" : "0";
-    lii_tree_put_text(&t->tree, given, "format", is_token ? "TOKEN" : !is_http ? "REQUEST" : version && version[0] == '1' ? "1.0" : "2.0");
+    lii_tree_put_text(&t->tree, given, "format",
+                      is_token                       ? "TOKEN"
+                      : !is_http                     ? "REQUEST"
+                      : version && version[0] == '1' ? "1.0"
+                                                     : "2.0");
     lii_tree_put(&t->tree, given, "ttl", lii_tree_new(&t->tree, LII_NUMBER, ttl, given));
     if (is_http && lii_api_is(lii_api_get(route->authorizer, "EnableSimpleResponses"), "true"))
         lii_tree_put(&t->tree, given, "simpleResponses", lii_tree_new(&t->tree, LII_BOOL, "true", given));
@@ -195,14 +215,17 @@ static void put_keys(li_template *t, const lii_api_route *route, lii_node *optio
     if (keys->n == 0)
         lii_api_add_text(t, keys, lii_tree_format(&t->tree, "local-api-key-for-%s", route->api));
     lii_tree_put(&t->tree, options, "apiKeys", keys);
-    if (lii_api_is_rest(route) && lii_api_is(source ? source : lii_tree_get(lii_tree_get(route->settings, "body"), "x-amazon-apigateway-api-key-source"),
-                                             "AUTHORIZER"))
+    if (lii_api_is_rest(route) &&
+        lii_api_is(source ? source
+                          : lii_tree_get(lii_tree_get(route->settings, "body"), "x-amazon-apigateway-api-key-source"),
+                   "AUTHORIZER"))
         lii_tree_put_text(&t->tree, options, "apiKeySource", "AUTHORIZER");
 }
 
 static void put_protection(li_template *t, lii_api_route *route, lii_node *options)
 {
-    const lii_node *type = lii_api_get(route->authorizer, lii_api_get(route->authorizer, "Type") ? "Type" : "AuthorizerType");
+    const lii_node *type =
+        lii_api_get(route->authorizer, lii_api_get(route->authorizer, "Type") ? "Type" : "AuthorizerType");
     int is_rest = lii_api_is_rest(route), is_http = !is_rest && !lii_api_is_websocket(route);
 
     if (route->needs_key && is_http)
@@ -228,10 +251,12 @@ void lii_api_require(li_template *t, lii_api_route *route, const char *name)
 
     if (strncmp(name, prefix, sizeof prefix - 1) != 0 || (dot = strchr(location, '.')) == NULL ||
         (strncmp(location, "header.", 7) != 0 && strncmp(location, "querystring.", 12) != 0))
-        return;                  /* a route matches only if it has its path parameters */
+        return; /* a route matches only if it has its path parameters */
     if (!route->required)
         route->required = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
-    lii_api_add_text(t, lii_api_child(t, route->required, lii_tree_copy(&t->tree, location, (size_t)(dot - location)), LII_LIST), dot + 1);
+    lii_api_add_text(
+        t, lii_api_child(t, route->required, lii_tree_copy(&t->tree, location, (size_t)(dot - location)), LII_LIST),
+        dot + 1);
 }
 
 void lii_api_use_schema(li_template *t, lii_api_route *route, const char *content_type, const lii_node *schema)
@@ -244,12 +269,15 @@ void lii_api_use_schema(li_template *t, lii_api_route *route, const char *conten
 
 void lii_api_use_model(li_template *t, lii_api_route *route, const char *content_type, const lii_node *name)
 {
-    const lii_node *schema = lii_tree_is_scalar(name) ? lii_tree_get(lii_tree_get(route->settings, "models"), name->text) : NULL;
+    const lii_node *schema =
+        lii_tree_is_scalar(name) ? lii_tree_get(lii_tree_get(route->settings, "models"), name->text) : NULL;
 
     if (schema)
         lii_api_use_schema(t, route, content_type, schema);
-    else if (route->validates_body && lii_tree_is_scalar(name) && !lii_tree_is(name, "Empty") && !lii_tree_is(name, "Error"))
-        lii_api_problem(route, name, lii_tree_format(&t->tree, "the model \"%.100s\" is not in this template", name->text));
+    else if (route->validates_body && lii_tree_is_scalar(name) && !lii_tree_is(name, "Empty") &&
+             !lii_tree_is(name, "Error"))
+        lii_api_problem(route, name,
+                        lii_tree_format(&t->tree, "the model \"%.100s\" is not in this template", name->text));
 }
 
 /* Adds the models to `used` that a schema names with $ref. */
@@ -283,14 +311,16 @@ static void put_validator(li_template *t, lii_api_route *route, lii_node *option
         return;
     used = lii_tree_new(&t->tree, LII_MAP, NULL, route->at);
     find_references(t, route->models, all, used);
-    for (each = used->first; each; each = each->next)        /* the list grows while it is read */
+    for (each = used->first; each; each = each->next) /* the list grows while it is read */
         find_references(t, each, all, used);
     others = lii_tree_json(&t->tree, used);
     for (each = route->models->first; each; each = each->next) {
         const char *schema = lii_tree_json(&t->tree, each);
 
         if (li_json_schema_check(schema, strlen(schema), others, strlen(others), &err) != LI_OK)
-            lii_api_problem(route, route->at, lii_tree_format(&t->tree, "the request model for %.100s cannot be used: %s", each->key, err.text));
+            lii_api_problem(
+                route, route->at,
+                lii_tree_format(&t->tree, "the request model for %.100s cannot be used: %s", each->key, err.text));
     }
     lii_tree_put(&t->tree, options, "requestModels", route->models);
     if (used->n > 0)
@@ -319,16 +349,19 @@ static const char *report(li_template *t, const lii_api_route *route)
     const lii_node *of_api = lii_api_is_opened(t) ? NULL : lii_tree_get(route->settings, "unsupported");
     const char *protection = of_api ? of_api->text : lii_api_is_opened(t) ? NULL : route->unsupported_protection;
     const char *reason = protection ? lii_tree_format(&t->tree, "%s is not supported", protection) : route->problem;
-    const char *advice = protection && lii_is_for_server(t) ? ". To serve it without protection, use --no-authorizers" : "";
+    const char *advice = protection && lii_is_for_server(t) ? ". To serve it without protection, use --no-authorizers"
+                                                            : "";
 
     if (!reason)
         return NULL;
     reason = lii_tree_format(&t->tree, "%.*s", REASON_MAX, reason);
     if (of_api)
-        lii_api_warn(t, NULL, of_api, lii_tree_format(&t->tree, "%s, so every route of the API responds with 501%s", reason, advice));
+        lii_api_warn(t, NULL, of_api,
+                     lii_tree_format(&t->tree, "%s, so every route of the API responds with 501%s", reason, advice));
     else
-        lii_api_warn(t, route, protection ? route->unsupported_at : route->problem_at,
-                     lii_tree_format(&t->tree, "%s, so %.200s responds with 501%s", reason, route_name(t, route), advice));
+        lii_api_warn(
+            t, route, protection ? route->unsupported_at : route->problem_at,
+            lii_tree_format(&t->tree, "%s, so %.200s responds with 501%s", reason, route_name(t, route), advice));
     return lii_tree_format(&t->tree, "This route is not served: %s%s.", reason, advice);
 }
 
@@ -346,12 +379,14 @@ static lii_node *add_call(li_template *t, const lii_api_route *route)
 
 void lii_api_route_add(li_template *t, lii_api_route *route)
 {
-    lii_node *protection = lii_tree_new(&t->tree, LII_MAP, NULL, route->at), *backend = lii_tree_new(&t->tree, LII_MAP, NULL, route->at), *o;
+    lii_node *protection = lii_tree_new(&t->tree, LII_MAP, NULL, route->at),
+             *backend = lii_tree_new(&t->tree, LII_MAP, NULL, route->at), *o;
     const char *reason;
 
     lii_api_integration(t, route, backend);
-    if (!route->target.function && !lii_api_find(t, route->api) && !lii_tree_get(t->apis, route->api) && !lii_tree_get(route->settings, "imported"))
-        return;                  /* neither the API nor the backend belongs to this project */
+    if (!route->target.function && !lii_api_find(t, route->api) && !lii_tree_get(t->apis, route->api) &&
+        !lii_tree_get(route->settings, "imported"))
+        return; /* neither the API nor the backend belongs to this project */
     if (!lii_api_is_opened(t) && !lii_tree_get(route->settings, "unsupported"))
         put_protection(t, route, protection);
     if (lii_api_is_rest(route))

@@ -19,8 +19,9 @@ static void put_sources(li_template *t, lii_node *authorizer, const lii_node *id
 
     for (i = 0; i < sizeof forms / sizeof *forms; i++)
         for (each = lii_api_first(lii_api_get(identity, forms[i][0])); each; each = each->next)
-            lii_api_add_text(t, lii_api_child(t, authorizer, "IdentitySource", LII_LIST),
-                             lii_tree_format(&t->tree, "%s%s", forms[i][1 + is_rest], lii_tree_is_scalar(each) ? each->text : ""));
+            lii_api_add_text(
+                t, lii_api_child(t, authorizer, "IdentitySource", LII_LIST),
+                lii_tree_format(&t->tree, "%s%s", forms[i][1 + is_rest], lii_tree_is_scalar(each) ? each->text : ""));
 }
 
 const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const lii_node *given)
@@ -28,15 +29,21 @@ const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const l
     const lii_node *identity = lii_api_get(given, "Identity"), *pools = lii_api_get(given, "UserPoolArn");
     lii_node *authorizer = lii_tree_new(&t->tree, LII_MAP, NULL, given);
     int is_rest = lii_api_is_rest(route);
-    int is_request = is_rest ? !pools && lii_api_is(lii_api_get(given, "FunctionPayloadType"), "REQUEST") : lii_api_get(given, "FunctionArn") != NULL;
+    int is_request = is_rest ? !pools && lii_api_is(lii_api_get(given, "FunctionPayloadType"), "REQUEST")
+                             : lii_api_get(given, "FunctionArn") != NULL;
 
     authorizer->key_line = given->key_line;
     authorizer->key_column = given->key_column;
-    lii_tree_put_text(&t->tree, authorizer, "Type", is_request ? "REQUEST" : !is_rest ? "JWT" : pools ? "COGNITO_USER_POOLS" : "TOKEN");
+    lii_tree_put_text(&t->tree, authorizer, "Type",
+                      is_request ? "REQUEST"
+                      : !is_rest ? "JWT"
+                      : pools    ? "COGNITO_USER_POOLS"
+                                 : "TOKEN");
     if (is_request)
         put_sources(t, authorizer, identity, is_rest);
     else if (lii_api_text(identity, "Header"))
-        lii_tree_put_text(&t->tree, authorizer, "IdentitySource", lii_tree_format(&t->tree, "method.request.header.%s", lii_api_text(identity, "Header")));
+        lii_tree_put_text(&t->tree, authorizer, "IdentitySource",
+                          lii_tree_format(&t->tree, "method.request.header.%s", lii_api_text(identity, "Header")));
     else
         copy(t, authorizer, "IdentitySource", given, "IdentitySource");
     if (lii_tree_is_scalar(pools))
@@ -55,7 +62,8 @@ const lii_node *lii_sam_authorizer(li_template *t, lii_api_route *route, const l
 
 static void use_authorizer(li_template *t, lii_api_route *route, const lii_node *auth, const lii_node *name)
 {
-    const lii_node *given = lii_tree_is_scalar(name) ? lii_tree_get(lii_api_get(auth, "Authorizers"), name->text) : NULL;
+    const lii_node *given = lii_tree_is_scalar(name) ? lii_tree_get(lii_api_get(auth, "Authorizers"), name->text)
+                                                     : NULL;
 
     if (lii_tree_is(name, "AWS_IAM") && !lii_tree_is_map(given)) {
         lii_api_unsupported_protection(route, name, "IAM authorization");
@@ -63,8 +71,10 @@ static void use_authorizer(li_template *t, lii_api_route *route, const lii_node 
         route->authorizer = lii_sam_authorizer(t, route, given);
         route->authorizer_name = name->text;
     } else if (!lii_tree_is(name, "NONE") && !(route->authorizer && lii_tree_is(name, route->authorizer_name))) {
-        lii_api_unsupported_protection(route, name, lii_tree_format(&t->tree, "the authorizer \"%.100s\", which the API's Auth does not define,",
-                                                                   lii_tree_is_scalar(name) ? name->text : ""));
+        lii_api_unsupported_protection(
+            route, name,
+            lii_tree_format(&t->tree, "the authorizer \"%.100s\", which the API's Auth does not define,",
+                            lii_tree_is_scalar(name) ? name->text : ""));
     }
 }
 
@@ -83,16 +93,19 @@ static void read_validation(li_template *t, lii_api_route *route, const lii_node
 }
 
 /* The defaults apply to OPTIONS too, unless the flag says otherwise. */
-static const lii_node *default_of(const lii_api_route *route, const lii_node *auth, const char *key, const char *preflight_flag)
+static const lii_node *default_of(const lii_api_route *route, const lii_node *auth, const char *key,
+                                  const char *preflight_flag)
 {
-    return lii_api_is_rest(route) && strcmp(route->method, "OPTIONS") == 0 && lii_api_is(lii_tree_get(auth, preflight_flag), "false")
+    return lii_api_is_rest(route) && strcmp(route->method, "OPTIONS") == 0 &&
+                   lii_api_is(lii_tree_get(auth, preflight_flag), "false")
                ? NULL
                : lii_api_get(auth, key);
 }
 
 void lii_sam_route_settings(li_template *t, lii_api_route *route, const lii_node *event)
 {
-    const lii_node *auth = lii_api_get(lii_tree_get(route->settings, "properties"), "Auth"), *own = lii_api_get(event, "Auth");
+    const lii_node *auth = lii_api_get(lii_tree_get(route->settings, "properties"), "Auth"),
+                   *own = lii_api_get(event, "Auth");
     const lii_node *name = lii_api_get(own, "Authorizer"), *key = lii_api_get(own, "ApiKeyRequired");
 
     if (!name && !route->authorizer_name)
@@ -103,12 +116,14 @@ void lii_sam_route_settings(li_template *t, lii_api_route *route, const lii_node
         lii_api_unsupported_protection(route, own, "an Auth whose value is known only to AWS");
     if (lii_tree_get(own, "AuthorizationScopes"))
         route->scopes = lii_tree_get(own, "AuthorizationScopes");
-    route->needs_key |= lii_api_is_on(key ? key : default_of(route, auth, "ApiKeyRequired", "AddApiKeyRequiredToCorsPreflight"));
+    route->needs_key |=
+        lii_api_is_on(key ? key : default_of(route, auth, "ApiKeyRequired", "AddApiKeyRequiredToCorsPreflight"));
     if (lii_api_is_rest(route))
         read_validation(t, route, event);
 }
 
-void lii_sam_event_route(li_template *t, const lii_sam_event *e, const char *kind, const char *api, const char *method, const char *path)
+void lii_sam_event_route(li_template *t, const lii_sam_event *e, const char *kind, const char *api, const char *method,
+                         const char *path)
 {
     lii_api_route route = lii_api_route_new(t, e->function, e->at, kind, api, method, path);
     lii_node *integration = lii_tree_new(&t->tree, LII_MAP, NULL, e->at);
@@ -133,7 +148,8 @@ static void protect_connect(li_template *t, lii_api_route *route, const lii_node
     if (!lii_api_is_given(auth) || lii_api_is(type, "NONE"))
         return;
     if (!lii_api_is(type, "CUSTOM")) {
-        lii_api_unsupported_protection(route, type ? type : auth, lii_api_is(type, "AWS_IAM") ? "IAM authorization" : "this AuthType");
+        lii_api_unsupported_protection(route, type ? type : auth,
+                                       lii_api_is(type, "AWS_IAM") ? "IAM authorization" : "this AuthType");
         return;
     }
     route->authorizer = authorizer = lii_tree_new(&t->tree, LII_MAP, NULL, auth);
@@ -143,7 +159,8 @@ static void protect_connect(li_template *t, lii_api_route *route, const lii_node
     copy(t, authorizer, "IdentitySource", auth, "IdentitySource");
 }
 
-static void add_websocket_route(li_template *t, lii_resource *api, const lii_node *auth, const char *key, const lii_node *given)
+static void add_websocket_route(li_template *t, lii_resource *api, const lii_node *auth, const char *key,
+                                const lii_node *given)
 {
     lii_api_route route = lii_api_route_new(t, api, given, "apigw-ws", lii_api_id(t, api), NULL, key);
     lii_node *integration = lii_tree_new(&t->tree, LII_MAP, NULL, given);
@@ -161,7 +178,8 @@ static void add_websocket_route(li_template *t, lii_resource *api, const lii_nod
 
 static void add_websocket_routes(li_template *t, lii_resource *api)
 {
-    const lii_node *p = lii_tree_get(lii_api_settings(t, lii_api_id(t, api)), "properties"), *auth = lii_api_get(p, "Auth"), *each;
+    const lii_node *p = lii_tree_get(lii_api_settings(t, lii_api_id(t, api)), "properties"),
+                   *auth = lii_api_get(p, "Auth"), *each;
 
     for (each = lii_api_members(lii_api_get(p, "Routes")); each; each = each->next)
         add_websocket_route(t, api, auth, each->key, each);

@@ -19,7 +19,9 @@ static void check_usage_plan(li_template *t, const lii_node *plan)
     const lii_node *limit = lii_api_get(plan, lii_api_get(plan, "Quota") ? "Quota" : "Throttle");
 
     if (limit)
-        lii_api_warn(t, NULL, limit, "the quota and the throttle of a usage plan are not supported: requests with a valid key are never limited");
+        lii_api_warn(
+            t, NULL, limit,
+            "the quota and the throttle of a usage plan are not supported: requests with a valid key are never limited");
 }
 
 static void check_state_machine(li_template *t, const lii_node *events)
@@ -28,7 +30,8 @@ static void check_state_machine(li_template *t, const lii_node *events)
 
     for (each = lii_api_members(events); each; each = each->next)
         if (lii_tree_is(lii_tree_get(each, "Type"), "Api"))
-            lii_api_warn(t, NULL, each, "an integration with a state machine is not supported: this route is not served");
+            lii_api_warn(t, NULL, each,
+                         "an integration with a state machine is not supported: this route is not served");
 }
 
 /* Notes the target groups that a listener or a rule forwards to after it has authenticated the client. */
@@ -42,14 +45,16 @@ static void check_actions(li_template *t, const lii_node *actions, lii_node *clo
         if (!type || (strncmp(type, "authenticate-", 13) != 0 && strcmp(type, "jwt-validation") != 0))
             continue;
         reason = lii_tree_format(&t->tree, "the load balancer action \"%.100s\" is not supported", type);
-        lii_api_warn(t, NULL, lii_tree_get(each, "Type"),
-                     lii_tree_format(&t->tree, "%s, so its target groups respond with 501%s", reason,
-                                     lii_is_for_server(t) ? ". To serve them without protection, use --no-authorizers" : ""));
+        lii_api_warn(
+            t, NULL, lii_tree_get(each, "Type"),
+            lii_tree_format(&t->tree, "%s, so its target groups respond with 501%s", reason,
+                            lii_is_for_server(t) ? ". To serve them without protection, use --no-authorizers" : ""));
     }
     for (each = reason ? lii_api_first(actions) : NULL; each; each = each->next) {
         if (lii_tree_text(each, "TargetGroupArn"))
             lii_tree_put_text(&t->tree, closed, lii_tree_text(each, "TargetGroupArn"), reason);
-        for (group = lii_api_first(lii_tree_get(lii_tree_get(each, "ForwardConfig"), "TargetGroups")); group; group = group->next)
+        for (group = lii_api_first(lii_tree_get(lii_tree_get(each, "ForwardConfig"), "TargetGroups")); group;
+             group = group->next)
             if (lii_tree_text(group, "TargetGroupArn"))
                 lii_tree_put_text(&t->tree, closed, lii_tree_text(group, "TargetGroupArn"), reason);
     }
@@ -66,9 +71,10 @@ static void close_target_groups(li_template *t, const lii_node *closed)
         group = lii_tree_text(options, "targetGroup");
         reason = group ? lii_tree_text(closed, group) : NULL;
         if (reason)
-            lii_tree_put_text(&t->tree, options, "unsupported",
-                              lii_tree_format(&t->tree, "This route is not served: %s.%s", reason,
-                                              lii_is_for_server(t) ? " To serve it without protection, use --no-authorizers." : ""));
+            lii_tree_put_text(
+                &t->tree, options, "unsupported",
+                lii_tree_format(&t->tree, "This route is not served: %s.%s", reason,
+                                lii_is_for_server(t) ? " To serve it without protection, use --no-authorizers." : ""));
     }
 }
 
@@ -77,7 +83,7 @@ void lii_apis_warn(li_template *t)
     lii_node *closed = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     const lii_resource *r;
 
-    t->where = "Globals";        /* SAM's implicit API has no resource */
+    t->where = "Globals"; /* SAM's implicit API has no resource */
     check_usage_plan(t, lii_api_get(resolved(t, lii_tree_get(lii_tree_get(t->globals, "Api"), "Auth")), "UsagePlan"));
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
@@ -87,8 +93,10 @@ void lii_apis_warn(li_template *t)
             check_usage_plan(t, lii_api_get(resolved(t, lii_tree_get(r->properties, "Auth")), "UsagePlan"));
         } else if (strcmp(r->type, "AWS::Serverless::StateMachine") == 0) {
             check_state_machine(t, lii_tree_get(r->properties, "Events"));
-        } else if (strncmp(r->type, "AWS::WAF", 8) == 0 && strstr(r->type, "::WebACLAssociation") && !lii_api_is_opened(t)) {
-            lii_api_warn(t, NULL, lii_tree_get(r->at, "Type"), "AWS WAF is not supported: requests that the web ACL would block are served");
+        } else if (strncmp(r->type, "AWS::WAF", 8) == 0 && strstr(r->type, "::WebACLAssociation") &&
+                   !lii_api_is_opened(t)) {
+            lii_api_warn(t, NULL, lii_tree_get(r->at, "Type"),
+                         "AWS WAF is not supported: requests that the web ACL would block are served");
         } else if (strncmp(r->type, "AWS::ElasticLoadBalancingV2::Listener", 37) == 0 && !lii_api_is_opened(t)) {
             check_actions(t, resolved(t, lii_tree_get(r->properties, "DefaultActions")), closed);
             check_actions(t, resolved(t, lii_tree_get(r->properties, "Actions")), closed);

@@ -45,7 +45,8 @@ void lii_call_set_code(li_template *t, const lii_node *code)
         else
             lii_tree_put(&t->tree, out, key, each);
     }
-    if (file && out->n == (unsigned)((lii_tree_get(out, "BuildMethod") != NULL) + (lii_tree_get(out, "EntryPoints") != NULL)))
+    if (file &&
+        out->n == (unsigned)((lii_tree_get(out, "BuildMethod") != NULL) + (lii_tree_get(out, "EntryPoints") != NULL)))
         lii_tree_put_text(&t->tree, out, "CodeUri", lii_nested_path(t, file, "."));
     last_call(t)->out.code = out->n > 0 ? lii_tree_json(&t->tree, out) : NULL;
 }
@@ -61,13 +62,38 @@ void lii_skip(li_template *t, lii_resource *r, const char *reason)
 /* What AWS takes as a number or a flag may be a text here, as the value of a parameter. */
 static int is_plain_text(const char *key)
 {
-    static const char *const numbers[] = { "Timeout", "MemorySize", "BatchSize", "MaximumBatchingWindowInSeconds", "MaximumRecordAgeInSeconds",
-                                           "MaximumRetryAttempts", "ParallelizationFactor", "TumblingWindowInSeconds", "MaximumConcurrency",
-                                           "MinimumPollers", "MaximumPollers", "Size", "MaxAge", "ReservedConcurrentExecutions", "Enabled",
-                                           "ProvisionedConcurrentExecutions", "MaximumEventAgeInSeconds", "BisectBatchOnFunctionError",
-                                           "AllowCredentials", "RetentionPeriodInDays", "ExecutionTimeout", "VisibilityTimeout", "DelaySeconds",
-                                           "HealthCheckIntervalSeconds", "PerExecutionEnvironmentMaxConcurrency", "ExecutionEnvironmentMemoryGiBPerVCpu",
-                                           "IntegrationTimeout", "TimeoutInMillis", "ShardCount", "maxReceiveCount", "ReadCapacityUnits", "WriteCapacityUnits" };
+    static const char *const numbers[] = { "Timeout",
+                                           "MemorySize",
+                                           "BatchSize",
+                                           "MaximumBatchingWindowInSeconds",
+                                           "MaximumRecordAgeInSeconds",
+                                           "MaximumRetryAttempts",
+                                           "ParallelizationFactor",
+                                           "TumblingWindowInSeconds",
+                                           "MaximumConcurrency",
+                                           "MinimumPollers",
+                                           "MaximumPollers",
+                                           "Size",
+                                           "MaxAge",
+                                           "ReservedConcurrentExecutions",
+                                           "Enabled",
+                                           "ProvisionedConcurrentExecutions",
+                                           "MaximumEventAgeInSeconds",
+                                           "BisectBatchOnFunctionError",
+                                           "AllowCredentials",
+                                           "RetentionPeriodInDays",
+                                           "ExecutionTimeout",
+                                           "VisibilityTimeout",
+                                           "DelaySeconds",
+                                           "HealthCheckIntervalSeconds",
+                                           "PerExecutionEnvironmentMaxConcurrency",
+                                           "ExecutionEnvironmentMemoryGiBPerVCpu",
+                                           "IntegrationTimeout",
+                                           "TimeoutInMillis",
+                                           "ShardCount",
+                                           "maxReceiveCount",
+                                           "ReadCapacityUnits",
+                                           "WriteCapacityUnits" };
     size_t i;
 
     for (i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
@@ -170,7 +196,8 @@ lii_node *lii_trigger(li_template *t, lii_resource *r, const lii_node *at, const
 
 static void put_variables(li_template *t, lii_node *input, const lii_node *properties)
 {
-    const lii_node *environment = lii_value_get(t, properties, "Environment"), *variables = lii_tree_get(environment, "Variables"), *each;
+    const lii_node *environment = lii_value_get(t, properties, "Environment"),
+                   *variables = lii_tree_get(environment, "Variables"), *each;
     lii_node *to;
 
     if (!variables)
@@ -182,7 +209,8 @@ static void put_variables(li_template *t, lii_node *input, const lii_node *prope
     }
     to = lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, input, "Environment"), "Variables");
     for (each = variables->first; each; each = each->next)
-        lii_tree_put_text(&t->tree, to, each->key, lii_tree_is_scalar(each) ? each->text : lii_tree_json(&t->tree, each));
+        lii_tree_put_text(&t->tree, to, each->key,
+                          lii_tree_is_scalar(each) ? each->text : lii_tree_json(&t->tree, each));
 }
 
 /* How `sam build` makes it, and where CDK has put it. */
@@ -215,7 +243,8 @@ static void put_setting(li_template *t, lii_resource *r, const lii_node *propert
 static void put_capacity(li_template *t, lii_node *input, const lii_node *properties)
 {
     static const char inner[] = "LambdaManagedInstancesCapacityProviderConfig";
-    const lii_node *config = lii_value_get(t, properties, "CapacityProviderConfig"), *publishes = lii_value_get(t, properties, "PublishToLatestPublished");
+    const lii_node *config = lii_value_get(t, properties, "CapacityProviderConfig"),
+                   *publishes = lii_value_get(t, properties, "PublishToLatestPublished");
     int is_managed = lii_tree_is_map(config);
     lii_node *to;
 
@@ -233,8 +262,10 @@ static void put_capacity(li_template *t, lii_node *input, const lii_node *proper
 
 void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
 {
-    static const char *const same[] = { "Handler", "Runtime", "Description", "Timeout", "MemorySize", "Layers", "Architectures", "PackageType",
-                                        "EphemeralStorage", "DurableConfig", "DeadLetterConfig", "LoggingConfig", "TenancyConfig" };
+    static const char *const same[] = { "Handler",          "Runtime",       "Description",      "Timeout",
+                                        "MemorySize",       "Layers",        "Architectures",    "PackageType",
+                                        "EphemeralStorage", "DurableConfig", "DeadLetterConfig", "LoggingConfig",
+                                        "TenancyConfig" };
     lii_node *input = lii_call_add(t, r, r->at, "CreateFunction"), *code;
     const char *const keys[] = { "CodeUri", "InlineCode", "ImageUri", "Code" };
     /* as SAM calls it */
@@ -245,7 +276,8 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
     for (i = 0; i < sizeof same / sizeof same[0]; i++)
         lii_copy(t, input, NULL, properties, same[i]);
     if (lii_tree_is(lii_tree_get(input, "PackageType"), "Image"))
-        lii_warn_at(t, r->at, "container images are not run%s", lii_is_for_server(t) ? "; start the runtime yourself and connect it with --attach" : "");
+        lii_warn_at(t, r->at, "container images are not run%s",
+                    lii_is_for_server(t) ? "; start the runtime yourself and connect it with --attach" : "");
     if (dead)
         lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, input, "DeadLetterConfig"), "TargetArn", dead);
     put_variables(t, input, properties);
@@ -260,15 +292,18 @@ void lii_function(li_template *t, lii_resource *r, const lii_node *properties)
 }
 
 /* r is an AWS::Lambda::Alias, or a function with AutoPublishAlias. */
-void lii_alias(li_template *t, lii_resource *r, const lii_node *at, const char *function, const char *name, const char *version)
+void lii_alias(li_template *t, lii_resource *r, const lii_node *at, const char *function, const char *name,
+               const char *version)
 {
     const lii_node *policy = lii_tree_get(lii_tree_get(r->at, "UpdatePolicy"), "CodeDeployLambdaAliasUpdate");
     const lii_node *provisioned = lii_value_get(t, r->properties, "ProvisionedConcurrencyConfig");
     lii_node *input = lii_call_add(t, r, at, "CreateAlias");
 
     if (policy)
-        lii_warn_at(t, policy, "%s is not supported: the alias %.100s switches to each new version immediately, and no hook is called",
-                    policy->key, name);
+        lii_warn_at(
+            t, policy,
+            "%s is not supported: the alias %.100s switches to each new version immediately, and no hook is called",
+            policy->key, name);
     lii_tree_put_text(&t->tree, input, "FunctionName", function);
     lii_tree_put_text(&t->tree, input, "Name", name);
     lii_tree_put_text(&t->tree, input, "FunctionVersion", version);
@@ -280,7 +315,8 @@ void lii_alias(li_template *t, lii_resource *r, const lii_node *at, const char *
     lii_copy(t, input, NULL, provisioned, "ProvisionedConcurrentExecutions");
 }
 
-void lii_call_url(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target, const lii_node *properties)
+void lii_call_url(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target,
+                  const lii_node *properties)
 {
     lii_node *input;
 
@@ -307,8 +343,9 @@ static void tell_of_registry(li_template *t, const lii_node *input)
     for (i = 0; i < sizeof configs / sizeof configs[0]; i++) {
         registry = lii_tree_get(lii_tree_get(input, configs[i]), "SchemaRegistryConfig");
         if (lii_tree_is_map(registry) && registry->n > 0)
-            lii_warn_at(t, registry,
-                        "schema registry decoding is not built in, so the mapping does not poll until a module provides a schema decoder");
+            lii_warn_at(
+                t, registry,
+                "schema registry decoding is not built in, so the mapping does not poll until a module provides a schema decoder");
     }
 }
 
@@ -323,7 +360,8 @@ static void put_tags(li_template *t, lii_node *input, const lii_node *list)
     tags = lii_tree_put_map(&t->tree, input, "Tags");
     for (each = list->first; each; each = each->next)
         if (lii_tree_text(each, "Key"))
-            lii_tree_put_text(&t->tree, tags, lii_tree_text(each, "Key"), lii_tree_text(each, "Value") ? lii_tree_text(each, "Value") : "");
+            lii_tree_put_text(&t->tree, tags, lii_tree_text(each, "Key"),
+                              lii_tree_text(each, "Value") ? lii_tree_text(each, "Value") : "");
 }
 
 /* AWS has one mapping of a source for a function: of a cluster or broker, of each of its topics, queues and
@@ -343,7 +381,8 @@ static void check_first(li_template *t, const lii_node *at, const lii_node *inpu
         lii_wrong_at(t, at, "another event source mapping already has the same event source and function");
 }
 
-void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target, const lii_node *properties)
+void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target,
+                 const lii_node *properties)
 {
     lii_node *input, *servers;
     const lii_node *each;
@@ -354,7 +393,8 @@ void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_
     }
     input = lii_call_add(t, r, at, "CreateEventSourceMapping");
     lii_tree_put_text(&t->tree, input, "FunctionName",
-                      target->qualifier ? lii_tree_format(&t->tree, "%s:%s", target->name, target->qualifier) : target->name);
+                      target->qualifier ? lii_tree_format(&t->tree, "%s:%s", target->name, target->qualifier)
+                                        : target->name);
     for (each = properties->first; each; each = each->next)
         if (strcmp(each->key, "FunctionName") != 0 && strcmp(each->key, "Tags") != 0)
             lii_copy(t, input, strcmp(each->key, "KmsKeyArn") == 0 ? "KMSKeyArn" : NULL, properties, each->key);
@@ -362,7 +402,8 @@ void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_
     /* CloudFormation's spelling of what the API has in capitals */
     servers = lii_tree_get(lii_tree_get(input, "SelfManagedEventSource"), "Endpoints");
     if (servers && lii_tree_get(servers, "KafkaBootstrapServers")) {
-        lii_node *list = lii_tree_get(servers, "KafkaBootstrapServers"), *source = lii_tree_put_map(&t->tree, input, "SelfManagedEventSource");
+        lii_node *list = lii_tree_get(servers, "KafkaBootstrapServers"),
+                 *source = lii_tree_put_map(&t->tree, input, "SelfManagedEventSource");
 
         lii_tree_put(&t->tree, lii_tree_put_map(&t->tree, source, "Endpoints"), "KAFKA_BOOTSTRAP_SERVERS", list);
     }

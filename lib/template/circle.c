@@ -27,7 +27,10 @@ static void note_event(li_template *t, lii_resource *function, const lii_node *e
     const char *type = lii_tree_text(event, "Type");
     lii_resource *source;
 
-    ref = !type ? NULL : strcmp(type, "S3") == 0 ? lii_tree_get(p, "Bucket") : strcmp(type, "Api") == 0 ? lii_tree_get(p, "RestApiId") : NULL;
+    ref = !type                      ? NULL
+          : strcmp(type, "S3") == 0  ? lii_tree_get(p, "Bucket")
+          : strcmp(type, "Api") == 0 ? lii_tree_get(p, "RestApiId")
+                                     : NULL;
     ref = lii_tree_get(ref, "Ref");
     source = lii_tree_is_scalar(ref) ? lii_resource_find(t, ref->text) : NULL;
     if (source)

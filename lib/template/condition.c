@@ -76,8 +76,8 @@ int lii_condition(li_template *t, const lii_node *node)
     else if (node->n == 1 && (strcmp(name, "Ref") == 0 || strncmp(name, "Fn::", 4) == 0))
         is_true = lii_tree_is_true(lii_value(t, node));
     else
-        lii_wrong_at(t, node, "the condition \"%.100s\" is not defined%s",
-                     name, lii_mean(t, name, "Fn::Equals Fn::And Fn::Or Fn::Not Condition", NULL));
+        lii_wrong_at(t, node, "the condition \"%.100s\" is not defined%s", name,
+                     lii_mean(t, name, "Fn::Equals Fn::And Fn::Or Fn::Not Condition", NULL));
     t->depth--;
     return is_true;
 }

@@ -19,7 +19,7 @@ static void copy(li_template *t, lii_node *cors, const char *name, const lii_nod
     value = lii_tree_get(cors, name);
     if (!value || !lii_tree_is_scalar(value) || strcmp(name, "AllowCredentials") == 0 || strcmp(name, "MaxAge") == 0)
         return;
-    list = lii_tree_new(&t->tree, LII_LIST, NULL, value);        /* one may stand for a list of one */
+    list = lii_tree_new(&t->tree, LII_LIST, NULL, value); /* one may stand for a list of one */
     lii_tree_add(&t->tree, list, value);
     lii_tree_put(&t->tree, cors, name, list);
 }
@@ -42,7 +42,8 @@ static void read_members(li_template *t, lii_node *cors, const lii_node *from, i
 
 static int is_any(const lii_node *origins)
 {
-    return !origins || lii_tree_is(lii_tree_is_list(origins) ? origins->first : origins, "*") || lii_tree_is(origins, "'*'");
+    return !origins || lii_tree_is(lii_tree_is_list(origins) ? origins->first : origins, "*") ||
+           lii_tree_is(origins, "'*'");
 }
 
 static void check_credentials(li_template *t, const lii_node *at, const lii_node *credentials, const lii_node *origins)
@@ -87,7 +88,8 @@ static void put_header(li_template *t, lii_node *headers, const char *name, cons
 /* SAM's Cors: a text is the origin. */
 static void read_rest(li_template *t, lii_node *headers, const lii_node *p)
 {
-    const lii_node *raw = lii_tree_get(p, "Cors"), *cors = lii_value_get(t, p, "Cors"), *origin = lii_tree_is_map(cors) ? lii_tree_get(cors, "AllowOrigin") : cors;
+    const lii_node *raw = lii_tree_get(p, "Cors"), *cors = lii_value_get(t, p, "Cors"),
+                   *origin = lii_tree_is_map(cors) ? lii_tree_get(cors, "AllowOrigin") : cors;
 
     if (!cors || cors->kind == LII_NULL)
         return;
@@ -119,19 +121,22 @@ static void read_origins(li_template *t, lii_node *headers, const lii_node *temp
     lii_tree_add(&t->tree, list, first);
     for (quote = strchr(text, '"'); quote && (end = strchr(quote + 1, '"')) != NULL; quote = strchr(end + 1, '"'))
         if (strncmp(quote + 1, "http", 4) == 0)
-            lii_tree_add(&t->tree, list, lii_tree_new(&t->tree, LII_TEXT, lii_tree_copy(&t->tree, quote + 1, (size_t)(end - quote) - 1), first));
+            lii_tree_add(
+                &t->tree, list,
+                lii_tree_new(&t->tree, LII_TEXT, lii_tree_copy(&t->tree, quote + 1, (size_t)(end - quote) - 1), first));
     lii_tree_put(&t->tree, headers, ALLOW "Origin", list);
 }
 
 int lii_cors_mock(li_template *t, const lii_api_route *route)
 {
     static const char prefix[] = "method.response.header.";
-    const lii_node *integration = route->integration, *list = lii_tree_get(integration, "IntegrationResponses"), *response, *each;
+    const lii_node *integration = route->integration, *list = lii_tree_get(integration, "IntegrationResponses"),
+                   *response, *each;
     lii_api_route *copy;
     lii_node *headers;
 
-    if (!lii_api_is_rest(route) || !lii_api_is(lii_api_get(integration, "Type"), "MOCK") || strcmp(route->method, "OPTIONS") != 0 ||
-        lii_api_is_protected(t, route))
+    if (!lii_api_is_rest(route) || !lii_api_is(lii_api_get(integration, "Type"), "MOCK") ||
+        strcmp(route->method, "OPTIONS") != 0 || lii_api_is_protected(t, route))
         return 0;
     copy = lii_tree_alloc(&t->tree, sizeof *copy);
     *copy = *route;
@@ -139,12 +144,15 @@ int lii_cors_mock(li_template *t, const lii_api_route *route)
     t->preflights = copy;
     list = list ? list : lii_tree_get(integration, "responses");
     response = list && !lii_tree_is_scalar(list) ? list->first : NULL;
-    each = lii_tree_get(response, lii_tree_get(response, "ResponseParameters") ? "ResponseParameters" : "responseParameters");
+    each = lii_tree_get(response,
+                        lii_tree_get(response, "ResponseParameters") ? "ResponseParameters" : "responseParameters");
     headers = lii_tree_new(&t->tree, LII_MAP, NULL, integration);
     for (each = lii_tree_is_map(each) ? each->first : NULL; each; each = each->next)
         if (strncmp(each->key, prefix, sizeof prefix - 1) == 0)
             put_header(t, headers, each->key + sizeof prefix - 1, each);
-    read_origins(t, headers, lii_tree_get(response, lii_tree_get(response, "ResponseTemplates") ? "ResponseTemplates" : "responseTemplates"));
+    read_origins(t, headers,
+                 lii_tree_get(response,
+                              lii_tree_get(response, "ResponseTemplates") ? "ResponseTemplates" : "responseTemplates"));
     if (!t->mocks)
         t->mocks = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     lii_tree_put(&t->tree, t->mocks, lii_tree_format(&t->tree, "%s %s", route->api, route->path), headers);
@@ -189,10 +197,12 @@ static const char *list_methods(li_template *t, const char *has)
 
 /* SAM protects the preflight of its Cors like any other method, unless Auth says otherwise. Returns 1 if it has added
  * such a route. */
-static int add_protected_preflight(li_template *t, const lii_call *sibling, const lii_node *options, const lii_node *headers)
+static int add_protected_preflight(li_template *t, const lii_call *sibling, const lii_node *options,
+                                   const lii_node *headers)
 {
-    lii_api_route route = lii_api_route_new(t, lii_resource_find(t, sibling->out.logical_id), sibling->input, "apigw-rest",
-                                            lii_tree_text(options, "apiId"), "OPTIONS", lii_tree_text(options, "path"));
+    lii_api_route route = lii_api_route_new(t, lii_resource_find(t, sibling->out.logical_id), sibling->input,
+                                            "apigw-rest", lii_tree_text(options, "apiId"), "OPTIONS",
+                                            lii_tree_text(options, "path"));
     lii_node *integration, *response, *parameters;
     const lii_node *each;
 
@@ -201,7 +211,8 @@ static int add_protected_preflight(li_template *t, const lii_call *sibling, cons
         return 0;
     route.integration = integration = lii_tree_new(&t->tree, LII_MAP, NULL, headers);
     lii_tree_put_text(&t->tree, integration, "type", "mock");
-    lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, integration, "requestTemplates"), "$default", "{\"statusCode\": 200}");
+    lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, integration, "requestTemplates"), "$default",
+                      "{\"statusCode\": 200}");
     response = lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, integration, "responses"), "default");
     lii_tree_put_text(&t->tree, response, "statusCode", "200");
     parameters = lii_tree_put_map(&t->tree, response, "responseParameters");
@@ -212,13 +223,14 @@ static int add_protected_preflight(li_template *t, const lii_call *sibling, cons
     return 1;
 }
 
-static void give_preflight(li_template *t, const lii_call *call, lii_node *options, const lii_node *said, lii_node *paths, const char *path)
+static void give_preflight(li_template *t, const lii_call *call, lii_node *options, const lii_node *said,
+                           lii_node *paths, const char *path)
 {
     const lii_node *headers = lii_tree_get(t->mocks, path);
     const char *has = lii_tree_text(paths, path);
     lii_node *mine;
 
-    if (strstr(has, "OPTIONS"))          /* a function has it */
+    if (strstr(has, "OPTIONS")) /* a function has it */
         return;
     if (!headers && said->n > 0) {
         mine = lii_tree_new(&t->tree, LII_MAP, NULL, said);
@@ -244,7 +256,8 @@ static lii_node *route_of(const lii_call *c, const char *kind)
 
 void lii_cors_give(li_template *t)
 {
-    lii_node *apis = lii_tree_new(&t->tree, LII_MAP, NULL, NULL), *paths = lii_tree_new(&t->tree, LII_MAP, NULL, NULL), *o, *said;
+    lii_node *apis = lii_tree_new(&t->tree, LII_MAP, NULL, NULL), *paths = lii_tree_new(&t->tree, LII_MAP, NULL, NULL),
+             *o, *said;
     const char *path, *has;
     lii_api_route *mock;
     const lii_call *c;
@@ -254,7 +267,8 @@ void lii_cors_give(li_template *t)
         if (o && lii_tree_text(o, "apiId")) {
             path = lii_tree_format(&t->tree, "%s %s", lii_tree_text(o, "apiId"), lii_tree_text(o, "path"));
             has = lii_tree_text(paths, path);
-            lii_tree_put_text(&t->tree, paths, path, lii_tree_format(&t->tree, "%s %s", has ? has : "", lii_tree_text(o, "method")));
+            lii_tree_put_text(&t->tree, paths, path,
+                              lii_tree_format(&t->tree, "%s %s", has ? has : "", lii_tree_text(o, "method")));
         }
     }
     for (c = t->calls; c; c = c->next) {
@@ -267,7 +281,8 @@ void lii_cors_give(li_template *t)
             give_preflight(t, c, o, read_api(t, apis, lii_tree_text(o, "apiId"), 0), paths,
                            lii_tree_format(&t->tree, "%s %s", lii_tree_text(o, "apiId"), lii_tree_text(o, "path")));
     }
-    for (mock = t->preflights; mock; mock = mock->next)      /* such as /{proxy+}, which has the preflight for other paths */
-        if (lii_tree_get(t->apis, mock->api) && !lii_tree_get(paths, lii_tree_format(&t->tree, "%s %s", mock->api, mock->path)))
+    for (mock = t->preflights; mock; mock = mock->next) /* such as /{proxy+}, which has the preflight for other paths */
+        if (lii_tree_get(t->apis, mock->api) &&
+            !lii_tree_get(paths, lii_tree_format(&t->tree, "%s %s", mock->api, mock->path)))
             lii_api_route_add(t, mock);
 }

@@ -20,7 +20,8 @@ static void copy_text(li_template *t, lii_node *input, const lii_resource *r, co
     const lii_node *value = lii_value_get(t, r->properties, key);
 
     if (value && value->kind != LII_NULL)
-        lii_tree_put_text(&t->tree, input, key, lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
+        lii_tree_put_text(&t->tree, input, key,
+                          lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
 }
 
 static lii_node *add_named(li_template *t, lii_resource *r, const char *call)
@@ -53,7 +54,7 @@ void lii_external_calls(li_template *t)
             lii_copy(t, input, NULL, r->properties, "GenerateSecretString");
         }
     }
-    for (r = t->resources; r; r = r->next) {     /* CDK's notifications of a bucket that is outside the template */
+    for (r = t->resources; r; r = r->next) { /* CDK's notifications of a bucket that is outside the template */
         t->where = r->id;
         if (!r->is_left_out && strcmp(r->type, "Custom::S3BucketNotifications") == 0)
             make_bucket(t, r, lii_tree_text(lii_value(t, r->properties), "BucketName"));

@@ -54,15 +54,19 @@ void lii_api_put_texts(li_template *t, lii_node *to, const char *key, const char
     const lii_node *each;
 
     for (each = lii_api_members(map); each; each = each->next)
-        lii_tree_put_text(&t->tree, lii_api_child(t, to, key, LII_MAP), prefix[0] ? lii_tree_format(&t->tree, "%s%s", prefix, each->key) : each->key,
-                          each->kind == LII_NULL ? "" : lii_tree_is_scalar(each) ? each->text : lii_tree_json(&t->tree, each));
+        lii_tree_put_text(&t->tree, lii_api_child(t, to, key, LII_MAP),
+                          prefix[0] ? lii_tree_format(&t->tree, "%s%s", prefix, each->key) : each->key,
+                          each->kind == LII_NULL     ? ""
+                          : lii_tree_is_scalar(each) ? each->text
+                                                     : lii_tree_json(&t->tree, each));
 }
 
 /* ---- APIs */
 
 int lii_is_api(const char *type)
 {
-    static const char *const types[] = { "AWS::Serverless::Api", "AWS::Serverless::HttpApi", "AWS::Serverless::WebSocketApi", "AWS::ApiGateway::RestApi",
+    static const char *const types[] = { "AWS::Serverless::Api", "AWS::Serverless::HttpApi",
+                                         "AWS::Serverless::WebSocketApi", "AWS::ApiGateway::RestApi",
                                          "AWS::ApiGatewayV2::Api" };
     size_t i;
 
@@ -74,8 +78,18 @@ int lii_is_api(const char *type)
 
 int lii_is_api_part(const char *type)
 {
-    static const char *const kinds[] = { ":ApiGatewayManagedOverrides", ":ApiKey", ":Authorizer", ":GatewayResponse", ":Integration",
-                                         ":IntegrationResponse", ":Model", ":RequestValidator", ":Resource", ":Stage", ":UsagePlan", ":UsagePlanKey" };
+    static const char *const kinds[] = { ":ApiGatewayManagedOverrides",
+                                         ":ApiKey",
+                                         ":Authorizer",
+                                         ":GatewayResponse",
+                                         ":Integration",
+                                         ":IntegrationResponse",
+                                         ":Model",
+                                         ":RequestValidator",
+                                         ":Resource",
+                                         ":Stage",
+                                         ":UsagePlan",
+                                         ":UsagePlanKey" };
     size_t i;
 
     for (i = 0; i < sizeof kinds / sizeof *kinds && strncmp(type, "AWS::ApiGateway", 15) == 0; i++)
@@ -133,12 +147,14 @@ static int is_one_of(const lii_node *node, const char *one, const char *other)
 /* The one resource policy that is understood allows everybody to call everything. */
 static int allows_all(const lii_node *statements)
 {
-    const lii_node *s = lii_tree_is_list(statements) && statements->n == 1 ? statements->first : statements, *principal = lii_tree_get(s, "Principal");
+    const lii_node *s = lii_tree_is_list(statements) && statements->n == 1 ? statements->first : statements,
+                   *principal = lii_tree_get(s, "Principal");
 
     return lii_tree_is(lii_tree_get(s, "Effect"), "Allow") && !lii_tree_get(s, "Condition") &&
            is_one_of(lii_tree_is_map(principal) ? lii_tree_get(principal, "AWS") : principal, "*", "*") &&
            is_one_of(lii_tree_get(s, "Action"), "execute-api:Invoke", "execute-api:*") &&
-           (is_one_of(lii_tree_get(s, "Resource"), "execute-api:/*", "execute-api:/*/*/*") || is_one_of(lii_tree_get(s, "Resource"), "*", "*"));
+           (is_one_of(lii_tree_get(s, "Resource"), "execute-api:/*", "execute-api:/*/*/*") ||
+            is_one_of(lii_tree_get(s, "Resource"), "*", "*"));
 }
 
 static void read_policy(li_template *t, lii_node *settings, const lii_node *policy, const lii_node *at)
@@ -159,7 +175,8 @@ static void read_media_types(li_template *t, lii_node *settings, const lii_node 
             continue;
         mark = strstr(each->text, "~1");
         lii_api_add_text(t, lii_api_child(t, settings, "binaryMediaTypes", LII_LIST),
-                         mark ? lii_tree_format(&t->tree, "%.*s/%s", (int)(mark - each->text), each->text, mark + 2) : each->text);
+                         mark ? lii_tree_format(&t->tree, "%.*s/%s", (int)(mark - each->text), each->text, mark + 2)
+                              : each->text);
     }
 }
 
@@ -172,8 +189,9 @@ static void read_gateway_response(li_template *t, lii_node *settings, const char
         return;
     response = lii_tree_put_map(&t->tree, lii_api_child(t, settings, "gatewayResponses", LII_MAP), type);
     lii_tree_put_text(&t->tree, response, "statusCode", lii_api_text(given, "StatusCode"));
-    if (lii_tree_get(parameters, "Headers"))         /* SAM's form */
-        lii_api_put_texts(t, response, "responseParameters", "gatewayresponse.header.", lii_tree_get(parameters, "Headers"));
+    if (lii_tree_get(parameters, "Headers")) /* SAM's form */
+        lii_api_put_texts(t, response, "responseParameters", "gatewayresponse.header.",
+                          lii_tree_get(parameters, "Headers"));
     else
         lii_api_put_texts(t, response, "responseParameters", "", parameters);
     lii_api_put_texts(t, response, "responseTemplates", "", lii_api_get(given, "ResponseTemplates"));
@@ -197,11 +215,17 @@ static const lii_node *read_file(li_template *t, const lii_node *uri)
     li_slice text;
 
     if (!lii_tree_is_scalar(uri) || uri->is_unknown || strstr(uri->text, "://") || !t->options.include) {
-        lii_api_warn(t, NULL, uri, lii_tree_format(&t->tree, "%s is not supported unless it is a local file: its routes are not served", uri->key));
+        lii_api_warn(t, NULL, uri,
+                     lii_tree_format(&t->tree,
+                                     "%s is not supported unless it is a local file: its routes are not served",
+                                     uri->key));
         return NULL;
     }
-    if (t->options.include(t->options.user, lii_nested_path(t, lii_nested_find(t, uri->line), uri->text), &text, &err) != LI_OK) {
-        lii_api_warn(t, NULL, uri, lii_tree_format(&t->tree, "%.200s cannot be read, so its routes are not served: %s", uri->text, err.text));
+    if (t->options.include(t->options.user, lii_nested_path(t, lii_nested_find(t, uri->line), uri->text), &text,
+                           &err) != LI_OK) {
+        lii_api_warn(
+            t, NULL, uri,
+            lii_tree_format(&t->tree, "%.200s cannot be read, so its routes are not served: %s", uri->text, err.text));
         return NULL;
     }
     lii_tree_put_text(&t->tree, transform, "Name", "AWS::Include");
@@ -212,7 +236,8 @@ static const lii_node *read_file(li_template *t, const lii_node *uri)
 /* API Gateway itself replaces these three variables when it imports an OpenAPI definition, so they need no Fn::Sub. */
 static void substitute_variables(li_template *t, lii_node *node)
 {
-    const char *const variables[][2] = { { "${AWS::Region}", t->options.region }, { "${AWS::AccountId}", t->options.account },
+    const char *const variables[][2] = { { "${AWS::Region}", t->options.region },
+                                         { "${AWS::AccountId}", t->options.account },
                                          { "${AWS::Partition}", "aws" } };
     const char *c;
     lii_node *each;
@@ -226,7 +251,8 @@ static void substitute_variables(li_template *t, lii_node *node)
     if (n == 0)
         return;
     c = node->text;
-    node->text = to = lii_tree_alloc(&t->tree, strlen(c) + 1 + n * (strlen(t->options.region) + strlen(t->options.account)));
+    node->text = to =
+        lii_tree_alloc(&t->tree, strlen(c) + 1 + n * (strlen(t->options.region) + strlen(t->options.account)));
     while (*c) {
         for (i = 0; i < 3 && strncmp(c, variables[i][0], strlen(variables[i][0])) != 0;)
             i++;
@@ -241,7 +267,8 @@ static void substitute_variables(li_template *t, lii_node *node)
 static const lii_node *read_body(li_template *t, lii_node *settings, const lii_node *raw, const lii_node *p)
 {
     const char *key = lii_api_get(p, "DefinitionBody") ? "DefinitionBody" : "Body";
-    const lii_node *body = lii_api_get(p, key), *uri = lii_api_get(p, lii_api_get(p, "DefinitionUri") ? "DefinitionUri" : "BodyS3Location");
+    const lii_node *body = lii_api_get(p, key),
+                   *uri = lii_api_get(p, lii_api_get(p, "DefinitionUri") ? "DefinitionUri" : "BodyS3Location");
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
     const lii_node *file = NULL;
 
@@ -268,7 +295,7 @@ static void read_models(li_template *t, lii_node *settings, const lii_node *mode
 
     for (each = lii_api_members(models); each; each = each->next) {
         add_model(t, settings, each->key, each);
-        if (is_sam)              /* SAM writes the names in lower case, and $ref uses that spelling */
+        if (is_sam) /* SAM writes the names in lower case, and $ref uses that spelling */
             add_model(t, settings, lii_resource_arn(t, "%l", each->key), each);
     }
 }
@@ -281,8 +308,10 @@ static void read_api(li_template *t, lii_node *settings, const lii_node *raw)
         return;
     lii_tree_put(&t->tree, settings, "properties", p);
     body = read_body(t, settings, raw, p);
-    lii_tree_put_text(&t->tree, settings, "stage", lii_tree_get(settings, "stage") ? NULL : lii_api_text(p, "StageName"));
-    lii_api_put_texts(t, settings, "stageVariables", "", lii_api_get(p, lii_api_get(p, "Variables") ? "Variables" : "StageVariables"));
+    lii_tree_put_text(&t->tree, settings, "stage",
+                      lii_tree_get(settings, "stage") ? NULL : lii_api_text(p, "StageName"));
+    lii_api_put_texts(t, settings, "stageVariables", "",
+                      lii_api_get(p, lii_api_get(p, "Variables") ? "Variables" : "StageVariables"));
     read_media_types(t, settings, lii_api_get(p, "BinaryMediaTypes"));
     read_media_types(t, settings, lii_tree_get(body, "x-amazon-apigateway-binary-media-types"));
     for (each = lii_api_members(lii_tree_get(body, "x-amazon-apigateway-gateway-responses")); each; each = each->next)
@@ -298,7 +327,8 @@ static void read_api(li_template *t, lii_node *settings, const lii_node *raw)
     if (lii_tree_is_scalar(auth))
         note_unsupported(t, settings, auth, "an Auth whose value is known only to AWS");
     if (lii_api_get(lii_api_get(p, "Domain"), "MutualTlsAuthentication"))
-        note_unsupported(t, settings, lii_api_get(lii_api_get(p, "Domain"), "MutualTlsAuthentication"), "mutual TLS authentication");
+        note_unsupported(t, settings, lii_api_get(lii_api_get(p, "Domain"), "MutualTlsAuthentication"),
+                         "mutual TLS authentication");
 }
 
 /* ---- the settings in resources that refer to the API */
@@ -316,12 +346,15 @@ static void read_plan_key(li_template *t, const lii_node *p)
     const char *id = lii_api_text(p, "KeyId"), *value, *api;
     const lii_node *key = referred_properties(t, id), *stage;
 
-    if (!lii_api_is_on(lii_api_get(key, "Enabled")) || !lii_api_get(key, "Value") || lii_api_get(key, "Value")->is_unknown)
+    if (!lii_api_is_on(lii_api_get(key, "Enabled")) || !lii_api_get(key, "Value") ||
+        lii_api_get(key, "Value")->is_unknown)
         return;
     value = lii_api_text(key, "Value");
-    for (stage = lii_api_first(lii_api_get(referred_properties(t, lii_api_text(p, "UsagePlanId")), "ApiStages")); stage; stage = stage->next)
+    for (stage = lii_api_first(lii_api_get(referred_properties(t, lii_api_text(p, "UsagePlanId")), "ApiStages")); stage;
+         stage = stage->next)
         if (value && (api = lii_api_text(stage, "ApiId")) != NULL)
-            lii_api_add_text(t, lii_api_child(t, lii_api_child(t, t->api_settings, api, LII_MAP), "apiKeys", LII_LIST), value);
+            lii_api_add_text(t, lii_api_child(t, lii_api_child(t, t->api_settings, api, LII_MAP), "apiKeys", LII_LIST),
+                             value);
 }
 
 /* Only the first stage of an API is served. */
@@ -330,11 +363,13 @@ static void read_stage(li_template *t, lii_node *settings, const lii_node *p)
     const char *name = lii_api_text(p, "StageName"), *served = lii_tree_text(settings, "stage");
 
     if (name && served && strcmp(name, served) != 0)
-        lii_api_warn(t, NULL, lii_api_get(p, "StageName"), lii_tree_format(&t->tree, "only one stage of an API is served, which is %.100s", served));
+        lii_api_warn(t, NULL, lii_api_get(p, "StageName"),
+                     lii_tree_format(&t->tree, "only one stage of an API is served, which is %.100s", served));
     if (!name || (served && strcmp(name, served) != 0))
         return;
     lii_tree_put_text(&t->tree, settings, "stage", name);
-    lii_api_put_texts(t, settings, "stageVariables", "", lii_api_get(p, lii_api_get(p, "Variables") ? "Variables" : "StageVariables"));
+    lii_api_put_texts(t, settings, "stageVariables", "",
+                      lii_api_get(p, lii_api_get(p, "Variables") ? "Variables" : "StageVariables"));
     lii_api_put_texts(t, settings, "stageVariables", "", lii_api_get(lii_api_get(p, "StageDescription"), "Variables"));
 }
 
@@ -357,8 +392,9 @@ static void read_part(li_template *t, const lii_resource *r, const lii_node *dom
     const lii_node *p, *mutual_tls;
     lii_node *settings;
 
-    if (!strstr(" Stage Deployment GatewayResponse IntegrationResponse Model UsagePlanKey BasePathMapping ApiMapping ApiGatewayManagedOverrides ",
-                lii_tree_format(&t->tree, " %s ", kind)))
+    if (!strstr(
+            " Stage Deployment GatewayResponse IntegrationResponse Model UsagePlanKey BasePathMapping ApiMapping ApiGatewayManagedOverrides ",
+            lii_tree_format(&t->tree, " %s ", kind)))
         return;
     /* warns about values that only AWS knows, which elsewhere do not matter */
     lii_value_get(t, r->properties, "Variables");
@@ -374,7 +410,10 @@ static void read_part(li_template *t, const lii_resource *r, const lii_node *dom
         read_gateway_response(t, settings, lii_api_text(p, "ResponseType"), p);
     } else if (settings && strcmp(kind, "IntegrationResponse") == 0) {
         if (lii_api_text(p, "IntegrationId"))
-            lii_tree_add(&t->tree, lii_api_child(t, lii_api_child(t, settings, "responses", LII_MAP), lii_api_text(p, "IntegrationId"), LII_LIST), p);
+            lii_tree_add(&t->tree,
+                         lii_api_child(t, lii_api_child(t, settings, "responses", LII_MAP),
+                                       lii_api_text(p, "IntegrationId"), LII_LIST),
+                         p);
     } else if (settings && strcmp(kind, "Model") == 0) {
         add_model(t, settings, r->id, lii_tree_get(p, "Schema"));
         add_model(t, settings, lii_api_text(p, "Name"), lii_tree_get(p, "Schema"));
@@ -396,7 +435,8 @@ const char *lii_api_event_key(li_template *t, const char *method, const char *pa
 
     if (!method || !path || strstr(path, "$default"))
         return "$default";
-    return lii_tree_format(&t->tree, "%s %.*s", strcasecmp(method, "x-amazon-apigateway-any-method") == 0 ? "ANY" : lii_upper(t, method),
+    return lii_tree_format(&t->tree, "%s %.*s",
+                           strcasecmp(method, "x-amazon-apigateway-any-method") == 0 ? "ANY" : lii_upper(t, method),
                            (int)(len - (len > 1 && path[len - 1] == '/')), path);
 }
 
@@ -424,7 +464,8 @@ static void read_events(li_template *t, const lii_resource *function)
         path = lii_api_text(p, "Path");
         read_policy(t, settings, lii_api_get(lii_api_get(p, "Auth"), "ResourcePolicy"), NULL);
         if (lii_tree_get(settings, "body") && lii_tree_is_map(p))
-            lii_tree_put(&t->tree, lii_api_child(t, settings, "events", LII_MAP), lii_api_event_key(t, method, path), p);
+            lii_tree_put(&t->tree, lii_api_child(t, settings, "events", LII_MAP), lii_api_event_key(t, method, path),
+                         p);
     }
 }
 
@@ -439,7 +480,8 @@ static void read_all(li_template *t)
     if (!lii_api_find(t, "serverlessrestapi"))
         read_api(t, lii_api_child(t, t->api_settings, "serverlessrestapi", LII_MAP), lii_tree_get(t->globals, "Api"));
     if (!lii_api_find(t, "serverlesshttpapi"))
-        read_api(t, lii_api_child(t, t->api_settings, "serverlesshttpapi", LII_MAP), lii_tree_get(t->globals, "HttpApi"));
+        read_api(t, lii_api_child(t, t->api_settings, "serverlesshttpapi", LII_MAP),
+                 lii_tree_get(t->globals, "HttpApi"));
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
         if (!r->is_left_out && lii_is_api(r->type))
@@ -483,7 +525,9 @@ void lii_apis_make(li_template *t)
         api = lii_api_find(t, each->key);
         if (!api) {
             api = lii_tree_alloc(&t->tree, sizeof *api);
-            api->id = strcmp(each->key, "serverlessrestapi") == 0 ? "ServerlessRestApi" : strcmp(each->key, "serverlesshttpapi") == 0 ? "ServerlessHttpApi" : each->key;
+            api->id = strcmp(each->key, "serverlessrestapi") == 0   ? "ServerlessRestApi"
+                      : strcmp(each->key, "serverlesshttpapi") == 0 ? "ServerlessHttpApi"
+                                                                    : each->key;
         }
         input = lii_call_add(t, api, api->at ? api->at : each, "CreateApi");
         lii_tree_put_text(&t->tree, input, "ApiId", each->key);

@@ -7,22 +7,31 @@
 /* The first row whose prefix fits the type applies. */
 static const struct skipped {
     const char *prefix;
-    int is_always;               /* 0: only if it refers to a function of the template */
-    const char *advice;          /* NULL: it invokes no function, or none that the application needs */
+    int is_always;      /* 0: only if it refers to a function of the template */
+    const char *advice; /* NULL: it invokes no function, or none that the application needs */
 } skipped[] = {
-    { "AWS::Serverless::StateMachine", 1, "state machines are not run; run it in an emulator such as ministack, which can invoke the functions here" },
-    { "AWS::StepFunctions::StateMachine", 0, "state machines are not run; run it in an emulator such as ministack, which can invoke the functions here" },
-    { "AWS::Pipes::Pipe", 1, "pipes are not run; connect the source to the function with an event source mapping, or " INVOKE },
-    { "AWS::KinesisFirehose::", 0, "Firehose streams are not run; " INVOKE " with an event from `lambdainvoke event kinesis kinesis-firehose`" },
+    { "AWS::Serverless::StateMachine", 1,
+      "state machines are not run; run it in an emulator such as ministack, which can invoke the functions here" },
+    { "AWS::StepFunctions::StateMachine", 0,
+      "state machines are not run; run it in an emulator such as ministack, which can invoke the functions here" },
+    { "AWS::Pipes::Pipe", 1,
+      "pipes are not run; connect the source to the function with an event source mapping, or " INVOKE },
+    { "AWS::KinesisFirehose::", 0,
+      "Firehose streams are not run; " INVOKE " with an event from `lambdainvoke event kinesis kinesis-firehose`" },
     { "AWS::AppSync::", 0, "AppSync APIs are not served; " INVOKE " with an event from `lambdainvoke event appsync`" },
-    { "AWS::Serverless::GraphQLApi", 0, "AppSync APIs are not served; " INVOKE " with an event from `lambdainvoke event appsync`" },
-    { "AWS::Serverless::WebFunction", 1, "web functions are not run; use an AWS::Serverless::Function with a FunctionUrlConfig" },
+    { "AWS::Serverless::GraphQLApi", 0,
+      "AppSync APIs are not served; " INVOKE " with an event from `lambdainvoke event appsync`" },
+    { "AWS::Serverless::WebFunction", 1,
+      "web functions are not run; use an AWS::Serverless::Function with a FunctionUrlConfig" },
     { "Custom::S3AutoDeleteObjects", 0, NULL }, /* CDK's housekeeping */
     { "Custom::LogRetention", 0, NULL },
     { "Custom::VpcRestrictDefaultSG", 0, NULL },
-    { "Custom::", 1, "custom resources are not created; " INVOKE " with an event from `lambdainvoke event cloudformation create-request`" },
+    { "Custom::", 1,
+      "custom resources are not created; " INVOKE
+      " with an event from `lambdainvoke event cloudformation create-request`" },
     { "AWS::CloudFormation::CustomResource", 1,
-      "custom resources are not created; " INVOKE " with an event from `lambdainvoke event cloudformation create-request`" },
+      "custom resources are not created; " INVOKE
+      " with an event from `lambdainvoke event cloudformation create-request`" },
     { "AWS::IAM::", 0, NULL },
     { "AWS::KMS::", 0, NULL },
     { "AWS::Lambda::", 0, NULL },
@@ -49,11 +58,13 @@ static const char *find_function(li_template *t, const lii_node *value)
             name = find_function(t, each);
         return name;
     }
-    if (value->key && (strstr(value->key, "Function") || strstr(value->key, "Lambda")) && lii_tree_get(t->functions, value->text))
+    if (value->key && (strstr(value->key, "Function") || strstr(value->key, "Lambda")) &&
+        lii_tree_get(t->functions, value->text))
         return value->text;
     for (c = value->text; (c = strstr(c, ":function:")) != NULL;) {
         c += strlen(":function:");
-        name = lii_tree_copy(&t->tree, c, strspn(c, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"));
+        name =
+            lii_tree_copy(&t->tree, c, strspn(c, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"));
         if (lii_tree_get(t->functions, name))
             return name;
     }

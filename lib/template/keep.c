@@ -23,12 +23,15 @@ static const char *take(char **to, const char *text)
 
 static size_t measure(const li_template *t)
 {
-    size_t size = t->n_calls * (sizeof(li_template_call) + sizeof(void *)) + t->n_problems * (sizeof(li_template_problem) + sizeof(void *)), i;
+    size_t size = t->n_calls * (sizeof(li_template_call) + sizeof(void *)) +
+                  t->n_problems * (sizeof(li_template_problem) + sizeof(void *)),
+           i;
 
     for (i = 0; i < t->n_calls; i++) {
         const li_template_call *c = t->call_list[i];
 
-        size += size_of(c->name) + size_of(c->logical_id) + size_of(c->input) + size_of(c->code) + size_of(c->type) + size_of(c->reason);
+        size += size_of(c->name) + size_of(c->logical_id) + size_of(c->input) + size_of(c->code) + size_of(c->type) +
+                size_of(c->reason);
     }
     for (i = 0; i < t->n_problems; i++)
         size += size_of(t->problem_list[i]->text);
@@ -45,7 +48,7 @@ void lii_template_keep(li_template *t)
     size_t i;
 
     if (!calls)
-        return;                  /* they are good where they are, too */
+        return; /* they are good where they are, too */
     problems = (li_template_problem *)(void *)(calls + t->n_calls);
     call_list = (const li_template_call **)(void *)(problems + t->n_problems);
     problem_list = (const li_template_problem **)(void *)(call_list + t->n_calls);

@@ -47,7 +47,8 @@ static const char *put_values(li_template *t, const char *text, const bound *b)
 /* Fn::ForEach::ANY: [NAME, [VALUE, …], { KEY: … }] */
 static void write_out(li_template *t, lii_node *to, const lii_node *loop, const bound *outer)
 {
-    const lii_node *name = lii_tree_is_list(loop) ? loop->first : NULL, *values = name ? name->next : NULL, *body = values ? values->next : NULL, *each;
+    const lii_node *name = lii_tree_is_list(loop) ? loop->first : NULL, *values = name ? name->next : NULL,
+                   *body = values ? values->next : NULL, *each;
     const lii_node *part, *made;
     bound b = { NULL, NULL, outer };
 
@@ -71,7 +72,8 @@ static void write_out(li_template *t, lii_node *to, const lii_node *loop, const 
 
 static lii_node *unroll(li_template *t, const lii_node *node, const bound *b)
 {
-    const char *value = lii_tree_is_map(node) && node->n == 1 && strcmp(node->first->key, "Ref") == 0 && node->first->text
+    const char *value = lii_tree_is_map(node) && node->n == 1 && strcmp(node->first->key, "Ref") == 0 &&
+                                node->first->text
                             ? value_of(b, node->first->text, strlen(node->first->text))
                             : NULL;
     const lii_node *each;
@@ -79,7 +81,8 @@ static lii_node *unroll(li_template *t, const lii_node *node, const bound *b)
 
     if (value)
         return lii_tree_new(&t->tree, LII_TEXT, value, node);
-    out = lii_tree_new(&t->tree, node->kind, node->text && node->kind == LII_TEXT ? put_values(t, node->text, b) : node->text, node);
+    out = lii_tree_new(&t->tree, node->kind,
+                       node->text && node->kind == LII_TEXT ? put_values(t, node->text, b) : node->text, node);
     out->is_unknown = node->is_unknown;
     for (each = lii_tree_is_scalar(node) ? NULL : node->first; each; each = each->next)
         if (node->kind == LII_LIST)

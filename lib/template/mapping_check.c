@@ -34,7 +34,8 @@ static int has_unknown(const lii_node *node)
 static void take_message(void *user, const li_api_response *response)
 {
     cJSON *body = cJSON_ParseWithLength(response->body.ptr, response->body.len);
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(body, "message")), *mark = text ? strstr(text, "detected: ") : NULL;
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(body, "message")),
+               *mark = text ? strstr(text, "detected: ") : NULL;
 
     snprintf(user, MESSAGE, "%s", mark ? mark + 10 : text ? text : "it is not a valid event source mapping");
     cJSON_Delete(body);
@@ -63,9 +64,11 @@ static const char *members_of(const char *arn)
     static const struct {
         const char *service, *members;
     } known[] = {
-        { "sqs", " body messageId receiptHandle attributes messageAttributes md5OfBody md5OfMessageAttributes eventSource eventSourceARN awsRegion " },
-        { "kinesis", " data partitionKey sequenceNumber approximateArrivalTimestamp kinesisSchemaVersion encryptionType eventID eventName eventSource "
-                       "eventSourceARN eventVersion invokeIdentityArn awsRegion " },
+        { "sqs",
+          " body messageId receiptHandle attributes messageAttributes md5OfBody md5OfMessageAttributes eventSource eventSourceARN awsRegion " },
+        { "kinesis",
+          " data partitionKey sequenceNumber approximateArrivalTimestamp kinesisSchemaVersion encryptionType eventID eventName eventSource "
+          "eventSourceARN eventVersion invokeIdentityArn awsRegion " },
         { "dynamodb", " dynamodb eventID eventName eventSource eventSourceARN eventVersion userIdentity awsRegion " },
     };
     size_t i;
@@ -82,11 +85,11 @@ static void look_at_members(li_template *t, const lii_node *pattern, const char 
     cJSON *json = members ? cJSON_Parse(pattern->text) : NULL;
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, json)
-        if (each->string && each->string[0] != '$' && !strstr(members, lii_tree_format(&t->tree, " %s ", each->string)))
-            lii_warn_at(t, pattern, "records of this event source have no field \"%.100s\" to filter on; their payload is in \"%.*s\"",
-                        each->string,
-                        (int)strcspn(members + 1, " "), members + 1);
+    cJSON_ArrayForEach(each, json) if (each->string && each->string[0] != '$' &&
+                                       !strstr(members, lii_tree_format(&t->tree, " %s ", each->string)))
+        lii_warn_at(t, pattern,
+                    "records of this event source have no field \"%.100s\" to filter on; their payload is in \"%.*s\"",
+                    each->string, (int)strcspn(members + 1, " "), members + 1);
     cJSON_Delete(json);
 }
 
@@ -107,7 +110,8 @@ static int look_at_patterns(li_template *t, const lii_node *input)
         if (!pattern || has_unknown(pattern))
             continue;
         if (!lii_tree_is_scalar(pattern)) {
-            lii_wrong_at(t, pattern, "Pattern must be a string that contains JSON: '%.300s'", lii_tree_json(&t->tree, pattern));
+            lii_wrong_at(t, pattern, "Pattern must be a string that contains JSON: '%.300s'",
+                         lii_tree_json(&t->tree, pattern));
             n_wrong++;
             continue;
         }
@@ -134,23 +138,27 @@ static long long number_at(const lii_node *input, const char *key)
 
 static void look_at_source(li_template *t, const lii_node *at, const lii_node *input)
 {
-    const lii_node *source = lii_tree_get(input, "EventSourceArn"), *time = lii_tree_get(input, "StartingPositionTimestamp"),
-                   *size = lii_tree_get(input, "BatchSize");
+    const lii_node *source = lii_tree_get(input, "EventSourceArn"),
+                   *time = lii_tree_get(input, "StartingPositionTimestamp"), *size = lii_tree_get(input, "BatchSize");
     const char *arn = lii_tree_is_scalar(source) && !source->is_unknown ? source->text : NULL;
 
     if (!source && !lii_tree_get(input, "SelfManagedEventSource"))
         lii_wrong_at(t, at, "EventSourceArn or SelfManagedEventSource is required");
     else if (arn && !lii_looks_like_arn(arn, LI_Z))
-        lii_say(t, !source->is_given, source,
-                "\"%.200s\" is not an event source ARN; use !GetAtt NAME.Arn, because !Ref returns a queue's URL or a stream's name",
-                arn);
+        lii_say(
+            t, !source->is_given, source,
+            "\"%.200s\" is not an event source ARN; use !GetAtt NAME.Arn, because !Ref returns a queue's URL or a stream's name",
+            arn);
     else if (arn && lii_arn_is_of(arn, LI_Z, "dynamodb") && !strstr(arn, "/stream/"))
         lii_say(t, !source->is_given, source, "this is the ARN of a table; use !GetAtt NAME.StreamArn for its stream");
-    else if (arn && lii_arn_is_of(arn, LI_Z, "sqs") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 && !has_unknown(input) &&
-             number_at(input, "MaximumBatchingWindowInSeconds") == 0)
-        lii_say(t, !size->is_given, size, "a BatchSize over 10 requires a MaximumBatchingWindowInSeconds of at least 1");
-    if (lii_tree_is_scalar(time) && time->kind == LII_NUMBER && number_at(input, "StartingPositionTimestamp") > MOST_SECONDS)
-        lii_say(t, !time->is_given, time, "StartingPositionTimestamp must be in seconds since 1970, but %.40s looks like milliseconds",
+    else if (arn && lii_arn_is_of(arn, LI_Z, "sqs") && !strstr(arn, ".fifo") && number_at(input, "BatchSize") > 10 &&
+             !has_unknown(input) && number_at(input, "MaximumBatchingWindowInSeconds") == 0)
+        lii_say(t, !size->is_given, size,
+                "a BatchSize over 10 requires a MaximumBatchingWindowInSeconds of at least 1");
+    if (lii_tree_is_scalar(time) && time->kind == LII_NUMBER &&
+        number_at(input, "StartingPositionTimestamp") > MOST_SECONDS)
+        lii_say(t, !time->is_given, time,
+                "StartingPositionTimestamp must be in seconds since 1970, but %.40s looks like milliseconds",
                 time->text);
 }
 

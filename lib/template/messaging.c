@@ -12,7 +12,8 @@ static void copy_all(li_template *t, lii_node *input, const lii_node *from, cons
         lii_copy(t, input, NULL, from, *keys);
 }
 
-static lii_node *add_named(li_template *t, lii_resource *r, const lii_node *at, const char *call, const char *key, const char *name)
+static lii_node *add_named(li_template *t, lii_resource *r, const lii_node *at, const char *call, const char *key,
+                           const char *name)
 {
     lii_node *input = lii_call_add(t, r, at, call);
 
@@ -29,7 +30,8 @@ static int is_of_type(const lii_resource *r, const char *type)
 static const char *dead_letter_name(li_template *t, const lii_resource *queue)
 {
     const lii_node *policy = lii_value_get(t, queue->properties, "RedrivePolicy");
-    const char *arn = lii_tree_is_scalar(policy) ? strstr(policy->text, "arn:") : lii_tree_text(policy, "deadLetterTargetArn");
+    const char *arn = lii_tree_is_scalar(policy) ? strstr(policy->text, "arn:")
+                                                 : lii_tree_text(policy, "deadLetterTargetArn");
 
     arn = arn ? lii_tree_copy(&t->tree, arn, strcspn(arn, "\"")) : NULL;
     return arn && strrchr(arn, ':') ? strrchr(arn, ':') + 1 : NULL;
@@ -44,8 +46,16 @@ typedef struct waiting {
 /* queues has the logical ID of each queue by its name. */
 static void make_queue(li_template *t, lii_resource *r, const lii_node *queues)
 {
-    static const char *const same[] = { "VisibilityTimeout", "DelaySeconds", "RedrivePolicy", "ContentBasedDeduplication", "DeduplicationScope",
-                                        "FifoThroughputLimit", "MaximumMessageSize", "MessageRetentionPeriod", "ReceiveMessageWaitTimeSeconds", NULL };
+    static const char *const same[] = { "VisibilityTimeout",
+                                        "DelaySeconds",
+                                        "RedrivePolicy",
+                                        "ContentBasedDeduplication",
+                                        "DeduplicationScope",
+                                        "FifoThroughputLimit",
+                                        "MaximumMessageSize",
+                                        "MessageRetentionPeriod",
+                                        "ReceiveMessageWaitTimeSeconds",
+                                        NULL };
     waiting *chain = NULL, *w;
     const lii_node *id;
     const char *dead;
@@ -61,7 +71,8 @@ static void make_queue(li_template *t, lii_resource *r, const lii_node *queues)
     }
     for (w = chain; w; w = w->next) {
         t->where = w->queue->id;
-        copy_all(t, add_named(t, w->queue, w->queue->at, "CreateQueue", "QueueName", lii_resource_name(t, w->queue)), w->queue->properties, same);
+        copy_all(t, add_named(t, w->queue, w->queue->at, "CreateQueue", "QueueName", lii_resource_name(t, w->queue)),
+                 w->queue->properties, same);
     }
 }
 
@@ -76,7 +87,8 @@ void lii_messaging_calls(li_template *t)
         if (is_of_type(r, "AWS::SQS::Queue"))
             lii_tree_put_text(&t->tree, queues, lii_resource_name(t, r), r->id);
         else if (is_of_type(r, "AWS::SNS::Topic"))
-            copy_all(t, add_named(t, r, r->at, "CreateTopic", "Name", lii_resource_name(t, r)), r->properties, of_topic);
+            copy_all(t, add_named(t, r, r->at, "CreateTopic", "Name", lii_resource_name(t, r)), r->properties,
+                     of_topic);
         else if (is_of_type(r, "AWS::Events::EventBus"))
             add_named(t, r, r->at, "CreateEventBus", "Name", lii_resource_name(t, r));
     }
@@ -122,7 +134,10 @@ static int read_target(li_template *t, const lii_node *given, lii_target *target
     if ((lii_arn_is_of(text, LI_Z, "events") && strstr(text, ":event-bus/")) || lii_arn_is_of(text, LI_Z, "kinesis"))
         target->place = text;
     if (!target->function && !target->place && lii_looks_like_arn(text, LI_Z))
-        lii_warn_at(t, arn, "events are not delivered to %.200s: a target must be a function of this template, a queue, a topic, an event bus or a stream", text);
+        lii_warn_at(
+            t, arn,
+            "events are not delivered to %.200s: a target must be a function of this template, a queue, a topic, an event bus or a stream",
+            text);
     return target->function || target->place;
 }
 
@@ -176,7 +191,8 @@ static void subscribe(li_template *t, lii_resource *r, const lii_node *at, const
 
     if (!lii_tree_is(protocol, "lambda") && !lii_tree_is(protocol, "sqs")) {
         if (lii_tree_is_scalar(protocol))
-            lii_warn_at(t, at, "this subscription gets no messages: Protocol must be lambda or sqs here, but is %.50s", protocol->text);
+            lii_warn_at(t, at, "this subscription gets no messages: Protocol must be lambda or sqs here, but is %.50s",
+                        protocol->text);
         return;
     }
     lii_subscription(t, r, at, properties, &target);
@@ -207,9 +223,12 @@ void lii_make_topic_subscriptions(li_template *t, lii_resource *r)
 
 void lii_bucket_to_bus(li_template *t, lii_resource *r, const char *bucket, const lii_node *configuration)
 {
-    static const char *const types[] = { "s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:ObjectRestore:*", "s3:LifecycleExpiration:*", "s3:LifecycleTransition",
-                                         "s3:IntelligentTiering", "s3:ObjectAcl:Put", "s3:ObjectTagging:*", "s3:ObjectAnnotation:*", "s3:ObjectRetention:Put" };
-    const lii_node *given = lii_tree_get(configuration, "EventBridgeConfiguration"), *enabled = lii_tree_get(given, "EventBridgeEnabled");
+    static const char *const types[] = { "s3:ObjectCreated:*",       "s3:ObjectRemoved:*",     "s3:ObjectRestore:*",
+                                         "s3:LifecycleExpiration:*", "s3:LifecycleTransition", "s3:IntelligentTiering",
+                                         "s3:ObjectAcl:Put",         "s3:ObjectTagging:*",     "s3:ObjectAnnotation:*",
+                                         "s3:ObjectRetention:Put" };
+    const lii_node *given = lii_tree_get(configuration, "EventBridgeConfiguration"),
+                   *enabled = lii_tree_get(given, "EventBridgeEnabled");
     lii_target bus = { .place = lii_resource_arn(t, "arn:aws:events:%r:%a:event-bus/%n", "default") };
     lii_node *events;
     size_t i;

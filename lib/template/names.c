@@ -13,7 +13,9 @@ static const char *fill(li_template *t, const char *format, size_t len, const ch
     char *out, *to, *from;
 
     for (c = format; c < end; c++)
-        need += *c == '%' ? strlen(name) + strlen(t->options.region) + strlen(t->options.account) + strlen(t->options.endpoint) : 1;
+        need += *c == '%' ? strlen(name) + strlen(t->options.region) + strlen(t->options.account) +
+                                strlen(t->options.endpoint)
+                          : 1;
     out = to = lii_tree_alloc(&t->tree, need);
     for (c = format; c < end; c++) {
         if (*c != '%') {
@@ -52,10 +54,17 @@ static size_t longest_name(const lii_resource *r, int is_fifo)
         const char *type;
         size_t most;
     } limits[] = {
-        { "AWS::Lambda::Function", 64 },      { "AWS::Serverless::Function", 64 },      { "AWS::SQS::Queue", 80 },
-        { "AWS::Lambda::LayerVersion", 140 }, { "AWS::Serverless::LayerVersion", 140 }, { "AWS::SNS::Topic", 256 },
-        { "AWS::Events::Rule", 64 },          { "AWS::Scheduler::Schedule", 64 },       { "AWS::Scheduler::ScheduleGroup", 64 },
-        { "AWS::Kinesis::Stream", 128 },      { "AWS::S3::Bucket", 63 },
+        { "AWS::Lambda::Function", 64 },
+        { "AWS::Serverless::Function", 64 },
+        { "AWS::SQS::Queue", 80 },
+        { "AWS::Lambda::LayerVersion", 140 },
+        { "AWS::Serverless::LayerVersion", 140 },
+        { "AWS::SNS::Topic", 256 },
+        { "AWS::Events::Rule", 64 },
+        { "AWS::Scheduler::Schedule", 64 },
+        { "AWS::Scheduler::ScheduleGroup", 64 },
+        { "AWS::Kinesis::Stream", 128 },
+        { "AWS::S3::Bucket", 63 },
     };
     size_t i;
 
@@ -85,10 +94,12 @@ static const char *find_name(li_template *t, lii_resource *r)
         return name_of_function(t, r, name);
     if (name != r->id)
         return name;
-    is_fifo = r->of->flags & LII_FIFO &&
-              (lii_tree_is_true(lii_value_get(t, r->properties, "FifoQueue")) || lii_tree_is_true(lii_value_get(t, r->properties, "FifoTopic")));
+    is_fifo = r->of->flags & LII_FIFO && (lii_tree_is_true(lii_value_get(t, r->properties, "FifoQueue")) ||
+                                          lii_tree_is_true(lii_value_get(t, r->properties, "FifoTopic")));
     name = lii_shorten(t, name, longest_name(r, is_fifo));
-    return is_fifo ? lii_tree_format(&t->tree, "%s.fifo", name) : r->of->flags & LII_LOWER ? fill(t, "%l", 2, name) : name;
+    return is_fifo                    ? lii_tree_format(&t->tree, "%s.fifo", name)
+           : r->of->flags & LII_LOWER ? fill(t, "%l", 2, name)
+                                      : name;
 }
 
 const char *lii_resource_name(li_template *t, lii_resource *r)
@@ -116,8 +127,12 @@ static lii_node *pseudo(li_template *t, const char *id, const lii_node *at)
     static const struct {
         const char *name, *value;
     } known[] = {
-        { "AWS::AccountId", "%a" }, { "AWS::Region", "%r" }, { "AWS::Partition", "aws" }, { "AWS::StackName", "local" },
-        { "AWS::URLSuffix", "amazonaws.com" }, { "AWS::StackId", "arn:aws:cloudformation:%r:%a:stack/local/00000000-0000-0000-0000-000000000000" },
+        { "AWS::AccountId", "%a" },
+        { "AWS::Region", "%r" },
+        { "AWS::Partition", "aws" },
+        { "AWS::StackName", "local" },
+        { "AWS::URLSuffix", "amazonaws.com" },
+        { "AWS::StackId", "arn:aws:cloudformation:%r:%a:stack/local/00000000-0000-0000-0000-000000000000" },
     };
     size_t i;
 
@@ -151,7 +166,8 @@ static lii_resource *find_maker(li_template *t, const char *id, const char **res
     while (len > 1) {
         begin[--len] = '\0';
         r = lii_resource_find(t, begin);
-        if (r && (strncmp(r->type, "AWS::Serverless::", 17) == 0 || has_member(lii_tree_get(r->at, "Connectors"), id + len))) {
+        if (r && (strncmp(r->type, "AWS::Serverless::", 17) == 0 ||
+                  has_member(lii_tree_get(r->at, "Connectors"), id + len))) {
             *rest = id + len;
             return r;
         }
@@ -169,18 +185,33 @@ static int ends_in(const char *text, const char *end)
 /* Is there something beside this resource whose id goes on so? */
 static int is_made(const lii_resource *maker, const char *rest)
 {
-    static const char *const of_function[] = { "Role", "Url", "URL", "Alias", "Version", "EventInvokeConfig", "DeploymentGroup", "Permission",
-                                               ".Alias", ".Version", ".DestinationQueue", ".DestinationTopic", NULL };
-    static const char *const of_api[] = { "Deployment", "Domain", ".Stage", ".Deployment", ".Domain", "BasePath", "ApiGatewayDefaultStage", "UsagePlan", "ApiKey",
-                                          ".UsagePlan", ".ApiKey", ".UsagePlanKey", "Role", NULL };
+    static const char *const of_function[] = { "Role",
+                                               "Url",
+                                               "URL",
+                                               "Alias",
+                                               "Version",
+                                               "EventInvokeConfig",
+                                               "DeploymentGroup",
+                                               "Permission",
+                                               ".Alias",
+                                               ".Version",
+                                               ".DestinationQueue",
+                                               ".DestinationTopic",
+                                               NULL };
+    static const char *const of_api[] = {
+        "Deployment", "Domain", ".Stage",     ".Deployment", ".Domain",       "BasePath", "ApiGatewayDefaultStage",
+        "UsagePlan",  "ApiKey", ".UsagePlan", ".ApiKey",     ".UsagePlanKey", "Role",     NULL
+    };
     const char *const *known = strcmp(maker->type, "AWS::Serverless::Function") == 0 ? of_function : of_api;
 
     for (; *known; known++)
         if (strncmp(rest, *known, strlen(*known)) == 0)
             return 1;
-    return has_member(lii_tree_get(maker->properties, "Events"), rest) || has_member(lii_tree_get(maker->at, "Connectors"), rest) ||
-           ends_in(rest, "Stage") || (lii_is_api(maker->type) && ends_in(rest, "Mapping")) ||
-           strcmp(maker->type, "AWS::Serverless::Connector") == 0 || strcmp(maker->type, "AWS::Serverless::GraphQLApi") == 0;
+    return has_member(lii_tree_get(maker->properties, "Events"), rest) ||
+           has_member(lii_tree_get(maker->at, "Connectors"), rest) || ends_in(rest, "Stage") ||
+           (lii_is_api(maker->type) && ends_in(rest, "Mapping")) ||
+           strcmp(maker->type, "AWS::Serverless::Connector") == 0 ||
+           strcmp(maker->type, "AWS::Serverless::GraphQLApi") == 0;
 }
 
 /* ServerlessRestApiProdStage, ShopProdStage and Shop.Stage are called as their stage is, which Ref gives. */
@@ -191,8 +222,9 @@ static void name_stage(li_template *t, lii_resource *api, const char *rest, lii_
 
     made->type = "AWS::ApiGateway::Stage";
     made->of = lii_type_find(made->type);
-    made->name = given && lii_tree_is_scalar(given) && given->text[0] ? given->text
-                 : len == 5 || strncmp(rest, "ApiGatewayDefault", 17) == 0 ? "$default" : lii_tree_copy(&t->tree, rest, len - 5);
+    made->name = given && lii_tree_is_scalar(given) && given->text[0]      ? given->text
+                 : len == 5 || strncmp(rest, "ApiGatewayDefault", 17) == 0 ? "$default"
+                                                                           : lii_tree_copy(&t->tree, rest, len - 5);
 }
 
 static void set_type(lii_resource *made, const char *type)
@@ -210,7 +242,9 @@ static int made_for_template(li_template *t, const char *id, lii_resource *made)
     if (!is_rest && strncmp(id, "ServerlessHttpApi", 17) != 0) {
         set_type(made, strcmp(id, "CodeDeployServiceRole") == 0 ? "AWS::IAM::Role" : "");
         return made->of ||
-               lii_word_place("ServerlessDeploymentApplication ServerlessApiKey ServerlessUsagePlan ServerlessUsagePlanKey", ' ', lii_slice(id, LI_Z)) >= 0;
+               lii_word_place(
+                   "ServerlessDeploymentApplication ServerlessApiKey ServerlessUsagePlan ServerlessUsagePlanKey", ' ',
+                   lii_slice(id, LI_Z)) >= 0;
     }
     if (ends_in(id + 17, "Stage"))
         name_stage(t, NULL, id[17] != '.' ? id + 17 : is_rest ? "ProdStage" : "Stage", made);
@@ -239,15 +273,18 @@ static const char *destination_id(li_template *t, const lii_resource *function, 
 {
     const lii_node *config = lii_tree_get(lii_tree_get(function->properties, "EventInvokeConfig"), "DestinationConfig");
     const lii_node *failure = lii_tree_get(config, "OnFailure");
-    int is_failure = lii_tree_is(lii_tree_get(failure, "Type"), is_queue ? "SQS" : "SNS") && !lii_tree_get(failure, "Destination");
+    int is_failure = lii_tree_is(lii_tree_get(failure, "Type"), is_queue ? "SQS" : "SNS") &&
+                     !lii_tree_get(failure, "Destination");
 
-    return lii_tree_format(&t->tree, "%sEventInvokeConfigOn%s%s", function->id, is_failure ? "Failure" : "Success", is_queue ? "Queue" : "Topic");
+    return lii_tree_format(&t->tree, "%sEventInvokeConfigOn%s%s", function->id, is_failure ? "Failure" : "Success",
+                           is_queue ? "Queue" : "Topic");
 }
 
 /* rest is EVENTQueue. The queue of an SNS event is FIFO if its topic is. */
 static const char *queue_name(li_template *t, const lii_resource *maker, const char *id, const char *rest)
 {
-    const lii_node *event = lii_tree_get(lii_tree_get(maker->properties, "Events"), lii_tree_copy(&t->tree, rest, strlen(rest) - strlen("Queue")));
+    const lii_node *event = lii_tree_get(lii_tree_get(maker->properties, "Events"),
+                                         lii_tree_copy(&t->tree, rest, strlen(rest) - strlen("Queue")));
     const lii_node *topic = lii_value_get(t, lii_tree_get(event, "Properties"), "Topic");
 
     return lii_sam_queue_name(t, id, lii_tree_is_scalar(topic) && ends_in(topic->text, ".fifo"));
@@ -256,7 +293,8 @@ static const char *queue_name(li_template *t, const lii_resource *maker, const c
 static void made_for_resource(li_template *t, lii_resource *maker, const char *rest, lii_resource *made)
 {
     const lii_node *event = lii_tree_get(lii_tree_get(maker->properties, "Events"), rest);
-    const char *id = strncmp(rest, ".Destination", 12) == 0 ? destination_id(t, maker, ends_in(rest, "Queue")) : made->id;
+    const char *id = strncmp(rest, ".Destination", 12) == 0 ? destination_id(t, maker, ends_in(rest, "Queue"))
+                                                            : made->id;
 
     if (event) {
         name_event(t, event, made);
@@ -272,7 +310,10 @@ static void made_for_resource(li_template *t, lii_resource *maker, const char *r
         set_type(made, "AWS::SQS::Queue");
         made->name = queue_name(t, maker, id, rest);
     } else {
-        set_type(made, ends_in(id, "Topic") ? "AWS::SNS::Topic" : ends_in(id, "Role") ? "AWS::IAM::Role" : strcmp(rest, "Url") == 0 ? "AWS::Lambda::Url" : "");
+        set_type(made, ends_in(id, "Topic")       ? "AWS::SNS::Topic"
+                       : ends_in(id, "Role")      ? "AWS::IAM::Role"
+                       : strcmp(rest, "Url") == 0 ? "AWS::Lambda::Url"
+                                                  : "");
         made->name = id;
     }
 }
@@ -288,8 +329,10 @@ static const lii_node *named_queues(li_template *t)
         return t->named_queues;
     t->named_queues = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     for (r = t->resources; r; r = r->next)
-        for (events = lii_tree_get(r->properties, "Events"), each = events ? events->first : NULL; each; each = each->next)
-            if ((id = lii_tree_text(lii_tree_get(lii_tree_get(each, "Properties"), "DeadLetterConfig"), "QueueLogicalId")) != NULL)
+        for (events = lii_tree_get(r->properties, "Events"), each = events ? events->first : NULL; each;
+             each = each->next)
+            if ((id = lii_tree_text(lii_tree_get(lii_tree_get(each, "Properties"), "DeadLetterConfig"),
+                                    "QueueLogicalId")) != NULL)
                 lii_tree_put_text(&t->tree, t->named_queues, id, "");
     return t->named_queues;
 }
@@ -325,7 +368,8 @@ static lii_resource *find_any(li_template *t, const char *id, const lii_node *at
     }
     if (made_by_sam(t, id, made))
         return made;
-    lii_missing_at(t, at, "the parameter or resource \"%.100s\" is not defined%s", id, strchr(id, '/') ? "" : lii_mean(t, id, NULL, t->ids));
+    lii_missing_at(t, at, "the parameter or resource \"%.100s\" is not defined%s", id,
+                   strchr(id, '/') ? "" : lii_mean(t, id, NULL, t->ids));
     return NULL;
 }
 
@@ -342,7 +386,8 @@ static const char *consumer_arn(li_template *t, lii_resource *r)
 {
     const lii_node *stream = lii_value_get(t, r->properties, "StreamARN");
 
-    return lii_tree_format(&t->tree, "%s/consumer/%s:1", lii_tree_is_scalar(stream) ? stream->text : r->id, lii_resource_name(t, r));
+    return lii_tree_format(&t->tree, "%s/consumer/%s:1", lii_tree_is_scalar(stream) ? stream->text : r->id,
+                           lii_resource_name(t, r));
 }
 
 /* A URL that SAM generates has no properties, and the ID FUNCTIONUrl. */
@@ -352,12 +397,15 @@ static const char *function_of_url(li_template *t, const lii_resource *url)
 
     if (url->properties)
         return name ? name : url->id;
-    return lii_resource_name(t, lii_resource_find(t, lii_tree_copy(&t->tree, url->id, strlen(url->id) - strlen("Url"))));
+    return lii_resource_name(t,
+                             lii_resource_find(t, lii_tree_copy(&t->tree, url->id, strlen(url->id) - strlen("Url"))));
 }
 
 static const char *ref_of(li_template *t, lii_resource *r)
 {
-    return strcmp(r->type, "AWS::Kinesis::StreamConsumer") == 0 ? consumer_arn(t, r) : lii_resource_arn(t, r->of->ref, lii_resource_name(t, r));
+    return strcmp(r->type, "AWS::Kinesis::StreamConsumer") == 0
+               ? consumer_arn(t, r)
+               : lii_resource_arn(t, r->of->ref, lii_resource_name(t, r));
 }
 
 lii_node *lii_ref(li_template *t, const char *id, const lii_node *at)
@@ -398,8 +446,13 @@ static const char *find_attribute(li_template *t, const lii_type *type, const ch
 /* Types of which all attributes are known: another one is a mistake. */
 static int is_closed(const char *type)
 {
-    static const char *const closed[] = { "AWS::SQS::Queue", "AWS::SNS::Topic", "AWS::IAM::Role", "AWS::Lambda::Function", "AWS::Serverless::Function",
-                                          "AWS::DynamoDB::Table", "AWS::Serverless::SimpleTable" };
+    static const char *const closed[] = { "AWS::SQS::Queue",
+                                          "AWS::SNS::Topic",
+                                          "AWS::IAM::Role",
+                                          "AWS::Lambda::Function",
+                                          "AWS::Serverless::Function",
+                                          "AWS::DynamoDB::Table",
+                                          "AWS::Serverless::SimpleTable" };
     size_t i;
 
     for (i = 0; i < sizeof closed / sizeof closed[0]; i++)
@@ -411,16 +464,19 @@ static int is_closed(const char *type)
 lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, const lii_node *at)
 {
     lii_resource made, *r = lii_resource_find(t, id);
-    int is_sam = r ? strncmp(r->type, "AWS::Serverless::", 17) == 0 : strcmp(id, "ServerlessRestApi") == 0 || strcmp(id, "ServerlessHttpApi") == 0;
+    int is_sam = r ? strncmp(r->type, "AWS::Serverless::", 17) == 0
+                   : strcmp(id, "ServerlessRestApi") == 0 || strcmp(id, "ServerlessHttpApi") == 0;
     const char *text;
     lii_node *output;
 
     if (is_sam && made_by_sam(t, lii_tree_format(&t->tree, "%s.%s", id, attribute), &made) && made.type[0])
-        return text_at(t, lii_resource_arn(t, made.of->ref, made.name), at);      /* FUNCTION.Alias */
-    if (is_sam && strchr(attribute, '.') && (strncmp(attribute, "Alias.", 6) == 0 || strncmp(attribute, "Version.", 8) == 0)) {
+        return text_at(t, lii_resource_arn(t, made.of->ref, made.name), at); /* FUNCTION.Alias */
+    if (is_sam && strchr(attribute, '.') &&
+        (strncmp(attribute, "Alias.", 6) == 0 || strncmp(attribute, "Version.", 8) == 0)) {
         const char *dot = strchr(attribute, '.');
 
-        return lii_attribute(t, lii_tree_format(&t->tree, "%s%.*s", id, (int)(dot - attribute), attribute), dot + 1, at);
+        return lii_attribute(t, lii_tree_format(&t->tree, "%s%.*s", id, (int)(dot - attribute), attribute), dot + 1,
+                             at);
     }
     r = find_any(t, id, at, &made);
     if (!r)
@@ -432,13 +488,15 @@ lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, c
         text = consumer_arn(t, r);
     if (text && strcmp(r->type, "AWS::Lambda::Url") == 0 && strcmp(attribute, "FunctionArn") == 0)
         text = lii_resource_arn(t, r->of->ref, function_of_url(t, r));
-    if (text && strcmp(attribute, "ApiEndpoint") == 0 && lii_tree_is(lii_value_get(t, r->properties, "ProtocolType"), "WEBSOCKET"))
+    if (text && strcmp(attribute, "ApiEndpoint") == 0 &&
+        lii_tree_is(lii_value_get(t, r->properties, "ProtocolType"), "WEBSOCKET"))
         text = lii_tree_format(&t->tree, "wss%s", text + 5);
     if (text)
         return text_at(t, text, at);
     if (is_closed(r->type) && strncmp(attribute, "SnapStart", 9) != 0 && strcmp(attribute, "RoleId") != 0)
         lii_missing_at(t, at, "%s is an %s, and has no attribute \"%.100s\"", id, r->type, attribute);
     else if (lii_first(t, "attribute %s.%s", id, attribute))
-        lii_warn_at(t, at, "the value of %s.%.100s is only available in AWS; its name is used as a placeholder", id, attribute);
+        lii_warn_at(t, at, "the value of %s.%.100s is only available in AWS; its name is used as a placeholder", id,
+                    attribute);
     return lii_unknown(t, at, lii_tree_format(&t->tree, "%s.%s", id, attribute));
 }

@@ -9,8 +9,8 @@
 enum { DEPTH_MAX = 10, STACKS_MAX = 500, FIRST_LINE = 1 << 25, LINES_MAX = 1 << 27 };
 
 typedef struct merger {
-    lii_node *resources;         /* of the root template */
-    lii_node *taken;             /* logical IDs in lower case, because the names of APIs and buckets are */
+    lii_node *resources; /* of the root template */
+    lii_node *taken;     /* logical IDs in lower case, because the names of APIs and buckets are */
     unsigned next_line, n_stacks;
 } merger;
 
@@ -38,12 +38,14 @@ const char *lii_nested_path(li_template *t, const lii_nested *file, const char *
 
     if (!slash || path[0] == '/' || strstr(path, "://"))
         return path;
-    return lii_tree_format(&t->tree, "%.*s/%s", (int)(slash - file->path), file->path, path + (strncmp(path, "./", 2) == 0 ? 2 : 0));
+    return lii_tree_format(&t->tree, "%.*s/%s", (int)(slash - file->path), file->path,
+                           path + (strncmp(path, "./", 2) == 0 ? 2 : 0));
 }
 
 int lii_is_stack(const char *type)
 {
-    return type && (strcmp(type, "AWS::Serverless::Application") == 0 || strcmp(type, "AWS::CloudFormation::Stack") == 0);
+    return type &&
+           (strcmp(type, "AWS::Serverless::Application") == 0 || strcmp(type, "AWS::CloudFormation::Stack") == 0);
 }
 
 static lii_node *first_member(const lii_node *map)
@@ -98,15 +100,16 @@ static lii_node *read_file(li_template *t, merger *m, const lii_nested *file)
     }
     text = lii_measured(text);
     if (text.len >= LINES_MAX - m->next_line) {
-        lii_wrong_at(t, &file->at, "the nested templates together are larger than %d MB", (LINES_MAX - FIRST_LINE) >> 20);
+        lii_wrong_at(t, &file->at, "the nested templates together are larger than %d MB",
+                     (LINES_MAX - FIRST_LINE) >> 20);
         return NULL;
     }
     m->next_line += (unsigned)text.len + 1;
     t->included = &self;
     root = lii_tree_read_text(t, text.len ? text.ptr : "", text.len, &wrong);
     if (!first_member(lii_tree_get(root, "Resources"))) {
-        lii_wrong_at(t, (&(lii_node){ .line = wrong.why ? wrong.line : 1, .column = wrong.why ? wrong.column : 1 }), "%s",
-                     wrong.why ? wrong.why : "the template has no Resources");
+        lii_wrong_at(t, (&(lii_node){ .line = wrong.why ? wrong.line : 1, .column = wrong.why ? wrong.column : 1 }),
+                     "%s", wrong.why ? wrong.why : "the template has no Resources");
         root = NULL;
     }
     t->included = NULL;
@@ -125,7 +128,8 @@ static int take_id(li_template *t, merger *m, const char *id)
 {
     const char *lower = lii_resource_arn(t, "%l", id);
 
-    return !lii_tree_get(m->taken, lower) && !lii_tree_get(t->values, id) && lii_tree_put_text(&t->tree, m->taken, lower, "");
+    return !lii_tree_get(m->taken, lower) && !lii_tree_get(t->values, id) &&
+           lii_tree_put_text(&t->tree, m->taken, lower, "");
 }
 
 static const char *name_resource(li_template *t, merger *m, lii_nested *file, const char *id)
@@ -134,7 +138,8 @@ static const char *name_resource(li_template *t, merger *m, lii_nested *file, co
     unsigned n;
 
     for (n = 1; !take_id(t, m, name); n++)
-        name = n == 1 ? lii_tree_format(&t->tree, "%s%s", file->id, id) : lii_tree_format(&t->tree, "%s%s%u", file->id, id, n);
+        name = n == 1 ? lii_tree_format(&t->tree, "%s%s", file->id, id)
+                      : lii_tree_format(&t->tree, "%s%s%u", file->id, id, n);
     return lii_tree_put_text(&t->tree, file->names, id, name)->text;
 }
 
@@ -151,7 +156,8 @@ static void define_parameters(li_template *t, lii_nested *file, const lii_node *
     }
     for (each = lii_is_intrinsic(passed) ? NULL : first_member(passed); each; each = each->next)
         if (!lii_tree_get(declared, each->key))
-            lii_wrong_at(t, each, "%.200s has no parameter \"%.100s\"%s", file->path, each->key, lii_mean(t, each->key, NULL, declared));
+            lii_wrong_at(t, each, "%.200s has no parameter \"%.100s\"%s", file->path, each->key,
+                         lii_mean(t, each->key, NULL, declared));
 }
 
 /* Loops are written out before anything is renamed, so they see the file's parameters and mappings under their own
@@ -167,7 +173,8 @@ static void write_out_loops(li_template *t, const lii_nested *file, lii_node *ro
         return;
     for (each = file->names->first; each; each = each->next)
         if (lii_tree_get(t->values, each->text))
-            lii_tree_put(&t->tree, values, each->key, lii_parameter_value(t, lii_tree_get(t->values, each->text), &file->at));
+            lii_tree_put(&t->tree, values, each->key,
+                         lii_parameter_value(t, lii_tree_get(t->values, each->text), &file->at));
     t->root = root;
     t->values = values;
     t->mappings = lii_tree_get(root, "Mappings");
@@ -196,10 +203,12 @@ static void rename_condition(li_template *t, const lii_nested *file, lii_node *o
 static void attach_event(li_template *t, merger *m, lii_nested *file, lii_node *event)
 {
     int is_rest = lii_tree_is(lii_tree_get(event, "Type"), "Api");
-    const char *key = is_rest ? "RestApiId" : "ApiId", *id = lii_tree_text(file->names, is_rest ? "ServerlessRestApi" : "ServerlessHttpApi");
+    const char *key = is_rest ? "RestApiId" : "ApiId",
+               *id = lii_tree_text(file->names, is_rest ? "ServerlessRestApi" : "ServerlessHttpApi");
     lii_node *properties = lii_tree_get(event, "Properties"), *given = lii_tree_get(properties, key), *api;
 
-    if ((!is_rest && !lii_tree_is(lii_tree_get(event, "Type"), "HttpApi")) || (properties && !lii_tree_is_map(properties)))
+    if ((!is_rest && !lii_tree_is(lii_tree_get(event, "Type"), "HttpApi")) ||
+        (properties && !lii_tree_is_map(properties)))
         return;
     if (lii_tree_is_scalar(given) && given->kind != LII_NULL)
         given->text = lii_nested_name(t, file, given->text);
@@ -252,7 +261,8 @@ static void merge_stack(li_template *t, merger *m, const lii_node *stack, const 
 
     file->id = stack->key;
     file->path = lii_nested_path(t, outer, location);
-    file->stack_name = lii_tree_format(&t->tree, "%s-%s", outer ? outer->stack_name : lii_ref(t, "AWS::StackName", stack)->text, file->id);
+    file->stack_name = lii_tree_format(&t->tree, "%s-%s",
+                                       outer ? outer->stack_name : lii_ref(t, "AWS::StackName", stack)->text, file->id);
     file->at = (lii_node){ .line = stack->key_line ? stack->key_line : stack->line, .column = stack->key_column };
     file->first_line = m->next_line;
     file->depth = outer ? outer->depth + 1 : 1;
@@ -262,7 +272,8 @@ static void merge_stack(li_template *t, merger *m, const lii_node *stack, const 
     file->next = t->nested;
     t->nested = file;
     t->is_sam |= lii_tree_get(root, "Transform") != NULL;
-    define_parameters(t, file, lii_tree_get(root, "Parameters"), lii_tree_get(lii_tree_get(stack, "Properties"), "Parameters"));
+    define_parameters(t, file, lii_tree_get(root, "Parameters"),
+                      lii_tree_get(lii_tree_get(stack, "Properties"), "Parameters"));
     write_out_loops(t, file, root);
     name_resource(t, m, file, "ServerlessRestApi");
     name_resource(t, m, file, "ServerlessHttpApi");
@@ -298,7 +309,8 @@ void lii_nested_merge(li_template *t, lii_node *resources)
     for (each = resources->first; each; each = each->next) {
         t->where = each->key;
         condition = lii_tree_get(each, "Condition");
-        if (lii_is_stack(lii_tree_text(each, "Type")) && (!lii_tree_is_scalar(condition) || lii_condition_named(t, condition->text, condition)) &&
+        if (lii_is_stack(lii_tree_text(each, "Type")) &&
+            (!lii_tree_is_scalar(condition) || lii_condition_named(t, condition->text, condition)) &&
             (location = find_location(t, each)) != NULL)
             merge_stack(t, &m, each, location);
     }
@@ -312,12 +324,19 @@ void lii_nested_skip(li_template *t, lii_resource *stack)
     const char *location = is_merged ? NULL : find_location(t, stack->at);
 
     if (!is_merged && !location)
-        lii_warn_at(t, stack->at, "the resources of this nested stack are not created, because its template is not a local file; download it, "
-                                  "and give its path as the Location or TemplateURL");
+        lii_warn_at(
+            t, stack->at,
+            "the resources of this nested stack are not created, because its template is not a local file; download it, "
+            "and give its path as the Location or TemplateURL");
     else if (!t->options.include)
-        lii_warn_at(t, stack->at, "nested templates are read only through the include callback; set it, or run this one separately with "
-                                  "--template ./%.200s", location);
-    lii_skip(t, stack, is_merged ? "the resources of this nested stack are created as part of the root stack" : "its template was not read");
+        lii_warn_at(
+            t, stack->at,
+            "nested templates are read only through the include callback; set it, or run this one separately with "
+            "--template ./%.200s",
+            location);
+    lii_skip(t, stack,
+             is_merged ? "the resources of this nested stack are created as part of the root stack"
+                       : "its template was not read");
 }
 
 lii_node *lii_nested_output(li_template *t, const lii_resource *stack, const char *attribute, const lii_node *at)
@@ -329,7 +348,8 @@ lii_node *lii_nested_output(li_template *t, const lii_resource *stack, const cha
         return NULL;
     output = lii_tree_get(outputs, attribute + 8);
     if (!output) {
-        lii_missing_at(t, at, "the stack %s has no output \"%.100s\"%s", stack->id, attribute + 8, lii_mean(t, attribute + 8, NULL, outputs));
+        lii_missing_at(t, at, "the stack %s has no output \"%.100s\"%s", stack->id, attribute + 8,
+                       lii_mean(t, attribute + 8, NULL, outputs));
         return lii_unknown(t, at, attribute);
     }
     if (output->state) {

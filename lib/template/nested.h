@@ -10,15 +10,15 @@
 #include "template/sheet.h"
 
 typedef struct lii_nested {
-    const char *id;              /* the logical ID of its stack */
-    const char *path;            /* relative to the root template */
+    const char *id;   /* the logical ID of its stack */
+    const char *path; /* relative to the root template */
     const char *stack_name;
-    lii_node at;                 /* where the parent names the file */
-    unsigned first_line;         /* this is added to its line numbers */
+    lii_node at;         /* where the parent names the file */
+    unsigned first_line; /* this is added to its line numbers */
     unsigned depth;
-    lii_node *names;             /* of its resources and parameters, to their new names */
+    lii_node *names; /* of its resources and parameters, to their new names */
     lii_node *globals;
-    struct lii_nested *next;     /* the one that was read before it */
+    struct lii_nested *next; /* the one that was read before it */
 } lii_nested;
 
 /* The file that has this line, or NULL for the root template. */

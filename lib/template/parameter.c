@@ -37,11 +37,13 @@ static void check_length(li_template *t, const lii_node *rules, const lii_node *
     for (c = value->text; *c; c++)
         len += ((unsigned char)*c & 0xc0) != 0x80;
     if ((least && len < strtoul(least, NULL, 10)) || (most && len > strtoul(most, NULL, 10)))
-        lii_wrong_at(t, value, "\"%.100s\" has %zu characters, which is outside the allowed range (MinLength: %s, MaxLength: %s)",
+        lii_wrong_at(t, value,
+                     "\"%.100s\" has %zu characters, which is outside the allowed range (MinLength: %s, MaxLength: %s)",
                      value->text, len, least ? least : "0", most ? most : "none");
-    if ((lowest && strtod(value->text, NULL) < strtod(lowest, NULL)) || (highest && strtod(value->text, NULL) > strtod(highest, NULL)))
-        lii_wrong_at(t, value, "%.100s is outside the allowed range (MinValue: %s, MaxValue: %s)",
-                     value->text, lowest ? lowest : "none", highest ? highest : "none");
+    if ((lowest && strtod(value->text, NULL) < strtod(lowest, NULL)) ||
+        (highest && strtod(value->text, NULL) > strtod(highest, NULL)))
+        lii_wrong_at(t, value, "%.100s is outside the allowed range (MinValue: %s, MaxValue: %s)", value->text,
+                     lowest ? lowest : "none", highest ? highest : "none");
 }
 
 /* Whether the whole text matches, or -1 if the pattern cannot be compiled. */
@@ -66,8 +68,8 @@ static void check_pattern(li_template *t, const lii_node *rules, const lii_node 
     if (fits < 0)
         lii_warn_at(t, lii_tree_get(rules, "AllowedPattern"), "the AllowedPattern %.200s is not checked here", pattern);
     if (fits == 0)
-        lii_wrong_at(t, value, "\"%.100s\" does not match the AllowedPattern %.200s%s%.200s",
-                     value->text, pattern, more ? ": " : "", more ? more : "");
+        lii_wrong_at(t, value, "\"%.100s\" does not match the AllowedPattern %.200s%s%.200s", value->text, pattern,
+                     more ? ": " : "", more ? more : "");
 }
 
 static void check(li_template *t, const lii_node *rules, const lii_node *value)
@@ -75,7 +77,8 @@ static void check(li_template *t, const lii_node *rules, const lii_node *value)
     const lii_node *allowed = lii_tree_get(rules, "AllowedValues"), *type = lii_tree_get(rules, "Type"), *each;
     char *end;
 
-    if ((lii_tree_is(type, "Number") || lii_tree_is(type, "List<Number>")) && (strtod(value->text, &end), end == value->text || *end != '\0'))
+    if ((lii_tree_is(type, "Number") || lii_tree_is(type, "List<Number>")) &&
+        (strtod(value->text, &end), end == value->text || *end != '\0'))
         lii_wrong_at(t, value, "\"%.100s\" is not a number", value->text);
     check_length(t, rules, value);
     if (!lii_tree_is_list(allowed))
@@ -83,7 +86,8 @@ static void check(li_template *t, const lii_node *rules, const lii_node *value)
     for (each = allowed->first; each; each = each->next)
         if (lii_tree_is(each, value->text))
             return;
-    lii_wrong_at(t, value, "\"%.100s\" is not one of the AllowedValues %.300s", value->text, lii_tree_json(&t->tree, allowed));
+    lii_wrong_at(t, value, "\"%.100s\" is not one of the AllowedValues %.300s", value->text,
+                 lii_tree_json(&t->tree, allowed));
 }
 
 /* Values with commas between them, and white space that does not count. */
@@ -97,7 +101,8 @@ static lii_node *split(li_template *t, const lii_node *value)
         end = c + strcspn(c, ",");
         for (last = end; last > c && (last[-1] == ' ' || last[-1] == '\t'); last--)
             ;
-        lii_tree_add(&t->tree, list, lii_tree_new(&t->tree, LII_TEXT, lii_tree_copy(&t->tree, c, (size_t)(last - c)), value));
+        lii_tree_add(&t->tree, list,
+                     lii_tree_new(&t->tree, LII_TEXT, lii_tree_copy(&t->tree, c, (size_t)(last - c)), value));
         if (*end == '\0')
             return list;
     }
@@ -190,7 +195,8 @@ lii_node *lii_parameter_value(li_template *t, lii_node *parameter, const lii_nod
         parameter = read_value(t, lii_tree_get(parameter, "Rules"), passed);
     if (parameter->state == KNOWN) {
         if (parameter->is_unknown && !passed && lii_first(t, "parameter %s", name))
-            lii_warn_at(t, at, "the value of parameter %.100s is only available in AWS; pass %s %.100s=VALUE", name, lii_parameter_option(t), name);
+            lii_warn_at(t, at, "the value of parameter %.100s is only available in AWS; pass %s %.100s=VALUE", name,
+                        lii_parameter_option(t), name);
         return parameter;
     }
     t->n_missing++;
@@ -229,6 +235,8 @@ void lii_parameters_finish(li_template *t)
     }
     t->parameter_names = lii_tree_json(&t->tree, names);
     for (each = lii_is_for_server(t) ? t->given->first : NULL; each; each = each->next)
-        if (!lii_tree_get(t->values, each->key) && strncmp(each->key, "AWS::", 5) != 0 && strncmp(each->key, "Fn::", 4) != 0)
-            lii_warn_at(t, NULL, "the template has no parameter \"%.100s\"%s", each->key, lii_mean(t, each->key, NULL, t->parameters));
+        if (!lii_tree_get(t->values, each->key) && strncmp(each->key, "AWS::", 5) != 0 &&
+            strncmp(each->key, "Fn::", 4) != 0)
+            lii_warn_at(t, NULL, "the template has no parameter \"%.100s\"%s", each->key,
+                        lii_mean(t, each->key, NULL, t->parameters));
 }

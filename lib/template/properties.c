@@ -35,10 +35,13 @@ static const lii_node *find_section(li_template *t, const char *section)
     lii_node *rows, *index, *each, row = { .kind = LII_NULL };
 
     if (!t->sections)
-        for (t->sections = lii_tree_new(&t->tree, LII_MAP, NULL, NULL); (sections = lii_property_rows[row.state].sections) != NULL; row.state++)
+        for (t->sections = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
+             (sections = lii_property_rows[row.state].sections) != NULL; row.state++)
             while ((name = next_word(t, &sections)) != NULL) {
                 rows = lii_tree_get(t->sections, name);
-                lii_tree_add(&t->tree, rows ? rows : lii_tree_put(&t->tree, t->sections, name, &(lii_node){ .kind = LII_LIST }), &row);
+                lii_tree_add(&t->tree,
+                             rows ? rows : lii_tree_put(&t->tree, t->sections, name, &(lii_node){ .kind = LII_LIST }),
+                             &row);
             }
     rows = lii_tree_get(t->sections, section);
     if (!lii_tree_is_list(rows))
@@ -57,14 +60,17 @@ int lii_section_is_known(li_template *t, const char *section)
 int lii_property_is_needed(li_template *t, const char *section, const char *name)
 {
     const lii_node *index = find_section(t, section), *property = lii_tree_get(index, name);
-    lii_property_class class = property ? lii_property_rows[property->state].class : index ? LII_APPLIED : LII_IRRELEVANT;
+    lii_property_class class = property ? lii_property_rows[property->state].class
+                               : index  ? LII_APPLIED
+                                        : LII_IRRELEVANT;
 
     return class == LII_APPLIED || (class == LII_EMULATED && t->options.flags & LI_TEMPLATE_OTHER_SERVICES);
 }
 
 static lii_node key_of(const lii_node *member)
 {
-    return (lii_node){ .line = member->key_line ? member->key_line : member->line, .column = member->key_line ? member->key_column : member->column };
+    return (lii_node){ .line = member->key_line ? member->key_line : member->line,
+                       .column = member->key_line ? member->key_column : member->column };
 }
 
 static int are_texts(const lii_node *node)
@@ -89,7 +95,8 @@ static void check_kind(li_template *t, const lii_node *node, char kind)
         lii_wrong_at(t, node, form, node->key, "a map");
     else if (kind == 'l' && node->kind != LII_LIST)
         lii_wrong_at(t, node, form, node->key, "a list");
-    else if (kind == 'b' && !lii_tree_is_true(node) && !(lii_tree_is_scalar(node) && strcasecmp(node->text, "false") == 0))
+    else if (kind == 'b' && !lii_tree_is_true(node) &&
+             !(lii_tree_is_scalar(node) && strcasecmp(node->text, "false") == 0))
         lii_wrong_at(t, node, form, node->key, "true or false");
     else if (kind == 't' && !are_texts(node))
         lii_wrong_at(t, node, form, node->key, "a string or a list of strings");
@@ -100,7 +107,8 @@ int lii_properties_check_names(li_template *t, const char *section, const lii_no
     const lii_node *index = find_section(t, section), *each, *property;
     size_t n_errors = t->n_errors;
 
-    for (each = lii_tree_is_map(properties) && !lii_is_intrinsic(properties) ? properties->first : NULL; each; each = each->next) {
+    for (each = lii_tree_is_map(properties) && !lii_is_intrinsic(properties) ? properties->first : NULL; each;
+         each = each->next) {
         lii_node at = key_of(each);
 
         if ((property = lii_tree_get(index, each->key)) != NULL) {
@@ -110,9 +118,11 @@ int lii_properties_check_names(li_template *t, const char *section, const lii_no
             int is_first = lii_first(t, "property %u:%u %s", at.line, at.column, each->key);
 
             if (what)
-                lii_wrong_at(t, &at, "%s has no property \"%.100s\"%s", what, each->key, lii_mean(t, each->key, NULL, index));
+                lii_wrong_at(t, &at, "%s has no property \"%.100s\"%s", what, each->key,
+                             lii_mean(t, each->key, NULL, index));
             else if (is_first)
-                lii_warn_at(t, &at, "the unknown property \"%.100s\" is ignored%s", each->key, lii_mean(t, each->key, NULL, index));
+                lii_warn_at(t, &at, "the unknown property \"%.100s\" is ignored%s", each->key,
+                            lii_mean(t, each->key, NULL, index));
         }
     }
     return n_errors == t->n_errors;
@@ -139,7 +149,8 @@ static void warn_inside(li_template *t, const char *section, const lii_node *val
 {
     const lii_node *each;
 
-    for (each = lii_tree_is_list(value) ? value->first : value; each; each = lii_tree_is_list(value) ? each->next : NULL) {
+    for (each = lii_tree_is_list(value) ? value->first : value; each;
+         each = lii_tree_is_list(value) ? each->next : NULL) {
         lii_properties_check_names(t, section, each, NULL);
         lii_properties_warn(t, section, each);
     }
@@ -150,7 +161,8 @@ void lii_properties_warn(li_template *t, const char *section, const lii_node *pr
     const lii_node *index = find_section(t, section), *each, *property;
 
     for (each = lii_tree_is_map(properties) ? properties->first : NULL; each; each = each->next) {
-        const lii_property_row *row = (property = lii_tree_get(index, each->key)) != NULL ? &lii_property_rows[property->state] : NULL;
+        const lii_property_row *row =
+            (property = lii_tree_get(index, each->key)) != NULL ? &lii_property_rows[property->state] : NULL;
         lii_node at = key_of(each);
         const char *inner;
 

@@ -10,17 +10,17 @@
 
 typedef enum lii_property_class {
     LII_APPLIED,
-    LII_EMULATED,                /* applied if LI_TEMPLATE_OTHER_SERVICES is set, and irrelevant otherwise */
-    LII_IRRELEVANT,              /* it does not affect what a function receives here, like tags and IAM policies */
-    LII_UNSUPPORTED              /* it causes a warning, unless its value turns the feature off */
+    LII_EMULATED,   /* applied if LI_TEMPLATE_OTHER_SERVICES is set, and irrelevant otherwise */
+    LII_IRRELEVANT, /* it does not affect what a function receives here, like tags and IAM policies */
+    LII_UNSUPPORTED /* it causes a warning, unless its value turns the feature off */
 } lii_property_class;
 
 typedef struct lii_property_row {
-    const char *sections;        /* separated by spaces, like the names */
+    const char *sections; /* separated by spaces, like the names */
     lii_property_class class;
     /* NAME/K also requires a kind of value: s a string, m a map, l a list, b a boolean, t one or more strings */
     const char *names;
-    const char *advice;          /* for unsupported properties: what happens here, and what to do instead */
+    const char *advice; /* for unsupported properties: what happens here, and what to do instead */
 } lii_property_row;
 
 extern const lii_property_row lii_property_rows[]; /* the last row has no sections */

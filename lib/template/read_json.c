@@ -63,7 +63,8 @@ static lii_node *read(lii_tree *tree, place *p, lii_json_value value, lii_wrong 
 
         here = go_to(p, key.ptr);
         if (lii_tree_get(node, name))
-            wrong->warn(wrong->user, &here, lii_tree_format(tree, "duplicate key \"%.100s\": the last value is used", name));
+            wrong->warn(wrong->user, &here,
+                        lii_tree_format(tree, "duplicate key \"%.100s\": the last value is used", name));
         put = lii_tree_put(tree, node, name, read(tree, p, child, wrong));
         put->key_line = here.line;
         put->key_column = here.column;

@@ -12,19 +12,19 @@
 #include "base/slice.h"
 
 typedef struct level {
-    lii_node *node;              /* a list or a map */
+    lii_node *node; /* a list or a map */
     const char *tag, *anchor;
-    const char *key;             /* that waits for its value; NULL: a key comes next */
+    const char *key; /* that waits for its value; NULL: a key comes next */
     unsigned key_line, key_column;
-    int is_merge;                /* that key is << */
-    lii_node *merged;            /* a list of what << brought; NULL: nothing */
+    int is_merge;     /* that key is << */
+    lii_node *merged; /* a list of what << brought; NULL: nothing */
 } level;
 
 typedef struct reader {
     const char *text, *end;
     lii_tree *tree;
     lii_wrong *wrong;
-    lii_node *anchors;           /* by name */
+    lii_node *anchors; /* by name */
     lii_node *root;
     level levels[LII_TREE_DEPTH];
     int depth;
@@ -41,9 +41,32 @@ static int fail(reader *r, unsigned line, unsigned column, const char *why)
 /* The tags of CloudFormation, as the long forms are called. */
 static const char *long_form(const char *tag)
 {
-    static const char *const known[] = { "Base64", "Cidr", "And", "Equals", "If", "Not", "Or", "FindInMap", "GetAtt", "GetAZs",
-                                         "ImportValue", "Join", "Select", "Split", "Sub", "Transform", "Length", "ToJsonString", "ForEach",
-                                         "Contains", "EachMemberEquals", "EachMemberIn", "RefAll", "ValueOf", "ValueOfAll", "GetStackOutput" };
+    static const char *const known[] = { "Base64",
+                                         "Cidr",
+                                         "And",
+                                         "Equals",
+                                         "If",
+                                         "Not",
+                                         "Or",
+                                         "FindInMap",
+                                         "GetAtt",
+                                         "GetAZs",
+                                         "ImportValue",
+                                         "Join",
+                                         "Select",
+                                         "Split",
+                                         "Sub",
+                                         "Transform",
+                                         "Length",
+                                         "ToJsonString",
+                                         "ForEach",
+                                         "Contains",
+                                         "EachMemberEquals",
+                                         "EachMemberIn",
+                                         "RefAll",
+                                         "ValueOf",
+                                         "ValueOfAll",
+                                         "GetStackOutput" };
     size_t i;
 
     if (strcmp(tag, "!Ref") == 0)
@@ -65,7 +88,9 @@ static const lii_node *split_attribute(reader *r, const lii_node *value)
     if (!dot)
         return value;
     list = lii_tree_new(r->tree, LII_LIST, NULL, value);
-    lii_tree_add(r->tree, list, lii_tree_new(r->tree, LII_TEXT, lii_tree_copy(r->tree, value->text, (size_t)(dot - value->text)), value));
+    lii_tree_add(
+        r->tree, list,
+        lii_tree_new(r->tree, LII_TEXT, lii_tree_copy(r->tree, value->text, (size_t)(dot - value->text)), value));
     lii_tree_add(r->tree, list, lii_tree_new(r->tree, LII_TEXT, dot + 1, value));
     return list;
 }
@@ -80,7 +105,8 @@ static const lii_node *apply_tag(reader *r, const char *tag, const lii_node *val
         return value;
     name = long_form(tag);
     if (!name) {
-        fail(r, value->line, value->column, lii_tree_format(r->tree, "%.100s is not a CloudFormation intrinsic function", tag));
+        fail(r, value->line, value->column,
+             lii_tree_format(r->tree, "%.100s is not a CloudFormation intrinsic function", tag));
         return NULL;
     }
     map = lii_tree_new(r->tree, LII_MAP, NULL, value);
@@ -92,7 +118,8 @@ static const lii_node *apply_tag(reader *r, const char *tag, const lii_node *val
 
 /* ---- what nobody sees in an editor */
 
-static const char no_break[] = "\xc2\xa0", no_break_why[] = "found a no-break space (U+00A0); replace it with a normal space";
+static const char no_break[] = "\xc2\xa0",
+                  no_break_why[] = "found a no-break space (U+00A0); replace it with a normal space";
 
 /* Where text stands in a line that begins there, or behind one of these characters; NULL: nowhere. */
 static const char *find(const char *line, size_t len, const char *text, const char *behind)
@@ -139,7 +166,8 @@ static const char *line_of(const reader *r, size_t number, size_t *len)
 
 static int fail_to_parse(reader *r, const yaml_parser_t *parser)
 {
-    const char *problem = parser->problem ? parser->problem : "?", *context = parser->context ? parser->context : "", *line, *at, *why;
+    const char *problem = parser->problem ? parser->problem : "?", *context = parser->context ? parser->context : "",
+               *line, *at, *why;
     size_t number = parser->problem_mark.line, column = parser->problem_mark.column, len, i;
 
     if (parser->error == YAML_MEMORY_ERROR)
@@ -153,7 +181,8 @@ static int fail_to_parse(reader *r, const yaml_parser_t *parser)
         line = line_of(r, parser->context_mark.line, &len);
         at = memchr(line, ':', len);
         if (at)
-            return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)(at - line) + 1, "a space is missing after this \":\"");
+            return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)(at - line) + 1,
+                        "a space is missing after this \":\"");
     }
     if (strstr(context, "quoted scalar"))
         return fail(r, (unsigned)parser->context_mark.line + 1, (unsigned)parser->context_mark.column + 1,
@@ -161,7 +190,8 @@ static int fail_to_parse(reader *r, const yaml_parser_t *parser)
     return fail(r, (unsigned)number + 1, (unsigned)column + 1,
                 lii_tree_format(r->tree, "invalid YAML: %s%s%s%s", context, context[0] ? ", " : "", problem,
                                 strstr(problem, "mapping values are not allowed")
-                                    ? "; check the indentation, and quote strings that contain \": \"" : ""));
+                                    ? "; check the indentation, and quote strings that contain \": \""
+                                    : ""));
 }
 
 /* ---- nodes */
@@ -211,7 +241,8 @@ static int place(reader *r, const lii_node *value, const char *anchor, int is_pl
     if (in->node->n == n) {
         lii_node at = { .line = in->key_line, .column = in->key_column };
 
-        r->wrong->warn(r->wrong->user, &at, lii_tree_format(r->tree, "duplicate key \"%.100s\": the last value is used", in->key));
+        r->wrong->warn(r->wrong->user, &at,
+                       lii_tree_format(r->tree, "duplicate key \"%.100s\": the last value is used", in->key));
     }
     put->key_line = in->key_line;
     put->key_column = in->key_column;
@@ -240,8 +271,8 @@ static int open_level(reader *r, lii_kind kind, const lii_node *at, const yaml_c
     level *in;
 
     if (r->depth == LII_TREE_DEPTH)
-        return fail(r, at->line, at->column, lii_tree_format(r->tree, "lists and maps are nested more than %d levels deep",
-            LII_TREE_DEPTH));
+        return fail(r, at->line, at->column,
+                    lii_tree_format(r->tree, "lists and maps are nested more than %d levels deep", LII_TREE_DEPTH));
     in = &r->levels[r->depth++];
     memset(in, 0, sizeof *in);
     in->node = lii_tree_new(r->tree, kind, NULL, at);
@@ -318,11 +349,16 @@ static int take_scalar(reader *r, const yaml_event_t *event, lii_node *at)
         return fail(r, at->line, at->column, "a template must not contain a NUL character");
     if (is_key || (kind == LII_BOOL && tag && tag[0] == '!')) /* !Ref On names a parameter */
         kind = LII_TEXT;
-    node = lii_tree_node(kind, kind == LII_BOOL ? boolean_of(text) : lii_tree_copy(r->tree, text, kind == LII_NULL ? 0 : strlen(text)), at);
+    node = lii_tree_node(
+        kind, kind == LII_BOOL ? boolean_of(text) : lii_tree_copy(r->tree, text, kind == LII_NULL ? 0 : strlen(text)),
+        at);
     node.word = kind == LII_BOOL ? lii_tree_copy(r->tree, text, strlen(text)) : NULL;
     value = apply_tag(r, tag, &node);
-    return value ? place(r, value, event->data.scalar.anchor ? lii_tree_copy(r->tree, (const char *)event->data.scalar.anchor,
-                                                                            strlen((const char *)event->data.scalar.anchor)) : NULL, is_plain)
+    return value ? place(r, value,
+                         event->data.scalar.anchor ? lii_tree_copy(r->tree, (const char *)event->data.scalar.anchor,
+                                                                   strlen((const char *)event->data.scalar.anchor))
+                                                   : NULL,
+                         is_plain)
                  : -1;
 }
 
@@ -335,8 +371,10 @@ static int take_alias(reader *r, const char *name, const lii_node *at)
         return place(r, value, NULL, 0);
     for (i = 0; i < r->depth; i++)
         if (r->levels[i].anchor && strcmp(r->levels[i].anchor, name) == 0)
-            return fail(r, at->line, at->column, lii_tree_format(r->tree, "the alias *%.100s is used inside its own anchor", name));
-    return fail(r, at->line, at->column, lii_tree_format(r->tree, "the anchor &%.100s is not defined before this alias", name));
+            return fail(r, at->line, at->column,
+                        lii_tree_format(r->tree, "the alias *%.100s is used inside its own anchor", name));
+    return fail(r, at->line, at->column,
+                lii_tree_format(r->tree, "the anchor &%.100s is not defined before this alias", name));
 }
 
 static int take(reader *r, const yaml_event_t *event)
@@ -345,7 +383,8 @@ static int take(reader *r, const yaml_event_t *event)
 
     switch (event->type) {
     case YAML_DOCUMENT_START_EVENT:
-        return r->root ? fail(r, at.line, at.column, "found a second YAML document, but a template must have only one") : 0;
+        return r->root ? fail(r, at.line, at.column, "found a second YAML document, but a template must have only one")
+                       : 0;
     case YAML_SCALAR_EVENT:
         return take_scalar(r, event, &at);
     case YAML_ALIAS_EVENT:
@@ -395,7 +434,7 @@ lii_node *lii_tree_read_yaml(lii_tree *tree, const char *text, size_t len, lii_w
     r->wrong = wrong;
     r->anchors = lii_tree_new(tree, LII_MAP, NULL, NULL);
     yaml_parser_set_input_string(&parser, (const unsigned char *)text, len);
-    memcpy(end, tree->end, sizeof end);                  /* the parser has memory of its own, which goes first */
+    memcpy(end, tree->end, sizeof end); /* the parser has memory of its own, which goes first */
     is_ended = setjmp(tree->end);
     if (!is_ended)
         read_all(r, &parser, &event);

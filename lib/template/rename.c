@@ -22,7 +22,8 @@ const char *lii_nested_name(li_template *t, const lii_nested *file, const char *
 }
 
 /* Returns the pieces of the new pattern of an Fn::Sub in a list. */
-static void split_pattern(li_template *t, const lii_nested *file, const char *c, const lii_node *variables, lii_node *pieces)
+static void split_pattern(li_template *t, const lii_nested *file, const char *c, const lii_node *variables,
+                          lii_node *pieces)
 {
     const char *begin, *end;
 
@@ -41,7 +42,8 @@ static void split_pattern(li_template *t, const lii_nested *file, const char *c,
     lii_tree_add(&t->tree, pieces, &(lii_node){ .text = c });
 }
 
-static const char *rename_pattern(li_template *t, const lii_nested *file, const char *pattern, const lii_node *variables)
+static const char *rename_pattern(li_template *t, const lii_nested *file, const char *pattern,
+                                  const lii_node *variables)
 {
     lii_node pieces = { .kind = LII_LIST };
     const lii_node *each;
@@ -59,7 +61,8 @@ static const char *rename_pattern(li_template *t, const lii_nested *file, const 
 /* The name of a mapping may be computed, so the prefix is joined to it. */
 static void prefix_mapping(li_template *t, const lii_nested *file, lii_node *name)
 {
-    lii_node *join = lii_tree_new(&t->tree, LII_MAP, NULL, name), arguments = lii_tree_node(LII_LIST, NULL, name), parts = arguments;
+    lii_node *join = lii_tree_new(&t->tree, LII_MAP, NULL, name), arguments = lii_tree_node(LII_LIST, NULL, name),
+             parts = arguments;
 
     lii_tree_add(&t->tree, &parts, lii_tree_new(&t->tree, LII_TEXT, file->id, name));
     lii_tree_add(&t->tree, &parts, name);

@@ -16,7 +16,8 @@ static void make_alias(li_template *t, lii_resource *r)
     const lii_node *version = lii_value_get(t, r->properties, "FunctionVersion");
 
     if (target.function && name)
-        lii_alias(t, r, r->at, target.name, name, lii_tree_is_scalar(version) && !version->is_unknown ? version->text : "1");
+        lii_alias(t, r, r->at, target.name, name,
+                  lii_tree_is_scalar(version) && !version->is_unknown ? version->text : "1");
 }
 
 static void make_version(li_template *t, lii_resource *r)
@@ -62,7 +63,8 @@ static void make_event_config(li_template *t, lii_resource *r)
  * names. */
 static void notify(li_template *t, lii_resource *r, const char *bucket, const lii_node *list)
 {
-    static const char *const places[] = { "Function", "LambdaFunctionArn", "Queue", "QueueArn", "Topic", "TopicArn", NULL };
+    static const char *const places[] = { "Function", "LambdaFunctionArn", "Queue", "QueueArn",
+                                          "Topic",    "TopicArn",          NULL };
     const lii_node *each, *filter, *rules, *events;
     const char *const *to;
     lii_target target;
@@ -105,7 +107,8 @@ static void make_cdk_bucket(li_template *t, lii_resource *r)
 
 static void make_layer(li_template *t, lii_resource *r)
 {
-    lii_node *input = lii_call_add(t, r, r->at, "PublishLayerVersion"), *code = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
+    lii_node *input = lii_call_add(t, r, r->at, "PublishLayerVersion"),
+             *code = lii_tree_new(&t->tree, LII_MAP, NULL, r->at);
 
     lii_tree_put_text(&t->tree, input, "LayerName", lii_resource_name(t, r));
     lii_copy(t, input, NULL, r->properties, "CompatibleRuntimes");
@@ -124,7 +127,8 @@ static lii_node *put_new(li_template *t, lii_node *list)
 static void put_key(li_template *t, lii_node *input, const lii_node *key)
 {
     const char *name = lii_tree_text(key, "Name"), *type = lii_tree_text(key, "Type");
-    lii_node *one = put_new(t, lii_tree_put(&t->tree, input, "AttributeDefinitions", lii_tree_new(&t->tree, LII_LIST, NULL, input)));
+    lii_node *one = put_new(
+        t, lii_tree_put(&t->tree, input, "AttributeDefinitions", lii_tree_new(&t->tree, LII_LIST, NULL, input)));
 
     lii_tree_put_text(&t->tree, one, "AttributeName", name ? name : "id");
     lii_tree_put_text(&t->tree, one, "AttributeType", type ? lii_tree_copy(&t->tree, type, 1) : "S");
@@ -136,7 +140,8 @@ static void put_key(li_template *t, lii_node *input, const lii_node *key)
 /* As DynamoDB's CreateTable has it: a server of --endpoint makes it, and nobody else does. */
 static void make_table(li_template *t, lii_resource *r)
 {
-    static const char *const same[] = { "AttributeDefinitions", "KeySchema", "GlobalSecondaryIndexes", "LocalSecondaryIndexes", "ProvisionedThroughput" };
+    static const char *const same[] = { "AttributeDefinitions", "KeySchema", "GlobalSecondaryIndexes",
+                                        "LocalSecondaryIndexes", "ProvisionedThroughput" };
     lii_node *input = lii_call_add(t, r, r->at, "CreateTable"), *stream;
     size_t i;
 
@@ -163,7 +168,8 @@ static void make_log_filter(li_template *t, lii_resource *r)
 
 static void make_topic_rule(li_template *t, lii_resource *r)
 {
-    const lii_node *payload = lii_value_get(t, r->properties, "TopicRulePayload"), *actions = lii_tree_get(payload, "Actions"), *each;
+    const lii_node *payload = lii_value_get(t, r->properties, "TopicRulePayload"),
+                   *actions = lii_tree_get(payload, "Actions"), *each;
     lii_target target;
 
     for (each = lii_tree_is_list(actions) ? actions->first : NULL; each; each = each->next) {
@@ -178,10 +184,12 @@ static void make_user_pool(li_template *t, lii_resource *r)
     lii_target target;
 
     for (each = lii_tree_is_map(triggers) ? triggers->first : NULL; each; each = each->next) {
-        if (strcmp(each->key, "KMSKeyID") == 0 || (strcmp(each->key, "PreTokenGeneration") == 0 && lii_tree_get(triggers, "PreTokenGenerationConfig")))
-            continue;            /* the one says where, the other where and which version */
+        if (strcmp(each->key, "KMSKeyID") == 0 ||
+            (strcmp(each->key, "PreTokenGeneration") == 0 && lii_tree_get(triggers, "PreTokenGenerationConfig")))
+            continue; /* the one says where, the other where and which version */
         target = lii_target_read(t, lii_tree_is_map(each) ? lii_tree_get(each, "LambdaArn") : each);
-        lii_user_pool(t, r, each, lii_resource_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", r->id), each->key, triggers, &target);
+        lii_user_pool(t, r, each, lii_resource_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", r->id), each->key,
+                      triggers, &target);
     }
 }
 
@@ -192,13 +200,15 @@ static void put_target_group(li_template *t, lii_resource *r, lii_node *options)
 
     lii_tree_put_text(&t->tree, options, "targetGroup", lii_resource_arn(t, r->of->ref, lii_resource_name(t, r)));
     for (each = lii_tree_is_list(attributes) ? attributes->first : NULL; each; each = each->next)
-        if (lii_tree_is(lii_tree_get(each, "Key"), "lambda.multi_value_headers.enabled") && lii_tree_is_true(lii_tree_get(each, "Value")))
+        if (lii_tree_is(lii_tree_get(each, "Key"), "lambda.multi_value_headers.enabled") &&
+            lii_tree_is_true(lii_tree_get(each, "Value")))
             lii_tree_put(&t->tree, options, "multiValueHeaders", &on);
     if (!lii_tree_is_true(lii_value_get(t, r->properties, "HealthCheckEnabled")))
         return;
     lii_tree_put(&t->tree, options, "healthCheck", &on);
     lii_copy(t, options, "healthPath", r->properties, "HealthCheckPath");
-    lii_tree_put_text(&t->tree, options, "healthMatcher", lii_tree_text(lii_value_get(t, r->properties, "Matcher"), "HttpCode"));
+    lii_tree_put_text(&t->tree, options, "healthMatcher",
+                      lii_tree_text(lii_value_get(t, r->properties, "Matcher"), "HttpCode"));
     lii_copy(t, options, "healthInterval", r->properties, "HealthCheckIntervalSeconds");
 }
 
@@ -220,8 +230,9 @@ static void make_target_group(li_template *t, lii_resource *r)
 static void make_permission(li_template *t, lii_resource *r)
 {
     lii_target target = target_at(t, r->properties, "FunctionName");
-    lii_node *o = lii_tree_is(lii_value_get(t, r->properties, "Principal"), "alexa-appkit.amazon.com") ? lii_trigger(t, r, r->at, "alexa", &target)
-                                                                                                       : NULL;
+    lii_node *o = lii_tree_is(lii_value_get(t, r->properties, "Principal"), "alexa-appkit.amazon.com")
+                      ? lii_trigger(t, r, r->at, "alexa", &target)
+                      : NULL;
 
     if (o && lii_tree_get(r->properties, "EventSourceToken"))
         lii_copy(t, o, "skillId", r->properties, "EventSourceToken");
@@ -232,7 +243,7 @@ static void make_permission(li_template *t, lii_resource *r)
 static const struct maker {
     const char *type;
     void (*make)(li_template *t, lii_resource *r);
-    const char *reason;          /* where it comes to no call */
+    const char *reason; /* where it comes to no call */
 } makers[] = {
     { "AWS::Lambda::Alias", make_alias, "its function is not in this template" },
     { "AWS::Lambda::Version", make_version, "its function is not in this template" },
@@ -240,8 +251,10 @@ static const struct maker {
     { "AWS::Lambda::EventSourceMapping", make_mapping, NULL },
     { "AWS::Lambda::EventInvokeConfig", make_event_config, "its function is not in this template" },
     { "AWS::Lambda::Permission", make_permission, "permissions are not required for local triggers" },
-    { "AWS::Events::Rule", lii_make_rule, "none of its targets is a function, a queue, a topic, an event bus or a stream" },
-    { "AWS::Scheduler::Schedule", lii_make_schedule, "its target is not a function, a queue, a topic, an event bus or a stream" },
+    { "AWS::Events::Rule", lii_make_rule,
+      "none of its targets is a function, a queue, a topic, an event bus or a stream" },
+    { "AWS::Scheduler::Schedule", lii_make_schedule,
+      "its target is not a function, a queue, a topic, an event bus or a stream" },
     { "AWS::S3::Bucket", make_bucket, "it does not invoke a function by itself" },
     { "Custom::S3BucketNotifications", make_cdk_bucket, "it does not notify a function in this template" },
     { "AWS::Kinesis::Stream", lii_make_stream, NULL },
@@ -255,7 +268,8 @@ static const struct maker {
     { "AWS::Logs::SubscriptionFilter", make_log_filter, "its destination is not a function in this template" },
     { "AWS::IoT::TopicRule", make_topic_rule, "none of its actions invokes a function in this template" },
     { "AWS::Cognito::UserPool", make_user_pool, "it does not call a function by itself" },
-    { "AWS::ElasticLoadBalancingV2::TargetGroup", make_target_group, "none of its targets is a function of this template" },
+    { "AWS::ElasticLoadBalancingV2::TargetGroup", make_target_group,
+      "none of its targets is a function of this template" },
     { "AWS::ApiGateway::Method", lii_gateway_calls, "it does not call a function in this template" },
     { "AWS::ApiGateway::RestApi", lii_gateway_calls, NULL },
     { "AWS::ApiGatewayV2::Route", lii_gateway_calls, "it does not call a function in this template" },
@@ -266,7 +280,8 @@ static const struct maker {
     { "AWS::StepFunctions::StateMachine", NULL, "state machines are not run" },
     { "AWS::Serverless::StateMachine", NULL, "state machines are not run" },
     { "AWS::Pipes::Pipe", NULL, "pipes are not run" },
-    { "AWS::CloudFormation::CustomResource", NULL, "custom resources are not created, and their functions are not invoked" },
+    { "AWS::CloudFormation::CustomResource", NULL,
+      "custom resources are not created, and their functions are not invoked" },
 };
 
 static const char *reason_for(const lii_resource *r)
@@ -288,6 +303,6 @@ void lii_resource_calls(li_template *t, lii_resource *r)
             m = &makers[i];
     if (m && m->make)
         m->make(t, r);
-    if (r->n_calls == 0 && !lii_is_api(r->type))         /* whose routes may be other resources */
+    if (r->n_calls == 0 && !lii_is_api(r->type)) /* whose routes may be other resources */
         lii_skip(t, r, m && m->reason ? m->reason : reason_for(r));
 }

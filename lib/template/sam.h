@@ -7,9 +7,9 @@
 /* An event of a function, with its values. */
 typedef struct lii_sam_event {
     lii_resource *function;
-    const lii_node *at, *raw;    /* all of it; its Properties as written */
-    lii_node *p;                 /* the same with values */
-    const char *name;            /* FunctionEvent */
+    const lii_node *at, *raw; /* all of it; its Properties as written */
+    lii_node *p;              /* the same with values */
+    const char *name;         /* FunctionEvent */
     lii_target target;
 } lii_sam_event;
 
@@ -19,7 +19,7 @@ int lii_is_intrinsic(const lii_node *node);
 int lii_needs(li_template *t, const lii_node *map, const lii_node *at, const char *words);
 
 void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_node *p);
-void lii_sam_check_policies(li_template *t, const lii_node *list);       /* as written */
+void lii_sam_check_policies(li_template *t, const lii_node *list); /* as written */
 
 /* Creates a queue that SAM generates for a function, and returns its ARN. */
 const char *lii_sam_queue(li_template *t, lii_resource *function, const lii_node *at, const char *id, int is_fifo);

@@ -8,7 +8,8 @@
 
 static void check_url(li_template *t, const lii_node *url)
 {
-    const lii_node *cors = lii_tree_get(url, "Cors"), *age = lii_tree_get(cors, "MaxAge"), *type = lii_tree_get(url, "AuthType");
+    const lii_node *cors = lii_tree_get(url, "Cors"), *age = lii_tree_get(cors, "MaxAge"),
+                   *type = lii_tree_get(url, "AuthType");
 
     if (!lii_tree_is(type, "NONE") && !lii_tree_is(type, "AWS_IAM") && !lii_is_intrinsic(type))
         lii_wrong_at(t, type ? type : url, "FunctionUrlConfig needs AuthType: NONE or AWS_IAM");
@@ -54,13 +55,15 @@ static int is_off(const lii_node *enabled)
 /* These are of no use without an alias. */
 static void check_alias(li_template *t, const lii_resource *r, const lii_node *p)
 {
-    static const char *const with[] = { "ProvisionedConcurrencyConfig", "DeploymentPreference", "VersionDeletionPolicy" };
+    static const char *const with[] = { "ProvisionedConcurrencyConfig", "DeploymentPreference",
+                                        "VersionDeletionPolicy" };
     const lii_node *node;
     size_t i;
 
     for (i = 0; i < sizeof with / sizeof with[0] && !r->alias; i++) {
         node = lii_tree_get(p, with[i]);
-        if (node && node->kind != LII_NULL && node->n + (node->kind != LII_MAP) > 0 && !is_off(lii_tree_get(node, "Enabled")))
+        if (node && node->kind != LII_NULL && node->n + (node->kind != LII_MAP) > 0 &&
+            !is_off(lii_tree_get(node, "Enabled")))
             lii_wrong_at(t, node, "%s needs AutoPublishAlias", with[i]);
     }
     node = lii_tree_get(p, "VersionDeletionPolicy");
@@ -70,9 +73,11 @@ static void check_alias(li_template *t, const lii_resource *r, const lii_node *p
     if (node && !lii_tree_is_scalar(node) && !lii_tree_get(node, "Ref") && !lii_tree_get(node, "Fn::FindInMap"))
         lii_wrong_at(t, node, "PassthroughCondition must be true or false, or a Ref or Fn::FindInMap of them");
     node = lii_tree_get(p, "DeploymentPreference");
-    if (lii_tree_get(node, "Alarms") && lii_tree_get(node, "Alarms")->kind != LII_LIST && lii_tree_get(node, "Alarms")->kind != LII_NULL)
+    if (lii_tree_get(node, "Alarms") && lii_tree_get(node, "Alarms")->kind != LII_LIST &&
+        lii_tree_get(node, "Alarms")->kind != LII_NULL)
         lii_wrong_at(t, lii_tree_get(node, "Alarms"), "Alarms must be a list");
-    if (lii_tree_get(node, "Hooks") && lii_tree_get(node, "Hooks")->kind != LII_MAP && lii_tree_get(node, "Hooks")->kind != LII_NULL)
+    if (lii_tree_get(node, "Hooks") && lii_tree_get(node, "Hooks")->kind != LII_MAP &&
+        lii_tree_get(node, "Hooks")->kind != LII_NULL)
         lii_wrong_at(t, lii_tree_get(node, "Hooks"), "Hooks must be a map");
 }
 
@@ -109,18 +114,21 @@ static void check_tenancy(li_template *t, const lii_node *p)
         if (lii_tree_get(p, without[i]))
             lii_wrong_at(t, lii_tree_get(p, without[i]), "a function with TenancyConfig cannot have %s", without[i]);
     for (each = lii_tree_is_map(events) ? events->first : NULL; each; each = each->next)
-        if (lii_tree_text(each, "Type") && !lii_tree_is(lii_tree_get(each, "Type"), "Api") && !lii_tree_is(lii_tree_get(each, "Type"), "HttpApi"))
+        if (lii_tree_text(each, "Type") && !lii_tree_is(lii_tree_get(each, "Type"), "Api") &&
+            !lii_tree_is(lii_tree_get(each, "Type"), "HttpApi"))
             lii_wrong_at(t, each, "a function with TenancyConfig supports only Api and HttpApi events");
 }
 
 void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_node *p)
 {
-    const lii_resource *role = lii_tree_get(p, "Role") ? NULL : lii_resource_find(t, lii_tree_format(&t->tree, "%sRole", r->id));
+    const lii_resource *role =
+        lii_tree_get(p, "Role") ? NULL : lii_resource_find(t, lii_tree_format(&t->tree, "%sRole", r->id));
 
     if (role && !role->is_left_out)
-        lii_wrong_at(t, r->at,
-                     "SAM generates a role %sRole for this function, but a resource with that ID exists; set Role: !GetAtt %sRole.Arn",
-                     r->id, r->id);
+        lii_wrong_at(
+            t, r->at,
+            "SAM generates a role %sRole for this function, but a resource with that ID exists; set Role: !GetAtt %sRole.Arn",
+            r->id, r->id);
     lii_properties_check_names(t, r->type, r->properties, "a function");
     check_id(t, r);
     check_code(t, r, p);
@@ -130,8 +138,10 @@ void lii_sam_check_function(li_template *t, const lii_resource *r, const lii_nod
     lii_sam_check_policies(t, lii_tree_get(r->properties, "Policies"));
     if (lii_tree_is_map(lii_tree_get(r->properties, "FunctionUrlConfig")))
         check_url(t, lii_tree_get(r->properties, "FunctionUrlConfig"));
-    if (!lii_tree_is(lii_tree_get(p, "PackageType"), "Image") && (!lii_tree_get(p, "Handler") || !lii_tree_get(p, "Runtime")))
+    if (!lii_tree_is(lii_tree_get(p, "PackageType"), "Image") &&
+        (!lii_tree_get(p, "Handler") || !lii_tree_get(p, "Runtime")))
         lii_wrong_at(t, r->at, "it requires %s",
-                     lii_tree_get(p, "Handler") ? "Runtime" : lii_tree_get(p, "Runtime") ? "Handler" : "Handler and Runtime");
+                     lii_tree_get(p, "Handler")   ? "Runtime"
+                     : lii_tree_get(p, "Runtime") ? "Handler"
+                                                  : "Handler and Runtime");
 }
-

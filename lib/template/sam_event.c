@@ -37,7 +37,8 @@ static void check_rule(li_template *t, const lii_sam_event *e)
     else if (lii_tree_get(dead, "Type") && !lii_tree_is(lii_tree_get(dead, "Type"), "SQS"))
         lii_wrong_at(t, lii_tree_get(dead, "Type"), "the Type of DeadLetterConfig must be SQS");
     else if (lii_tree_is_map(lii_tree_get(lii_tree_get(e->raw, "DeadLetterConfig"), "QueueLogicalId")))
-        lii_wrong_at(t, lii_tree_get(dead, "QueueLogicalId"), "QueueLogicalId must be a string, not an intrinsic function");
+        lii_wrong_at(t, lii_tree_get(dead, "QueueLogicalId"),
+                     "QueueLogicalId must be a string, not an intrinsic function");
 }
 
 /* With Type: SQS, SAM generates the queue. */
@@ -47,20 +48,28 @@ static void make_dead_letter_queue(li_template *t, const lii_sam_event *e, lii_n
     const char *id = lii_tree_text(dead, "QueueLogicalId");
 
     if (lii_tree_get(dead, "Type"))
-        lii_tree_put_text(&t->tree, dead, "Arn", lii_sam_queue(t, e->function, e->at, id ? id : lii_tree_format(&t->tree, "%sQueue", e->name), 0));
+        lii_tree_put_text(
+            &t->tree, dead, "Arn",
+            lii_sam_queue(t, e->function, e->at, id ? id : lii_tree_format(&t->tree, "%sQueue", e->name), 0));
 }
 
 static void make_rule(li_template *t, const lii_sam_event *e)
 {
-    lii_node *rule = renamed(t, e, "EventPattern=Pattern EventBusName ScheduleExpression=Schedule Description State Enabled");
+    lii_node *rule =
+        renamed(t, e, "EventPattern=Pattern EventBusName ScheduleExpression=Schedule Description State Enabled");
     const char *name = lii_tree_text(e->p, "Name"), *rule_name = lii_tree_text(e->p, "RuleName");
     lii_node *with = renamed(t, e, "Input InputPath InputTransformer RetryPolicy DeadLetterConfig");
     const char *id = lii_tree_text(lii_tree_get(e->p, "Target"), "Id");
 
     check_rule(t, e);
-    lii_tree_put_text(&t->tree, with, "Id", id ? id : lii_shorten(t, lii_tree_format(&t->tree, "%sLambdaTarget", e->name), 64));
+    lii_tree_put_text(&t->tree, with, "Id",
+                      id ? id : lii_shorten(t, lii_tree_format(&t->tree, "%sLambdaTarget", e->name), 64));
     make_dead_letter_queue(t, e, with);
-    lii_rule(t, e->function, e->at, name ? name : rule_name ? rule_name : lii_shorten(t, e->name, 64), rule, &e->target, with);
+    lii_rule(t, e->function, e->at,
+             name        ? name
+             : rule_name ? rule_name
+                         : lii_shorten(t, e->name, 64),
+             rule, &e->target, with);
 }
 
 static void make_schedule(li_template *t, const lii_sam_event *e)
@@ -101,13 +110,14 @@ static void make_user_pool(li_template *t, const lii_sam_event *e)
     lii_resource *pool = referred(t, e, "UserPool", "AWS::Cognito::UserPool");
     const lii_node *triggers = lii_tree_get(e->p, "Trigger"), *each;
 
-    for (each = lii_tree_is_list(triggers) ? triggers->first : triggers; pool && each; each = lii_tree_is_list(triggers) ? each->next : NULL) {
+    for (each = lii_tree_is_list(triggers) ? triggers->first : triggers; pool && each;
+         each = lii_tree_is_list(triggers) ? each->next : NULL) {
         if (!lii_tree_is_scalar(each))
             continue;
         if (!lii_first(t, "trigger %s of %s", each->text, pool->id))
             lii_wrong_at(t, each, "%s already has a %.100s trigger", pool->id, each->text);
-        lii_user_pool(t, e->function, e->at, lii_resource_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", pool->id), each->text,
-                      lii_value_get(t, pool->properties, "LambdaConfig"), &e->target);
+        lii_user_pool(t, e->function, e->at, lii_resource_arn(t, "arn:aws:cognito-idp:%r:%a:userpool/%r_%n", pool->id),
+                      each->text, lii_value_get(t, pool->properties, "LambdaConfig"), &e->target);
     }
 }
 
@@ -121,22 +131,28 @@ static void make_topic(li_template *t, const lii_sam_event *e)
     int is_fifo = topic && strlen(topic) > 5 && strcmp(topic + strlen(topic) - 5, ".fifo") == 0;
 
     if (!by || by->kind == LII_NULL || (by->kind == LII_BOOL && !lii_tree_is_true(by))) {
-        lii_subscription(t, e->function, e->at, renamed(t, e, "TopicArn=Topic FilterPolicy FilterPolicyScope RedrivePolicy"), &e->target);
+        lii_subscription(t, e->function, e->at,
+                         renamed(t, e, "TopicArn=Topic FilterPolicy FilterPolicyScope RedrivePolicy"), &e->target);
         return;
     }
-    if (lii_is_intrinsic(lii_tree_get(e->raw, "SqsSubscription")) || (!lii_tree_is_true(by) && (!queue || !lii_tree_get(by, "QueueUrl")))) {
+    if (lii_is_intrinsic(lii_tree_get(e->raw, "SqsSubscription")) ||
+        (!lii_tree_is_true(by) && (!queue || !lii_tree_get(by, "QueueUrl")))) {
         lii_wrong_at(t, by, "SqsSubscription must be true, or have QueueArn and QueueUrl");
         return;
     }
     mapping = lii_tree_new(&t->tree, LII_MAP, NULL, e->at);
-    lii_tree_put_text(&t->tree, mapping, "EventSourceArn",
-                      queue ? queue : lii_sam_queue(t, e->function, e->at, lii_tree_format(&t->tree, "%sQueue", e->name), is_fifo));
-    lii_tree_put(&t->tree, mapping, "BatchSize", lii_tree_new(&t->tree, LII_NUMBER, lii_tree_text(by, "BatchSize") ? lii_tree_text(by, "BatchSize") : "10", by));
+    lii_tree_put_text(
+        &t->tree, mapping, "EventSourceArn",
+        queue ? queue : lii_sam_queue(t, e->function, e->at, lii_tree_format(&t->tree, "%sQueue", e->name), is_fifo));
+    lii_tree_put(
+        &t->tree, mapping, "BatchSize",
+        lii_tree_new(&t->tree, LII_NUMBER, lii_tree_text(by, "BatchSize") ? lii_tree_text(by, "BatchSize") : "10", by));
     if (lii_tree_is(lii_tree_get(by, "Enabled"), "false"))
         lii_warn_at(t, lii_tree_get(by, "Enabled"), "AWS ignores Enabled here, so the event source is enabled");
     lii_tree_put(&t->tree, mapping, "Enabled", lii_tree_new(&t->tree, LII_BOOL, "true", by));
     feed.place = lii_tree_text(mapping, "EventSourceArn");
-    lii_subscription(t, e->function, e->at, renamed(t, e, "TopicArn=Topic FilterPolicy FilterPolicyScope RedrivePolicy"), &feed);
+    lii_subscription(t, e->function, e->at,
+                     renamed(t, e, "TopicArn=Topic FilterPolicy FilterPolicyScope RedrivePolicy"), &feed);
     lii_mapping(t, e->function, e->at, &e->target, mapping);
 }
 
@@ -163,7 +179,7 @@ static void make_skill(li_template *t, const lii_sam_event *e)
 static const struct kind {
     const char *type;
     make *make;
-    const char *needs;           /* its required properties */
+    const char *needs; /* its required properties */
 } kinds[] = {
     { "Api", lii_sam_api_event, "Path Method" },
     { "HttpApi", lii_sam_http_event, "" },
@@ -191,19 +207,26 @@ static const struct kind {
 static void make_event(li_template *t, lii_resource *r, const lii_node *at)
 {
     const char *type = lii_tree_text(at, "Type"), *section;
-    lii_sam_event e = { r, at, lii_tree_get(at, "Properties"), NULL, lii_tree_format(&t->tree, "%s%s", r->id, at->key), lii_target_of(t, r) };
+    lii_sam_event e = { r,
+                        at,
+                        lii_tree_get(at, "Properties"),
+                        NULL,
+                        lii_tree_format(&t->tree, "%s%s", r->id, at->key),
+                        lii_target_of(t, r) };
     const struct kind *kind = NULL;
     size_t i;
 
     if (!type) {
-        lii_wrong_at(t, at, at->kind == LII_MAP ? "Type is required" : "an event must be a map with Type and Properties");
+        lii_wrong_at(t, at,
+                     at->kind == LII_MAP ? "Type is required" : "an event must be a map with Type and Properties");
         return;
     }
     for (i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(type, kinds[i].type) == 0)
             kind = &kinds[i];
     if (!kind) {
-        lii_wrong_at(t, lii_tree_get(at, "Type"), "unknown event type \"%.100s\"%s", type, lii_mean(t, type, KINDS, NULL));
+        lii_wrong_at(t, lii_tree_get(at, "Type"), "unknown event type \"%.100s\"%s", type,
+                     lii_mean(t, type, KINDS, NULL));
         return;
     }
     if (e.raw && e.raw->kind != LII_MAP) {
@@ -214,7 +237,8 @@ static void make_event(li_template *t, lii_resource *r, const lii_node *at)
         e.raw = lii_tree_new(&t->tree, LII_MAP, NULL, at);
     e.p = lii_value(t, e.raw);
     section = lii_tree_format(&t->tree, "Event::%s", type);
-    if (lii_tree_is_map(e.p) && lii_properties_check_names(t, section, e.raw, lii_tree_format(&t->tree, "an event of type %s", type)) &&
+    if (lii_tree_is_map(e.p) &&
+        lii_properties_check_names(t, section, e.raw, lii_tree_format(&t->tree, "an event of type %s", type)) &&
         lii_needs(t, e.raw, at, kind->needs))
         kind->make(t, &e);
     lii_properties_warn(t, section, e.raw);
@@ -222,7 +246,8 @@ static void make_event(li_template *t, lii_resource *r, const lii_node *at)
 
 void lii_sam_events(li_template *t, lii_resource *r)
 {
-    const lii_node *events = lii_tree_get(r->properties, "Events"), *config = lii_value_get(t, r->properties, "EventInvokeConfig"), *each;
+    const lii_node *events = lii_tree_get(r->properties, "Events"),
+                   *config = lii_value_get(t, r->properties, "EventInvokeConfig"), *each;
 
     if (lii_tree_is_map(config))
         lii_sam_event_config(t, r, config);

@@ -9,7 +9,8 @@
 
 int lii_is_intrinsic(const lii_node *node)
 {
-    return lii_tree_is_map(node) && node->n == 1 && (strcmp(node->first->key, "Ref") == 0 || strncmp(node->first->key, "Fn::", 4) == 0);
+    return lii_tree_is_map(node) && node->n == 1 &&
+           (strcmp(node->first->key, "Ref") == 0 || strncmp(node->first->key, "Fn::", 4) == 0);
 }
 
 int lii_needs(li_template *t, const lii_node *map, const lii_node *at, const char *words)
@@ -111,8 +112,10 @@ static void read_alias(li_template *t, lii_resource *r)
     for (c = alias->text; isalnum((unsigned char)*c) || *c == '-' || *c == '_'; c++)
         ;
     if (!alias->is_unknown && (*c != '\0' || strspn(alias->text, "0123456789") == strlen(alias->text)))
-        lii_wrong_at(t, alias, "AutoPublishAlias must consist of letters, digits, \"-\" and \"_\", and not only digits, but is \"%.100s\"",
-                     alias->text);
+        lii_wrong_at(
+            t, alias,
+            "AutoPublishAlias must consist of letters, digits, \"-\" and \"_\", and not only digits, but is \"%.100s\"",
+            alias->text);
 }
 
 void lii_sam_globals(li_template *t)
@@ -163,9 +166,11 @@ static const char *find_destination(li_template *t, lii_resource *r, const lii_n
     const char *arn = lii_tree_text(destination, "Destination");
 
     if (!arn && lii_tree_is(lii_tree_get(destination, "Type"), "SQS"))
-        return lii_sam_queue(t, r, destination, lii_tree_format(&t->tree, "%sEventInvokeConfig%sQueue", r->id, destination->key), 0);
+        return lii_sam_queue(t, r, destination,
+                             lii_tree_format(&t->tree, "%sEventInvokeConfig%sQueue", r->id, destination->key), 0);
     if (!arn && lii_tree_is(lii_tree_get(destination, "Type"), "SNS"))
-        return lii_generated_topic(t, r, destination, lii_tree_format(&t->tree, "%sEventInvokeConfig%sTopic", r->id, destination->key));
+        return lii_generated_topic(t, r, destination,
+                                   lii_tree_format(&t->tree, "%sEventInvokeConfig%sTopic", r->id, destination->key));
     return arn;
 }
 
@@ -175,7 +180,8 @@ void lii_sam_event_config(li_template *t, lii_resource *r, const lii_node *confi
     lii_node *to = lii_tree_new(&t->tree, LII_MAP, NULL, config), *input;
 
     for (each = lii_tree_is_map(destinations) ? destinations->first : NULL; each; each = each->next)
-        lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, to, each->key), "Destination", find_destination(t, r, each));
+        lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, to, each->key), "Destination",
+                          find_destination(t, r, each));
     input = lii_call_add(t, r, config, "PutFunctionEventInvokeConfig");
     lii_tree_put_text(&t->tree, input, "FunctionName", lii_resource_name(t, r));
     lii_tree_put_text(&t->tree, input, "Qualifier", r->alias);
@@ -193,7 +199,9 @@ void lii_sam_function(li_template *t, lii_resource *r)
     lii_sam_check_function(t, r, p);
     lii_function(t, r, p);
     if (r->alias) {
-        lii_tree_put_text(&t->tree, lii_call_add(t, r, lii_tree_get(r->properties, "AutoPublishAlias"), "PublishVersion"), "FunctionName", lii_resource_name(t, r));
+        lii_tree_put_text(&t->tree,
+                          lii_call_add(t, r, lii_tree_get(r->properties, "AutoPublishAlias"), "PublishVersion"),
+                          "FunctionName", lii_resource_name(t, r));
         lii_alias(t, r, lii_tree_get(r->properties, "AutoPublishAlias"), lii_resource_name(t, r), r->alias, "1");
     }
     if (lii_tree_is_map(lii_tree_get(p, "FunctionUrlConfig"))) {

@@ -46,7 +46,8 @@ static void check(li_template *t, const lii_node *policy)
     const char *c = find(policy->key), *end;
 
     if (!c) {
-        lii_wrong_at(t, policy, "unknown policy template \"%.100s\"%s", policy->key, lii_mean(t, policy->key, policies, NULL));
+        lii_wrong_at(t, policy, "unknown policy template \"%.100s\"%s", policy->key,
+                     lii_mean(t, policy->key, policies, NULL));
         return;
     }
     for (; *c == '/'; c = end) {

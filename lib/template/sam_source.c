@@ -30,7 +30,8 @@ static int has_route(li_template *t, const lii_resource *api, const char *id, co
     paths = lii_value_get(t, body, "paths");
     if (!is_http && !lii_tree_is_map(paths))
         return 1;
-    return lii_is_intrinsic(body) || is_in(paths, path, method && strcasecmp(method, "any") != 0 ? method : "x-amazon-apigateway-any-method");
+    return lii_is_intrinsic(body) ||
+           is_in(paths, path, method && strcasecmp(method, "any") != 0 ? method : "x-amazon-apigateway-any-method");
 }
 
 /* Who may call: what the event says has to be there at its API, or in Globals. */
@@ -40,13 +41,16 @@ static void check_auth(li_template *t, const lii_sam_event *e, const lii_resourc
     const char *name = lii_tree_text(auth, "Authorizer");
 
     of_api = lii_tree_get(api ? api->properties : lii_tree_get(t->globals, global), "Auth");
-    if (lii_tree_is_true(lii_tree_get(auth, "OverrideApiAuth")) && !name && !lii_tree_get(auth, "ApiKeyRequired") && !lii_tree_get(auth, "ResourcePolicy"))
+    if (lii_tree_is_true(lii_tree_get(auth, "OverrideApiAuth")) && !name && !lii_tree_get(auth, "ApiKeyRequired") &&
+        !lii_tree_get(auth, "ResourcePolicy"))
         lii_wrong_at(t, auth, "OverrideApiAuth needs an Authorizer, ApiKeyRequired or a ResourcePolicy");
     if (!name || lii_is_intrinsic(of_api) || (api && lii_tree_get(api->properties, "DefinitionBody")))
         return;
     if (strcmp(name, "NONE") == 0 && !lii_tree_get(of_api, "DefaultAuthorizer"))
-        lii_wrong_at(t, lii_tree_get(auth, "Authorizer"), "the authorizer NONE requires an API with a DefaultAuthorizer");
-    else if (strcmp(name, "NONE") != 0 && strcmp(name, "AWS_IAM") != 0 && !lii_tree_get(lii_tree_get(of_api, "Authorizers"), name))
+        lii_wrong_at(t, lii_tree_get(auth, "Authorizer"),
+                     "the authorizer NONE requires an API with a DefaultAuthorizer");
+    else if (strcmp(name, "NONE") != 0 && strcmp(name, "AWS_IAM") != 0 &&
+             !lii_tree_get(lii_tree_get(of_api, "Authorizers"), name))
         lii_wrong_at(t, lii_tree_get(auth, "Authorizer"), "the API has no authorizer \"%.100s\"%s", name,
                      lii_mean(t, name, NULL, lii_tree_get(of_api, "Authorizers")));
 }
@@ -54,7 +58,8 @@ static void check_auth(li_template *t, const lii_sam_event *e, const lii_resourc
 /* method.request.header.NAME, or that with Required and Caching below it. */
 static void check_parameters(li_template *t, const lii_node *list)
 {
-    static const char *const places[] = { "method.request.querystring.", "method.request.path.", "method.request.header." };
+    static const char *const places[] = { "method.request.querystring.", "method.request.path.",
+                                          "method.request.header." };
     const lii_node *each;
     const char *name;
     size_t i;
@@ -64,7 +69,8 @@ static void check_parameters(li_template *t, const lii_node *list)
         for (i = 0; name && i < 3 && strncmp(name, places[i], strlen(places[i])) != 0; i++)
             ;
         if (!name || i == 3)
-            lii_wrong_at(t, each, "a request parameter must be method.request.querystring.NAME, method.request.path.NAME or "
+            lii_wrong_at(t, each,
+                         "a request parameter must be method.request.querystring.NAME, method.request.path.NAME or "
                          "method.request.header.NAME");
     }
 }
@@ -84,10 +90,13 @@ static void check_model(li_template *t, const lii_node *model)
 
 /* The API of an event: *api NULL: the implicit one. 0: it has no routes of events: it is wrong, which has been said, or
  * of another type than SAM's own, which lets its functions be called and adds nothing. */
-static int find_api(li_template *t, const lii_sam_event *e, const char *key, const char *type, lii_resource **api, const char **id)
+static int find_api(li_template *t, const lii_sam_event *e, const char *key, const char *type, lii_resource **api,
+                    const char **id)
 {
     const lii_node *raw = lii_tree_get(e->raw, key), *ref = lii_tree_get(raw, "Ref");
-    const char *name = lii_tree_is_scalar(ref) ? ref->text : lii_tree_is_scalar(raw) && raw->kind != LII_NULL ? raw->text : NULL;
+    const char *name = lii_tree_is_scalar(ref)                            ? ref->text
+                       : lii_tree_is_scalar(raw) && raw->kind != LII_NULL ? raw->text
+                                                                          : NULL;
 
     *api = name ? lii_resource_find(t, name) : NULL;
     *id = *api ? lii_api_id(t, *api) : NULL;
@@ -95,17 +104,21 @@ static int find_api(li_template *t, const lii_sam_event *e, const char *key, con
         (name && (strcmp(name, "ServerlessRestApi") == 0 || strcmp(name, "ServerlessHttpApi") == 0)))
         return 1;
     if (*api && strcmp((*api)->type, "AWS::Serverless::HttpApi") == 0)
-        lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template, but %s is an %s", key, type, name, (*api)->type);
+        lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template, but %s is an %s", key, type, name,
+                     (*api)->type);
     else if (!*api)
-        lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template%s", key, type, name ? lii_mean(t, name, NULL, t->ids) : "");
+        lii_wrong_at(t, raw, "%s must be a !Ref to an %s in this template%s", key, type,
+                     name ? lii_mean(t, name, NULL, t->ids) : "");
     return 0;
 }
 
-static void make_route(li_template *t, const lii_sam_event *e, const char *kind, const char *api, const char *method, const char *path)
+static void make_route(li_template *t, const lii_sam_event *e, const char *kind, const char *api, const char *method,
+                       const char *path)
 {
     method = method ? lii_upper(t, method) : NULL;
     if (!lii_first(t, "route %s %s %s", api, method ? method : "", path))
-        lii_wrong_at(t, e->at, "another event already uses the route %s%s%s", method ? method : "", method ? " " : "", path);
+        lii_wrong_at(t, e->at, "another event already uses the route %s%s%s", method ? method : "", method ? " " : "",
+                     path);
     lii_sam_event_route(t, e, kind, api, method, path);
 }
 
@@ -132,7 +145,8 @@ void lii_sam_http_event(li_template *t, const lii_sam_event *e)
     if (settings && settings->kind == LII_NULL)
         lii_wrong_at(t, settings, "RouteSettings must be a map");
     if (!method != !path) {
-        lii_wrong_at(t, e->at, "an event with a %s also needs a %s", path ? "Path" : "Method", path ? "Method" : "Path");
+        lii_wrong_at(t, e->at, "an event with a %s also needs a %s", path ? "Path" : "Method",
+                     path ? "Method" : "Path");
         return;
     }
     if (!find_api(t, e, "ApiId", "AWS::Serverless::HttpApi", &api, &id))
@@ -171,7 +185,8 @@ static void check_accesses(li_template *t, const lii_sam_event *e, const char *t
         return;
     }
     for (each = accesses->first; each; each = each->next)
-        if (!lii_tree_text(each, "Type") || !strstr(types, lii_tree_format(&t->tree, " %s ", lii_tree_text(each, "Type"))))
+        if (!lii_tree_text(each, "Type") ||
+            !strstr(types, lii_tree_format(&t->tree, " %s ", lii_tree_text(each, "Type"))))
             lii_wrong_at(t, each, "the Type in SourceAccessConfigurations must be one of%s", types);
         else if (!lii_tree_get(each, "URI"))
             lii_wrong_at(t, each, "this entry of SourceAccessConfigurations needs a URI");
@@ -237,7 +252,8 @@ static void check(li_template *t, const lii_sam_event *e, const char *type)
         check_kafka(t, e);
 }
 
-static void put_config(li_template *t, lii_node *mapping, const lii_node *from, const char *name, const char *const *keys)
+static void put_config(li_template *t, lii_node *mapping, const lii_node *from, const char *name,
+                       const char *const *keys)
 {
     lii_node *config = lii_tree_new(&t->tree, LII_MAP, NULL, mapping);
 
@@ -250,19 +266,38 @@ static void put_config(li_template *t, lii_node *mapping, const lii_node *from, 
 /* Type says only which policy the role gets. */
 static void put_destination(li_template *t, lii_node *mapping, const lii_node *from)
 {
-    const char *place = lii_tree_text(lii_tree_get(lii_tree_get(from, "DestinationConfig"), "OnFailure"), "Destination");
+    const char *place =
+        lii_tree_text(lii_tree_get(lii_tree_get(from, "DestinationConfig"), "OnFailure"), "Destination");
 
     if (place)
-        lii_tree_put_text(&t->tree, lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, mapping, "DestinationConfig"), "OnFailure"), "Destination", place);
+        lii_tree_put_text(
+            &t->tree, lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, mapping, "DestinationConfig"), "OnFailure"),
+            "Destination", place);
 }
 
 void lii_sam_polled_event(li_template *t, const lii_sam_event *e)
 {
     static const char *const sources[] = { "Queue", "Stream", "Broker", "Cluster" };
-    static const char *const same[] = { "BatchSize", "StartingPosition", "StartingPositionTimestamp", "Enabled", "MaximumBatchingWindowInSeconds",
-                                        "MaximumRetryAttempts", "BisectBatchOnFunctionError", "MaximumRecordAgeInSeconds", "ParallelizationFactor",
-                                        "Topics", "Queues", "SourceAccessConfigurations", "TumblingWindowInSeconds", "FunctionResponseTypes",
-                                        "FilterCriteria", "KmsKeyArn", "ScalingConfig", "ProvisionedPollerConfig", "MetricsConfig", "LoggingConfig" };
+    static const char *const same[] = { "BatchSize",
+                                        "StartingPosition",
+                                        "StartingPositionTimestamp",
+                                        "Enabled",
+                                        "MaximumBatchingWindowInSeconds",
+                                        "MaximumRetryAttempts",
+                                        "BisectBatchOnFunctionError",
+                                        "MaximumRecordAgeInSeconds",
+                                        "ParallelizationFactor",
+                                        "Topics",
+                                        "Queues",
+                                        "SourceAccessConfigurations",
+                                        "TumblingWindowInSeconds",
+                                        "FunctionResponseTypes",
+                                        "FilterCriteria",
+                                        "KmsKeyArn",
+                                        "ScalingConfig",
+                                        "ProvisionedPollerConfig",
+                                        "MetricsConfig",
+                                        "LoggingConfig" };
     static const char *const kafka[] = { "ConsumerGroupId", "SchemaRegistryConfig", NULL };
     static const char *const documents[] = { "DatabaseName", "CollectionName", "FullDocument", NULL };
     const char *type = lii_tree_text(e->at, "Type");
@@ -276,7 +311,8 @@ void lii_sam_polled_event(li_template *t, const lii_sam_event *e)
         lii_copy(t, mapping, NULL, e->p, same[i]);
     put_destination(t, mapping, e->p);
     if (strcmp(type, "SelfManagedKafka") == 0) {
-        servers = lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, mapping, "SelfManagedEventSource"), "Endpoints");
+        servers =
+            lii_tree_put_map(&t->tree, lii_tree_put_map(&t->tree, mapping, "SelfManagedEventSource"), "Endpoints");
         lii_copy(t, servers, NULL, e->p, "KafkaBootstrapServers");
         put_config(t, mapping, e->p, "SelfManagedKafkaEventSourceConfig", kafka);
     } else if (strcmp(type, "MSK") == 0)

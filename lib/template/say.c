@@ -44,14 +44,16 @@ void lii_say(li_template *t, int is_error, const lii_node *at, const char *forma
     va_start(args, format);
     text = format_all(t, format, args);
     va_end(args);
-    for (in = t->included; in; in = in->outer) {         /* it has the place of what includes it */
-        text = lii_tree_format(&t->tree, "%.200s:%u:%u: %.700s", in->place, at ? at->line : 0, at ? at->column : 0, text);
+    for (in = t->included; in; in = in->outer) { /* it has the place of what includes it */
+        text =
+            lii_tree_format(&t->tree, "%.200s:%u:%u: %.700s", in->place, at ? at->line : 0, at ? at->column : 0, text);
         at = in->at;
     }
     for (; at && (file = lii_nested_find(t, at->line)) != NULL; at = &file->at)
-        text = lii_tree_format(&t->tree, "%.200s:%u:%u: %.700s", file->path, at->line - file->first_line, at->column, text);
+        text = lii_tree_format(&t->tree, "%.200s:%u:%u: %.700s", file->path, at->line - file->first_line, at->column,
+                               text);
     mark = lii_tree_format(&t->tree, "said %d %u:%u %s", is_error, at ? at->line : 0, at ? at->column : 0, text);
-    if (lii_tree_get(t->seen, mark))                     /* one value can be asked for again */
+    if (lii_tree_get(t->seen, mark)) /* one value can be asked for again */
         return;
     lii_tree_put_text(&t->tree, t->seen, mark, "");
     p = lii_tree_alloc(&t->tree, sizeof *p);
@@ -91,7 +93,12 @@ const char *lii_mean(li_template *t, const char *word, const char *words, const 
     /* suggestions are slow, and no help among so many problems */
     if (t->n_errors > 20 || t->n_problems > 200 || t->n_missing > 200)
         return "";
-    for (next = words ? words : each ? each->key : ""; *next; next = words ? next + strcspn(next, " ") + strspn(next + strcspn(next, " "), " ") : each ? each->key : "") {
+    for (next = words  ? words
+                : each ? each->key
+                       : "";
+         *next; next = words  ? next + strcspn(next, " ") + strspn(next + strcspn(next, " "), " ")
+                       : each ? each->key
+                              : "") {
         n = words ? strcspn(next, " /") : strlen(next);
         far = n > len + 4 || len > n + 4 ? SIZE_MAX : lii_edit_distance(lii_piece(word, len), lii_piece(next, n));
         if (far < best) {

@@ -19,20 +19,20 @@ struct lii_type;
 /* What a resource refers to, and so has to wait for. */
 typedef struct lii_edge {
     struct lii_resource *to;
-    int is_made;                 /* by SAM, of an event */
+    int is_made; /* by SAM, of an event */
     struct lii_edge *next;
 } lii_edge;
 
 typedef struct lii_resource {
     const char *id, *type;
-    lii_node *at;                /* all of it */
-    lii_node *properties;        /* as written, with Globals; a map */
-    lii_node *value;             /* the same with all intrinsics resolved; NULL: not asked for yet */
-    const char *name;            /* NULL: not asked for yet */
-    const struct lii_type *of;   /* NULL: a type that has no part in this */
-    const char *alias;           /* AutoPublishAlias; NULL: none */
+    lii_node *at;              /* all of it */
+    lii_node *properties;      /* as written, with Globals; a map */
+    lii_node *value;           /* the same with all intrinsics resolved; NULL: not asked for yet */
+    const char *name;          /* NULL: not asked for yet */
+    const struct lii_type *of; /* NULL: a type that has no part in this */
+    const char *alias;         /* AutoPublishAlias; NULL: none */
     int is_naming;
-    int is_left_out;             /* its condition is false */
+    int is_left_out; /* its condition is false */
     int n_calls;
     lii_edge *edges;
     struct lii_resource *before; /* on the way that is looked at, */
@@ -62,46 +62,50 @@ typedef struct lii_included {
 struct li_template {
     lii_tree tree;
     li_template_options options;
-    lii_node *root, *given;      /* given: parameters from outside, by name */
+    lii_node *root, *given; /* given: parameters from outside, by name */
     lii_node *parameters, *conditions, *mappings, *globals;
-    lii_node *values;            /* of parameters, by name */
-    lii_node *seen;              /* what was said, warned of or is there already, once each */
+    lii_node *values; /* of parameters, by name */
+    lii_node *seen;   /* what was said, warned of or is there already, once each */
     lii_resource *resources, **last_resource;
-    lii_resource **index;        /* by the place that `ids` names */
-    lii_node *ids;               /* logical id → place in index */
-    lii_node *functions;         /* name → place in index */
-    lii_node *apis;              /* API ID → kind of trigger; NULL: there was no route yet */
-    lii_node *api_settings;      /* API ID → what lii_api_settings returns; NULL: nobody has asked yet */
-    struct lii_api_route *preflights;    /* the OPTIONS mocks of `mocks` */
-    lii_node *api_resources;     /* API ID → logical ID; NULL: nobody has asked yet */
-    lii_node *mocks;             /* API PATH → headers for OPTIONS; NULL: there were none yet */
-    lii_node *sections;          /* the index of the property table; NULL: nobody has asked yet */
-    lii_node *named_queues;      /* the QueueLogicalId of all events; NULL: nobody has asked yet */
-    struct lii_nested *nested;   /* the files of nested stacks, the last one first */
-    lii_node *nested_outputs;    /* stack ID → its Outputs */
+    lii_resource **index;             /* by the place that `ids` names */
+    lii_node *ids;                    /* logical id → place in index */
+    lii_node *functions;              /* name → place in index */
+    lii_node *apis;                   /* API ID → kind of trigger; NULL: there was no route yet */
+    lii_node *api_settings;           /* API ID → what lii_api_settings returns; NULL: nobody has asked yet */
+    struct lii_api_route *preflights; /* the OPTIONS mocks of `mocks` */
+    lii_node *api_resources;          /* API ID → logical ID; NULL: nobody has asked yet */
+    lii_node *mocks;                  /* API PATH → headers for OPTIONS; NULL: there were none yet */
+    lii_node *sections;               /* the index of the property table; NULL: nobody has asked yet */
+    lii_node *named_queues;           /* the QueueLogicalId of all events; NULL: nobody has asked yet */
+    struct lii_nested *nested;        /* the files of nested stacks, the last one first */
+    lii_node *nested_outputs;         /* stack ID → its Outputs */
     lii_call *calls, **last_call;
     lii_problem *problems, **last_problem;
-    void *kept;                  /* where call_list and problem_list are once all is read; NULL: in the tree */
+    void *kept; /* where call_list and problem_list are once all is read; NULL: in the tree */
     const li_template_call **call_list;
     const li_template_problem **problem_list;
     size_t n_calls, n_problems, n_errors;
-    const char *parameter_names; /* as lii_template_get_parameters returns them */
-    const char *where;           /* "Hello: event Get", for what is said; NULL: nowhere special */
-    lii_resource *asking;        /* whose values are looked at; NULL: references are not noted */
-    const lii_included *included;        /* NULL: the template itself is read */
+    const char *parameter_names;  /* as lii_template_get_parameters returns them */
+    const char *where;            /* "Hello: event Get", for what is said; NULL: nowhere special */
+    lii_resource *asking;         /* whose values are looked at; NULL: references are not noted */
+    const lii_included *included; /* NULL: the template itself is read */
     /* a missing value is an error, a warning, or not reported */
     enum { LII_REQUIRED, LII_OPTIONAL, LII_TENTATIVE } need;
-    unsigned n_missing;          /* how often a value was missing */
-    int depth;                   /* of values in values */
-    int is_quiet;                /* only errors are said: these values take no part in invoking */
-    int is_sam;                  /* its Transform is there */
-    int has_loops;               /* that of AWS::LanguageExtensions */
+    unsigned n_missing; /* how often a value was missing */
+    int depth;          /* of values in values */
+    int is_quiet;       /* only errors are said: these values take no part in invoking */
+    int is_sam;         /* its Transform is there */
+    int has_loops;      /* that of AWS::LanguageExtensions */
 };
 
 /* ---- say.c, template.c */
 /* Whether problems may name the options of lambdainvoked. */
-static inline int lii_is_for_server(const li_template *t) { return !(t->options.flags & LII_TEMPLATE_EMBEDDED); }
-void lii_say(li_template *t, int is_error, const lii_node *at, const char *format, ...) __attribute__((format(printf, 4, 5)));
+static inline int lii_is_for_server(const li_template *t)
+{
+    return !(t->options.flags & LII_TEMPLATE_EMBEDDED);
+}
+void lii_say(li_template *t, int is_error, const lii_node *at, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 #define lii_wrong_at(t, at, ...) lii_say(t, 1, at, __VA_ARGS__)
 #define lii_warn_at(t, at, ...) lii_say(t, 0, at, __VA_ARGS__)
 /* Reports a reference to something undefined, as t->need says. */
@@ -111,7 +115,7 @@ int lii_first(li_template *t, const char *format, ...) __attribute__((format(pri
 /* `; did you mean "X"?`, or "". words: with spaces between them; or NULL, and the keys of a map. */
 const char *lii_mean(li_template *t, const char *word, const char *words, const lii_node *map);
 lii_resource *lii_resource_find(const li_template *t, const char *id);
-lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_wrong *wrong);     /* JSON or YAML */
+lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_wrong *wrong); /* JSON or YAML */
 
 /* ---- value.c, condition.c, parameter.c */
 /* NULL: AWS::NoValue; may be the node itself: it is not changed */
@@ -120,83 +124,89 @@ lii_node *lii_value_get(li_template *t, const lii_node *map, const char *key);
 lii_node *lii_unknown(li_template *t, const lii_node *at, const char *text);
 int lii_condition(li_template *t, const lii_node *node);
 int lii_condition_named(li_template *t, const char *name, const lii_node *at);
-int lii_is_condition(const char *function);                      /* Fn::Equals and its like */
+int lii_is_condition(const char *function); /* Fn::Equals and its like */
 void lii_parameters_read(li_template *t);
 /* rules->key is the parameter's name. passed is the expression that the parent stack passes, or NULL. */
 void lii_parameter_define(li_template *t, const lii_node *rules, const lii_node *passed);
-lii_node *lii_parameter_value(li_template *t, lii_node *parameter, const lii_node *at);  /* of a member of t->values */
-const char *lii_parameter_option(const li_template *t);  /* what a problem calls the way to pass one */
-void lii_parameters_finish(li_template *t);      /* warns about those that are missing and not needed */
+lii_node *lii_parameter_value(li_template *t, lii_node *parameter, const lii_node *at); /* of a member of t->values */
+const char *lii_parameter_option(const li_template *t); /* what a problem calls the way to pass one */
+void lii_parameters_finish(li_template *t);             /* warns about those that are missing and not needed */
 
 /* ---- loop.c: Fn::ForEach */
 void lii_loops_write_out(li_template *t);
 
 /* ---- circle.c */
 void lii_note_reference(li_template *t, lii_resource *to);
-void lii_references_note(li_template *t, lii_resource *r);       /* all that it has to wait for */
+void lii_references_note(li_template *t, lii_resource *r); /* all that it has to wait for */
 void lii_circles_check(li_template *t);
 
 /* ---- names.c */
 lii_node *lii_ref(li_template *t, const char *id, const lii_node *at);
-void lii_depend(li_template *t, const lii_node *on);             /* a name of DependsOn */
+void lii_depend(li_template *t, const lii_node *on); /* a name of DependsOn */
 lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, const lii_node *at);
 const struct lii_type *lii_type_find(const char *type);
 const char *lii_resource_name(li_template *t, lii_resource *r);
-const char *lii_shorten(li_template *t, const char *name, size_t most);  /* for names that are generated */
+const char *lii_shorten(li_template *t, const char *name, size_t most); /* for names that are generated */
 const char *lii_resource_arn(li_template *t, const char *format, const char *name);
 
 /* ---- keep.c */
-void lii_template_keep(li_template *t);  /* the last that is done with a template: its tree goes */
+void lii_template_keep(li_template *t); /* the last that is done with a template: its tree goes */
 
 /* ---- call.c */
-lii_node *lii_call_add(li_template *t, lii_resource *r, const lii_node *at, const char *name);   /* its Input */
-lii_node *lii_call_last(li_template *t);                         /* the Input of the newest */
-void lii_call_set_code(li_template *t, const lii_node *code);    /* of the newest; a map */
+lii_node *lii_call_add(li_template *t, lii_resource *r, const lii_node *at, const char *name); /* its Input */
+lii_node *lii_call_last(li_template *t);                      /* the Input of the newest */
+void lii_call_set_code(li_template *t, const lii_node *code); /* of the newest; a map */
 void lii_skip(li_template *t, lii_resource *r, const char *reason);
 /* What is called: a function of the template and its qualifier. */
 typedef struct lii_target {
-    lii_resource *function;      /* NULL: none of this template */
-    const char *name, *qualifier;        /* qualifier: NULL: none */
-    const char *place;           /* ARN of a queue or topic that is told instead; NULL: none */
+    lii_resource *function;       /* NULL: none of this template */
+    const char *name, *qualifier; /* qualifier: NULL: none */
+    const char *place;            /* ARN of a queue or topic that is told instead; NULL: none */
 } lii_target;
 lii_target lii_target_read(li_template *t, const lii_node *value);
-lii_target lii_target_of(li_template *t, lii_resource *function);        /* by its alias, if it has one */
+lii_target lii_target_of(li_template *t, lii_resource *function); /* by its alias, if it has one */
 /* The options of a trigger; NULL: it is there already, or its target takes no part. */
 lii_node *lii_trigger(li_template *t, lii_resource *r, const lii_node *at, const char *kind, const lii_target *target);
 void lii_function(li_template *t, lii_resource *r, const lii_node *properties);
-void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target, const lii_node *properties);
+void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target,
+                 const lii_node *properties);
 /* mapping_check.c: what CreateEventSourceMapping would say of its properties. */
 void lii_mapping_judge(li_template *t, const lii_node *at, const lii_node *input);
-void lii_call_url(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target, const lii_node *properties);
-void lii_alias(li_template *t, lii_resource *r, const lii_node *at, const char *function, const char *name, const char *version);
+void lii_call_url(li_template *t, lii_resource *r, const lii_node *at, const lii_target *target,
+                  const lii_node *properties);
+void lii_alias(li_template *t, lii_resource *r, const lii_node *at, const char *function, const char *name,
+               const char *version);
 void lii_copy(li_template *t, lii_node *to, const char *as, const lii_node *from, const char *key);
 
 /* ---- trigger.c: by the properties of CloudFormation, which SAM's events are written as */
-void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties, const lii_target *target,
-              const lii_node *with);
-void lii_schedule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties, const lii_target *target,
-                  const lii_node *with);
-void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char *bucket, const lii_node *events, const lii_node *rules,
-                const lii_target *target);
-void lii_subscription(li_template *t, lii_resource *r, const lii_node *at, const lii_node *properties, const lii_target *target);
-void lii_log_filter(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties, const lii_target *target);
-void lii_topic_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *payload, const lii_target *target);
-void lii_user_pool(li_template *t, lii_resource *r, const lii_node *at, const char *pool, const char *trigger, const lii_node *config,
-                   const lii_target *target);        /* config: LambdaConfig of the pool */
+void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
+              const lii_target *target, const lii_node *with);
+void lii_schedule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
+                  const lii_target *target, const lii_node *with);
+void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char *bucket, const lii_node *events,
+                const lii_node *rules, const lii_target *target);
+void lii_subscription(li_template *t, lii_resource *r, const lii_node *at, const lii_node *properties,
+                      const lii_target *target);
+void lii_log_filter(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
+                    const lii_target *target);
+void lii_topic_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *payload,
+                    const lii_target *target);
+void lii_user_pool(li_template *t, lii_resource *r, const lii_node *at, const char *pool, const char *trigger,
+                   const lii_node *config, const lii_target *target); /* config: LambdaConfig of the pool */
 
 /* ---- gateway.c */
 const char *lii_upper(li_template *t, const char *text);
 int lii_is_api(const char *type);
-int lii_is_api_part(const char *type);   /* a type that configures routes, such as an authorizer or a stage */
+int lii_is_api_part(const char *type); /* a type that configures routes, such as an authorizer or a stage */
 /* by its id as requests have it; NULL: it is none of this template's */
 lii_resource *lii_api_find(li_template *t, const char *id);
 void lii_apis_make(li_template *t);
 
 /* ---- api_warn.c */
-void lii_apis_warn(li_template *t);      /* about features in front of a function that are not supported */
+void lii_apis_warn(li_template *t); /* about features in front of a function that are not supported */
 
 /* ---- cors.c */
-void lii_cors_give(li_template *t);      /* to all routes, when they are there */
+void lii_cors_give(li_template *t); /* to all routes, when they are there */
 
 /* ---- what a resource comes to */
 void lii_sam_function(li_template *t, lii_resource *r);

@@ -50,7 +50,7 @@ lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_w
     if (is_json && !mark)
         return lii_tree_read_json(&t->tree, text, len, wrong);
     root = lii_tree_read_yaml(&t->tree, text, len, wrong);
-    if (!root && is_json)       /* YAML accepts a byte-order mark, and JSON does not. */
+    if (!root && is_json) /* YAML accepts a byte-order mark, and JSON does not. */
         return lii_tree_read_json(&t->tree, text + mark, len - mark, wrong);
     while (len > 0 && (unsigned char)text[len - 1] <= ' ')
         len--;
@@ -82,8 +82,9 @@ static lii_node *section(li_template *t, const char *name)
 
 static void check_sections(li_template *t)
 {
-    static const char known[] = "Resources Parameters Outputs Conditions Mappings Globals Transform Description Metadata Rules Hooks "
-                                "AWSTemplateFormatVersion";
+    static const char known[] =
+        "Resources Parameters Outputs Conditions Mappings Globals Transform Description Metadata Rules Hooks "
+        "AWSTemplateFormatVersion";
     const lii_node *each;
     size_t len;
     const char *found;
@@ -93,7 +94,8 @@ static void check_sections(li_template *t)
         found = strstr(known, each->key);
         if (strncmp(each->key, "x-", 2) != 0 && strncmp(each->key, "Fn::", 4) != 0 &&
             (!found || len == 0 || (found != known && found[-1] != ' ') || (found[len] != ' ' && found[len] != '\0')))
-            lii_warn_at(t, each, "unknown template section \"%.100s\"%s", each->key, lii_mean(t, each->key, known, NULL));
+            lii_warn_at(t, each, "unknown template section \"%.100s\"%s", each->key,
+                        lii_mean(t, each->key, known, NULL));
     }
 }
 
@@ -113,8 +115,9 @@ static void read_transform(li_template *t)
 /* Of other services there are too many to know: a resource of theirs takes no part, whatever its type is. */
 static void check_sam_type(li_template *t, const lii_node *at, const char *type)
 {
-    static const char types[] = " Api Application CapacityProvider Connector Function GraphQLApi HttpApi LayerVersion MicrovmImage "
-                                "NetworkConnector SimpleTable StateMachine WebFunction WebSocketApi ";
+    static const char types[] =
+        " Api Application CapacityProvider Connector Function GraphQLApi HttpApi LayerVersion MicrovmImage "
+        "NetworkConnector SimpleTable StateMachine WebFunction WebSocketApi ";
     const char *name = type + strlen("AWS::Serverless::");
 
     if (!strstr(types, lii_tree_format(&t->tree, " %s ", name)))
@@ -130,7 +133,8 @@ static void read_resource(li_template *t, lii_node *at)
 
     t->where = at->key;
     if (at->kind != LII_MAP || !type || !type[0]) {
-        lii_wrong_at(t, at, at->kind == LII_MAP ? "Type is required" : "a resource must be a map with Type and Properties");
+        lii_wrong_at(t, at,
+                     at->kind == LII_MAP ? "Type is required" : "a resource must be a map with Type and Properties");
         return;
     }
     if (!t->is_sam && strncmp(type, "AWS::Serverless::", 17) == 0 && lii_first(t, "no transform"))
@@ -164,7 +168,8 @@ static void check_function_name(li_template *t, lii_resource *r)
     if (len > 0 && !lii_looks_like_arn(given->text, LI_Z) && !strstr(given->text, "{{") &&
         (len > 64 || strspn(given->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len))
         lii_wrong_at(t, lii_tree_get(r->properties, "FunctionName"),
-                     "a function name must have 1 to 64 letters, digits, \"-\" or \"_\", but is \"%.100s\"", given->text);
+                     "a function name must have 1 to 64 letters, digits, \"-\" or \"_\", but is \"%.100s\"",
+                     given->text);
 }
 
 static void read_resources(li_template *t)
@@ -185,7 +190,9 @@ static void read_resources(li_template *t)
         else if (strncmp(each->key, "Fn::ForEach", 11) == 0)
             lii_wrong_at(t, each, "Fn::ForEach needs \"Transform: AWS::LanguageExtensions\"");
         else
-            lii_warn_at(t, each, "the resources of %.100s are not created; move them into the template or into a nested stack", each->key);
+            lii_warn_at(t, each,
+                        "the resources of %.100s are not created; move them into the template or into a nested stack",
+                        each->key);
     lii_sam_globals(t);
     for (r = t->resources; r; r = r->next) {
         t->where = r->id;
@@ -220,7 +227,8 @@ static void settle_optional(li_template *t, const lii_resource *r)
     for (each = r->properties->first; each; each = each->next) {
         unsigned n_missing = t->n_missing;
 
-        if (!each->is_open || strcmp(each->key, "Fn::Transform") == 0 || (lii_property_is_needed(t, r->type, each->key) && !lii_is_stack(r->type)))
+        if (!each->is_open || strcmp(each->key, "Fn::Transform") == 0 ||
+            (lii_property_is_needed(t, r->type, each->key) && !lii_is_stack(r->type)))
             continue;
         value = lii_value(t, each);
         if (t->n_missing != n_missing) {
@@ -270,13 +278,16 @@ static void make_outputs(li_template *t)
         /* a placeholder does no harm in an output that is only displayed */
         t->is_quiet = !lii_tree_get(each, "Export");
         condition = lii_tree_get(each, "Condition");
-        value = lii_tree_is_scalar(condition) && !lii_condition_named(t, condition->text, condition) ? NULL : lii_value_get(t, each, "Value");
+        value = lii_tree_is_scalar(condition) && !lii_condition_named(t, condition->text, condition)
+                    ? NULL
+                    : lii_value_get(t, each, "Value");
         if (!value)
             continue;
         r = lii_tree_alloc(&t->tree, sizeof *r);
         r->id = each->key;
         input = lii_call_add(t, r, each, "Output");
-        lii_tree_put_text(&t->tree, input, "Value", lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
+        lii_tree_put_text(&t->tree, input, "Value",
+                          lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
         lii_tree_put_text(&t->tree, input, "Export", lii_tree_text(lii_value_get(t, each, "Export"), "Name"));
         if (lii_tree_get(input, "Export"))
             lii_tree_put_text(&t->tree, input, "ApiGateway", lii_gateway_export(t, lii_tree_text(input, "Value")));
@@ -294,7 +305,10 @@ static int turn_of(const lii_resource *r, int is_function)
         return 0;
     if (strcmp(r->type, "AWS::Lambda::LayerVersion") == 0 || strcmp(r->type, "AWS::Serverless::LayerVersion") == 0)
         return -1;
-    return strcmp(r->type, "AWS::Kinesis::Stream") == 0 || (r->of && r->of->name && strcmp(r->of->name, "TableName") == 0) ? 0 : 1;
+    return strcmp(r->type, "AWS::Kinesis::Stream") == 0 ||
+                   (r->of && r->of->name && strcmp(r->of->name, "TableName") == 0)
+               ? 0
+               : 1;
 }
 
 static void make_calls(li_template *t)
@@ -308,7 +322,9 @@ static void make_calls(li_template *t)
             t->where = r->id;
             if (r->is_left_out) {
                 if (turn == 0)
-                    lii_skip(t, r, lii_tree_format(&t->tree, "condition %s is false", lii_tree_word(lii_tree_get(r->at, "Condition"))));
+                    lii_skip(t, r,
+                             lii_tree_format(&t->tree, "condition %s is false",
+                                             lii_tree_word(lii_tree_get(r->at, "Condition"))));
             } else if (is_function && turn == turn_of(r, 1)) {
                 if (strcmp(r->type, "AWS::Serverless::Function") == 0)
                     lii_sam_function(t, r);
@@ -337,9 +353,11 @@ static void read_all(li_template *t, const char *text, size_t len)
     at.line = wrong.line ? wrong.line : 1;
     at.column = wrong.column ? wrong.column : 1;
     if (!t->root || t->root->kind != LII_MAP) {
-        lii_wrong_at(t, &at, "%s", wrong.why ? wrong.why : !t->root || t->root->kind == LII_NULL ? "the template is empty"
-                                                                                                : "a template must be a map with a "
-                                                                                                    "Resources section");
+        lii_wrong_at(t, &at, "%s",
+                     wrong.why                               ? wrong.why
+                     : !t->root || t->root->kind == LII_NULL ? "the template is empty"
+                                                             : "a template must be a map with a "
+                                                               "Resources section");
         return;
     }
     check_sections(t);
@@ -367,7 +385,8 @@ static void read_all(li_template *t, const char *text, size_t len)
 
 static int by_line(const void *a, const void *b)
 {
-    const li_template_problem *one = *(const li_template_problem *const *)a, *two = *(const li_template_problem *const *)b;
+    const li_template_problem *one = *(const li_template_problem *const *)a,
+                              *two = *(const li_template_problem *const *)b;
 
     if (one->line != two->line)
         return one->line < two->line ? -1 : 1;
@@ -408,7 +427,8 @@ static void write_inputs(li_template *t)
             c->out.input = lii_tree_json(&t->tree, c->input);
 }
 
-li_status li_template_read(const char *text, size_t len, const li_template_options *options, li_template **out, li_error *err)
+li_status li_template_read(const char *text, size_t len, const li_template_options *options, li_template **out,
+                           li_error *err)
 {
     li_template_options o = LI_TEMPLATE_OPTIONS_INIT;
     li_status status = options ? lii_options_read(&o, sizeof o, options, "li_template_options", err) : LI_OK;
@@ -440,13 +460,15 @@ li_status li_template_read(const char *text, size_t len, const li_template_optio
     if (t->tree.status != LI_OK) {
         status = t->tree.status;
         li_template_free(t);
-        return status == LI_E_NOMEM ? lii_no_memory(err, "a template")
-                                    : lii_fail(err, status, 0, NULL, 0, "the expanded template is larger than the limit of 256 MB");
+        return status == LI_E_NOMEM
+                   ? lii_no_memory(err, "a template")
+                   : lii_fail(err, status, 0, NULL, 0, "the expanded template is larger than the limit of 256 MB");
     }
     lii_template_keep(t);
     *out = t;
-    return t->n_errors == 0 ? LI_OK
-                            : lii_fail(err, LI_E_INVALID, 0, NULL, 0, "line %u: %s", first_error(t)->line, first_error(t)->text);
+    return t->n_errors == 0
+               ? LI_OK
+               : lii_fail(err, LI_E_INVALID, 0, NULL, 0, "line %u: %s", first_error(t)->line, first_error(t)->text);
 }
 
 void li_template_free(li_template *read)

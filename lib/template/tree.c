@@ -50,7 +50,7 @@ void *lii_tree_alloc(lii_tree *tree, size_t size)
             end(tree, LI_E_NOMEM);
         tree->total += whole;
         b->size = whole;
-        if (size > BLOCK / 4 && tree->blocks) {          /* a block of its own; the last one still has room */
+        if (size > BLOCK / 4 && tree->blocks) { /* a block of its own; the last one still has room */
             b->next = tree->blocks->next;
             tree->blocks->next = b;
             return b + 1;
@@ -74,7 +74,7 @@ char *lii_tree_copy(lii_tree *tree, const char *text, size_t len)
 const char *lii_tree_format(lii_tree *tree, const char *format, ...)
 {
     va_list args, again;
-    char *text, room[200];       /* most fit in, and are written once */
+    char *text, room[200]; /* most fit in, and are written once */
     size_t len;
 
     va_start(args, format);

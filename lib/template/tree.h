@@ -8,36 +8,36 @@
 
 #include <lambdainvoke/template.h>
 
-enum { LII_TREE_DEPTH = 200 };                           /* levels of lists and maps */
+enum { LII_TREE_DEPTH = 200 }; /* levels of lists and maps */
 
 typedef enum lii_kind { LII_NULL, LII_BOOL, LII_NUMBER, LII_TEXT, LII_LIST, LII_MAP } lii_kind;
 
 typedef struct lii_node {
-    const char *text;            /* of a scalar, as written; a bool is "true" or "false"; ends in NUL */
-    const char *word;            /* of a YAML bool, as written: a condition may be named Yes */
-    const char *key;             /* in a map */
+    const char *text; /* of a scalar, as written; a bool is "true" or "false"; ends in NUL */
+    const char *word; /* of a YAML bool, as written: a condition may be named Yes */
+    const char *key;  /* in a map */
     struct lii_node *first, *last, *next;
-    struct lii_node **index;     /* of a big map: its members by hash */
-    unsigned n, room;            /* children; places in index */
-    unsigned whole;              /* all that is below it, each time that it stands there */
-    unsigned line, column;       /* from 1; of the value */
+    struct lii_node **index; /* of a big map: its members by hash */
+    unsigned n, room;        /* children; places in index */
+    unsigned whole;          /* all that is below it, each time that it stands there */
+    unsigned line, column;   /* from 1; of the value */
     unsigned key_line, key_column;
     lii_kind kind;
-    int is_open;                 /* something in it may stand for another value: a function, or {{resolve:…}} */
-    int is_unknown;              /* only AWS knows it, or it was wrong and has been said: no more is said about it */
-    int is_given;                /* of a parameter: another value can be given */
-    int state;                   /* of a condition: 0 not looked at, -1 being looked at, 1 false, 2 true */
+    int is_open;    /* something in it may stand for another value: a function, or {{resolve:…}} */
+    int is_unknown; /* only AWS knows it, or it was wrong and has been said: no more is said about it */
+    int is_given;   /* of a parameter: another value can be given */
+    int state;      /* of a condition: 0 not looked at, -1 being looked at, 1 false, 2 true */
 } lii_node;
 
 typedef struct lii_tree {
     struct lii_tree_block *blocks;
-    size_t left, total, most;    /* bytes: of the last block, of all, and the limit */
-    li_status status;            /* why it ended */
+    size_t left, total, most; /* bytes: of the last block, of all, and the limit */
+    li_status status;         /* why it ended */
     jmp_buf end;
 } lii_tree;
 
 void lii_tree_fini(lii_tree *tree);
-void *lii_tree_alloc(lii_tree *tree, size_t size);       /* zeroed */
+void *lii_tree_alloc(lii_tree *tree, size_t size); /* zeroed */
 char *lii_tree_copy(lii_tree *tree, const char *text, size_t len);
 const char *lii_tree_format(lii_tree *tree, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
@@ -48,17 +48,29 @@ lii_node *lii_tree_new(lii_tree *tree, lii_kind kind, const char *text, const li
 lii_node *lii_tree_add(lii_tree *tree, lii_node *list, const lii_node *value);
 /* in place of one of that name */
 lii_node *lii_tree_put(lii_tree *tree, lii_node *map, const char *key, const lii_node *value);
-lii_node *lii_tree_put_text(lii_tree *tree, lii_node *map, const char *key, const char *text);  /* NULL: nothing */
+lii_node *lii_tree_put_text(lii_tree *tree, lii_node *map, const char *key, const char *text); /* NULL: nothing */
 lii_node *lii_tree_put_map(lii_tree *tree, lii_node *map, const char *key);
 
-lii_node *lii_tree_get(const lii_node *map, const char *key);  /* NULL: it is not there, or map is none */
+lii_node *lii_tree_get(const lii_node *map, const char *key);    /* NULL: it is not there, or map is none */
 const char *lii_tree_text(const lii_node *map, const char *key); /* of a scalar; NULL: there is none */
-int lii_tree_is(const lii_node *node, const char *text);       /* a scalar of this text */
+int lii_tree_is(const lii_node *node, const char *text);         /* a scalar of this text */
 int lii_tree_is_true(const lii_node *node);
-static inline const char *lii_tree_word(const lii_node *scalar) { return scalar->word ? scalar->word : scalar->text; }
-static inline int lii_tree_is_scalar(const lii_node *node) { return node && node->kind != LII_LIST && node->kind != LII_MAP; }
-static inline int lii_tree_is_map(const lii_node *node) { return node && node->kind == LII_MAP; }
-static inline int lii_tree_is_list(const lii_node *node) { return node && node->kind == LII_LIST; }
+static inline const char *lii_tree_word(const lii_node *scalar)
+{
+    return scalar->word ? scalar->word : scalar->text;
+}
+static inline int lii_tree_is_scalar(const lii_node *node)
+{
+    return node && node->kind != LII_LIST && node->kind != LII_MAP;
+}
+static inline int lii_tree_is_map(const lii_node *node)
+{
+    return node && node->kind == LII_MAP;
+}
+static inline int lii_tree_is_list(const lii_node *node)
+{
+    return node && node->kind == LII_LIST;
+}
 
 const char *lii_tree_json(lii_tree *tree, const lii_node *node); /* on one line */
 

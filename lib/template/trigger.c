@@ -9,7 +9,8 @@ static void put_text(li_template *t, lii_node *options, const char *as, const li
     const lii_node *value = lii_value_get(t, from, key);
 
     if (value && value->kind != LII_NULL)
-        lii_tree_put_text(&t->tree, options, as, lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
+        lii_tree_put_text(&t->tree, options, as,
+                          lii_tree_is_scalar(value) ? value->text : lii_tree_json(&t->tree, value));
 }
 
 /* Of the trigger whose options were made last: State: DISABLED, or Enabled: false. */
@@ -31,8 +32,8 @@ static void put_retries(li_template *t, lii_node *options, const lii_node *targe
     put_text(t, options, "deadLetterArn", lii_value_get(t, target, "DeadLetterConfig"), "Arn");
 }
 
-void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties, const lii_target *target,
-              const lii_node *with)
+void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
+              const lii_target *target, const lii_node *with)
 {
     lii_node *o = lii_trigger(t, r, at, "events", target), *change = lii_value_get(t, with, "InputTransformer");
 
@@ -52,10 +53,11 @@ void lii_rule(li_template *t, lii_resource *r, const lii_node *at, const char *n
     put_state(t, properties);
 }
 
-void lii_schedule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties, const lii_target *target,
-                  const lii_node *with)
+void lii_schedule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
+                  const lii_target *target, const lii_node *with)
 {
-    lii_node *o = lii_trigger(t, r, at, "scheduler", target), *window = lii_value_get(t, properties, "FlexibleTimeWindow");
+    lii_node *o = lii_trigger(t, r, at, "scheduler", target),
+             *window = lii_value_get(t, properties, "FlexibleTimeWindow");
 
     if (!o)
         return;
@@ -69,15 +71,16 @@ void lii_schedule(li_template *t, lii_resource *r, const lii_node *at, const cha
     if (lii_tree_is(lii_tree_get(window, "Mode"), "FLEXIBLE")) {
         put_text(t, o, "flexible", window, "Mode");
         if (lii_tree_text(window, "MaximumWindowInMinutes"))
-            lii_tree_put(&t->tree, o, "window", lii_tree_new(&t->tree, LII_NUMBER, lii_tree_text(window, "MaximumWindowInMinutes"), o));
+            lii_tree_put(&t->tree, o, "window",
+                         lii_tree_new(&t->tree, LII_NUMBER, lii_tree_text(window, "MaximumWindowInMinutes"), o));
     }
     put_text(t, o, "input", with, "Input");
     put_retries(t, o, with);
     put_state(t, properties);
 }
 
-void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char *bucket, const lii_node *events, const lii_node *rules,
-                const lii_target *target)
+void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char *bucket, const lii_node *events,
+                const lii_node *rules, const lii_target *target)
 {
     lii_node *o = lii_trigger(t, r, at, "s3", target), *list;
     const lii_node *each;
@@ -86,7 +89,8 @@ void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char 
         return;
     lii_tree_put_text(&t->tree, o, "bucket", bucket);
     list = lii_tree_put(&t->tree, o, "events", lii_tree_new(&t->tree, LII_LIST, NULL, o));
-    for (each = lii_tree_is_list(events) ? events->first : events; each; each = lii_tree_is_list(events) ? each->next : NULL)
+    for (each = lii_tree_is_list(events) ? events->first : events; each;
+         each = lii_tree_is_list(events) ? each->next : NULL)
         lii_tree_add(&t->tree, list, each);
     for (each = lii_tree_is_list(rules) ? rules->first : NULL; each; each = each->next) {
         const char *name = lii_tree_text(each, "Name");
@@ -98,7 +102,8 @@ void lii_bucket(li_template *t, lii_resource *r, const lii_node *at, const char 
     }
 }
 
-void lii_subscription(li_template *t, lii_resource *r, const lii_node *at, const lii_node *properties, const lii_target *target)
+void lii_subscription(li_template *t, lii_resource *r, const lii_node *at, const lii_node *properties,
+                      const lii_target *target)
 {
     lii_node *o = lii_trigger(t, r, at, "sns", target);
 
@@ -110,7 +115,8 @@ void lii_subscription(li_template *t, lii_resource *r, const lii_node *at, const
     put_text(t, o, "deadLetterArn", lii_value_get(t, properties, "RedrivePolicy"), "deadLetterTargetArn");
 }
 
-void lii_log_filter(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties, const lii_target *target)
+void lii_log_filter(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *properties,
+                    const lii_target *target)
 {
     lii_node *o = lii_trigger(t, r, at, "logs", target);
 
@@ -123,7 +129,8 @@ void lii_log_filter(li_template *t, lii_resource *r, const lii_node *at, const c
 }
 
 /* Rules of IoT have names of letters, digits and underscores. */
-void lii_topic_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *payload, const lii_target *target)
+void lii_topic_rule(li_template *t, lii_resource *r, const lii_node *at, const char *name, const lii_node *payload,
+                    const lii_target *target)
 {
     lii_node *o = lii_trigger(t, r, at, "iot", target);
 
@@ -137,8 +144,8 @@ void lii_topic_rule(li_template *t, lii_resource *r, const lii_node *at, const c
         lii_tree_put_text(&t->tree, lii_call_last(t), "State", "DISABLED");
 }
 
-void lii_user_pool(li_template *t, lii_resource *r, const lii_node *at, const char *pool, const char *trigger, const lii_node *config,
-                   const lii_target *target)
+void lii_user_pool(li_template *t, lii_resource *r, const lii_node *at, const char *pool, const char *trigger,
+                   const lii_node *config, const lii_target *target)
 {
     int is_token = strncmp(trigger, "PreTokenGeneration", 18) == 0;
     lii_node *o = lii_trigger(t, r, at, "cognito", target);

@@ -19,7 +19,8 @@ static lii_node *text_node(li_template *t, const lii_node *at, const char *text)
     return lii_tree_new(&t->tree, LII_TEXT, text, at);
 }
 
-lii_node *lii_arguments(li_template *t, const lii_node *args, const lii_node *at, unsigned least, unsigned most, const char *form)
+lii_node *lii_arguments(li_template *t, const lii_node *args, const lii_node *at, unsigned least, unsigned most,
+                        const char *form)
 {
     lii_node *list = lii_value(t, args);
 
@@ -94,7 +95,8 @@ static const lii_node *variable(li_template *t, const char *name, const lii_node
 
     if (given)
         return lii_value(t, given);
-    return dot ? lii_attribute(t, lii_tree_copy(&t->tree, name, (size_t)(dot - name)), dot + 1, at) : lii_ref(t, name, at);
+    return dot ? lii_attribute(t, lii_tree_copy(&t->tree, name, (size_t)(dot - name)), dot + 1, at)
+               : lii_ref(t, name, at);
 }
 
 static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *at)
@@ -115,7 +117,7 @@ static lii_node *take_sub(li_template *t, const lii_node *args, const lii_node *
         end = strchr(begin, '}');
         if (!end)
             return REFUSE(t, at, "\"${\" has no closing \"}\"");
-        if (begin[2] == '!') {                           /* ${!X} is ${X} */
+        if (begin[2] == '!') { /* ${!X} is ${X} */
             add(t, &out, "${", 2);
             add(t, &out, begin + 3, (size_t)(end - begin - 2));
             continue;
@@ -199,8 +201,9 @@ static lii_node *take_select(li_template *t, const lii_node *args, const lii_nod
         return REFUSE(t, at, "%s", form);
     i = strtoul(list->first->text, &end, 10);
     found = *end == '\0' && i < from->n ? child(from, (unsigned)i) : NULL;
-    if (!found && from->is_unknown)                      /* of a text that only AWS knows */
-        return lii_unknown(t, at, lii_tree_format(&t->tree, "%s-%lu", from->first ? as_text(t, from->first) : "unknown", i));
+    if (!found && from->is_unknown) /* of a text that only AWS knows */
+        return lii_unknown(t, at,
+                           lii_tree_format(&t->tree, "%s-%lu", from->first ? as_text(t, from->first) : "unknown", i));
     if (!found)
         return REFUSE(t, at, "Fn::Select: index %s is out of range for a list of %u", list->first->text, from->n);
     lii_node *copy = lii_tree_new(&t->tree, found->kind, found->text, at);
@@ -212,7 +215,8 @@ static lii_node *take_select(li_template *t, const lii_node *args, const lii_nod
 
 static lii_node *take_find_in_map(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 3, 4, "Fn::FindInMap requires a mapping name and two keys"), *map, *key[3], *standard;
+    const lii_node *list = lii_arguments(t, args, at, 3, 4, "Fn::FindInMap requires a mapping name and two keys"), *map,
+                   *key[3], *standard;
     int i;
 
     if (!list)
@@ -226,9 +230,11 @@ static lii_node *take_find_in_map(li_template *t, const lii_node *args, const li
         if (!lii_tree_get(map, key[i]->text) && (standard || key[i]->is_unknown))
             return standard ? lii_value(t, standard) : lii_unknown(t, at, "");
         if (!lii_tree_get(map, key[i]->text))
-            return i == 0 ? REFUSE(t, at, "the mapping \"%.100s\" is not defined%s", key[0]->text, lii_mean(t, key[0]->text, NULL, map))
-                          : REFUSE(t, at, "mapping %.100s has no key \"%.100s\"%s%s%s", key[0]->text, key[i]->text, i == 2 ? " below " : "",
-                                   i == 2 ? key[1]->text : "", lii_mean(t, key[i]->text, NULL, map));
+            return i == 0 ? REFUSE(t, at, "the mapping \"%.100s\" is not defined%s", key[0]->text,
+                                   lii_mean(t, key[0]->text, NULL, map))
+                          : REFUSE(t, at, "mapping %.100s has no key \"%.100s\"%s%s%s", key[0]->text, key[i]->text,
+                                   i == 2 ? " below " : "", i == 2 ? key[1]->text : "",
+                                   lii_mean(t, key[i]->text, NULL, map));
         map = lii_tree_get(map, key[i]->text);
     }
     return lii_value(t, map);
@@ -262,10 +268,22 @@ static const struct function {
     const char *name;
     take *take;
 } functions[] = {
-    { "Ref", take_ref }, { "Fn::GetAtt", take_get_att }, { "Fn::Sub", take_sub }, { "Fn::Join", take_join }, { "Fn::If", take_if },
-    { "Fn::Select", take_select }, { "Fn::Split", take_split }, { "Fn::FindInMap", take_find_in_map }, { "Fn::Base64", lii_take_base64 },
-    { "Fn::GetAZs", lii_take_zones }, { "Fn::ImportValue", lii_take_import }, { "Fn::Cidr", lii_take_cidr }, { "Fn::Length", take_length },
-    { "Fn::ToJsonString", take_json }, { "Fn::Transform", lii_take_transform }, { "Fn::GetStackOutput", lii_take_stack_output },
+    { "Ref", take_ref },
+    { "Fn::GetAtt", take_get_att },
+    { "Fn::Sub", take_sub },
+    { "Fn::Join", take_join },
+    { "Fn::If", take_if },
+    { "Fn::Select", take_select },
+    { "Fn::Split", take_split },
+    { "Fn::FindInMap", take_find_in_map },
+    { "Fn::Base64", lii_take_base64 },
+    { "Fn::GetAZs", lii_take_zones },
+    { "Fn::ImportValue", lii_take_import },
+    { "Fn::Cidr", lii_take_cidr },
+    { "Fn::Length", take_length },
+    { "Fn::ToJsonString", take_json },
+    { "Fn::Transform", lii_take_transform },
+    { "Fn::GetStackOutput", lii_take_stack_output },
 };
 
 static lii_node *call_function(li_template *t, const lii_node *node)
@@ -278,9 +296,12 @@ static lii_node *call_function(li_template *t, const lii_node *node)
             return functions[i].take(t, args, args);
     if (lii_is_condition(args->key))
         return lii_tree_new(&t->tree, LII_BOOL, lii_condition(t, node) ? "true" : "false", node);
-    return REFUSE(t, args, "unknown intrinsic function %.100s%s", args->key,
-                  lii_mean(t, args->key, "Ref Fn::GetAtt Fn::Sub Fn::Join Fn::If Fn::Select Fn::Split Fn::FindInMap Fn::Base64 Fn::GetAZs "
-                           "Fn::ImportValue Fn::Cidr Fn::Length Fn::ToJsonString Fn::Transform Fn::Equals Fn::And Fn::Or Fn::Not", NULL));
+    return REFUSE(
+        t, args, "unknown intrinsic function %.100s%s", args->key,
+        lii_mean(t, args->key,
+                 "Ref Fn::GetAtt Fn::Sub Fn::Join Fn::If Fn::Select Fn::Split Fn::FindInMap Fn::Base64 Fn::GetAZs "
+                 "Fn::ImportValue Fn::Cidr Fn::Length Fn::ToJsonString Fn::Transform Fn::Equals Fn::And Fn::Or Fn::Not",
+                 NULL));
 }
 
 static int is_function(const lii_node *map)
@@ -294,7 +315,8 @@ static lii_node *take_scalar(li_template *t, const lii_node *node)
 {
     if (!node->is_unknown) {
         if (!(t->options.flags & LI_TEMPLATE_OTHER_SERVICES) && lii_first(t, "resolve %s", node->text))
-            lii_warn_at(t, node, "the dynamic reference %.200s is left unchanged; use --emulator to resolve it", node->text);
+            lii_warn_at(t, node, "the dynamic reference %.200s is left unchanged; use --emulator to resolve it",
+                        node->text);
         return lii_unknown(t, node, node->text);
     }
     return (lii_node *)(size_t)node;
@@ -317,7 +339,7 @@ lii_node *lii_value(li_template *t, const lii_node *node)
         t->depth--;
         if (!value || value->line == node->line)
             return value;
-        out = lii_tree_new(&t->tree, value->kind, NULL, node);   /* what is wrong with it is wrong here */
+        out = lii_tree_new(&t->tree, value->kind, NULL, node); /* what is wrong with it is wrong here */
         *out = *value;
         out->line = node->line;
         out->column = node->column;
@@ -330,7 +352,7 @@ lii_node *lii_value(li_template *t, const lii_node *node)
             continue;
         if (node->kind == LII_LIST)
             value = lii_tree_add(&t->tree, out, value);
-        else if (strcmp(each->key, "Fn::Transform") == 0) {      /* what is included stands beside the rest */
+        else if (strcmp(each->key, "Fn::Transform") == 0) { /* what is included stands beside the rest */
             for (value = lii_tree_is_map(value) ? value->first : NULL; value; value = value->next)
                 lii_tree_put(&t->tree, out, value->key, value);
             continue;

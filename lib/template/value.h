@@ -8,7 +8,8 @@
 #define REFUSE(t, at, ...) (lii_wrong_at(t, at, __VA_ARGS__), lii_unknown(t, at, ""))
 
 /* Arguments as a plain list of least to most; NULL: it was said what would be right. */
-lii_node *lii_arguments(li_template *t, const lii_node *args, const lii_node *at, unsigned least, unsigned most, const char *form);
+lii_node *lii_arguments(li_template *t, const lii_node *args, const lii_node *at, unsigned least, unsigned most,
+                        const char *form);
 
 lii_node *lii_take_base64(li_template *t, const lii_node *args, const lii_node *at);
 lii_node *lii_take_zones(li_template *t, const lii_node *args, const lii_node *at);

@@ -35,7 +35,8 @@ lii_node *lii_take_zones(li_template *t, const lii_node *args, const lii_node *a
     int i;
 
     for (i = 0; i < 3; i++)
-        lii_tree_add(&t->tree, list, lii_tree_new(&t->tree, LII_TEXT, lii_tree_format(&t->tree, "%s%c", name, "abc"[i]), at));
+        lii_tree_add(&t->tree, list,
+                     lii_tree_new(&t->tree, LII_TEXT, lii_tree_format(&t->tree, "%s%c", name, "abc"[i]), at));
     return list;
 }
 
@@ -48,8 +49,10 @@ lii_node *lii_take_import(li_template *t, const lii_node *args, const lii_node *
     if (given)
         return given;
     if (lii_first(t, "import %s", text))
-        lii_warn_at(t, at, "the import \"%.200s\" is only available in AWS, so its name is used as a placeholder; pass %s "
-                    "Fn::ImportValue:%.200s=VALUE", text, lii_parameter_option(t), text);
+        lii_warn_at(t, at,
+                    "the import \"%.200s\" is only available in AWS, so its name is used as a placeholder; pass %s "
+                    "Fn::ImportValue:%.200s=VALUE",
+                    text, lii_parameter_option(t), text);
     return lii_unknown(t, at, text);
 }
 
@@ -57,14 +60,17 @@ lii_node *lii_take_stack_output(li_template *t, const lii_node *args, const lii_
 {
     const char *name = lii_tree_text(lii_value(t, args), "OutputName");
 
-    lii_warn_at(t, at, "the output of another stack is only available in AWS, so its name is used as a placeholder; use a parameter instead");
+    lii_warn_at(
+        t, at,
+        "the output of another stack is only available in AWS, so its name is used as a placeholder; use a parameter instead");
     return lii_unknown(t, at, name ? name : "");
 }
 
 /* Networks of equal size within one, as 10.0.0.0/16, 6, 8. */
 lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *list = lii_arguments(t, args, at, 2, 3, "Fn::Cidr requires an address block, a count and the number of subnet bits");
+    const lii_node *list =
+        lii_arguments(t, args, at, 2, 3, "Fn::Cidr requires an address block, a count and the number of subnet bits");
     unsigned a, b, c, d, n = 0, bits = 8, i;
     lii_node *out = lii_tree_new(&t->tree, LII_LIST, NULL, at);
 
@@ -76,12 +82,16 @@ lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at
         bits = (unsigned)strtoul(list->last->text, NULL, 10);
     if (n < 1 || n > 256 || bits < 1 || bits > 32)
         return REFUSE(t, at, "Fn::Cidr requires a count of 1 to 256 and 1 to 32 subnet bits");
-    out->is_unknown = !lii_tree_is_scalar(list->first) || sscanf(list->first->text, "%3u.%3u.%3u.%3u", &a, &b, &c, &d) != 4;
+    out->is_unknown = !lii_tree_is_scalar(list->first) ||
+                      sscanf(list->first->text, "%3u.%3u.%3u.%3u", &a, &b, &c, &d) != 4;
     for (i = 0; i < n && !out->is_unknown; i++) {
         unsigned net = ((a << 24) | (b << 16) | (c << 8) | d) + (bits == 32 ? 0 : i << bits);
 
-        lii_tree_add(&t->tree, out, lii_tree_new(&t->tree, LII_TEXT, lii_tree_format(&t->tree, "%u.%u.%u.%u/%u", net >> 24, net >> 16 & 255, net >> 8 & 255,
-                                                                     net & 255, 32 - bits), at));
+        lii_tree_add(&t->tree, out,
+                     lii_tree_new(&t->tree, LII_TEXT,
+                                  lii_tree_format(&t->tree, "%u.%u.%u.%u/%u", net >> 24, net >> 16 & 255,
+                                                  net >> 8 & 255, net & 255, 32 - bits),
+                                  at));
     }
     return out;
 }
@@ -89,7 +99,8 @@ lii_node *lii_take_cidr(li_template *t, const lii_node *args, const lii_node *at
 /* AWS::Include: the value of another file. A file within itself is an error. */
 lii_node *lii_take_transform(li_template *t, const lii_node *args, const lii_node *at)
 {
-    const lii_node *name = lii_value_get(t, args, "Name"), *place = lii_value_get(t, lii_tree_get(args, "Parameters"), "Location");
+    const lii_node *name = lii_value_get(t, args, "Name"),
+                   *place = lii_value_get(t, lii_tree_get(args, "Parameters"), "Location");
     lii_wrong wrong = { 0, 0, NULL, NULL, NULL };
     li_error err = LI_ERROR_INIT;
     li_slice text = { NULL, 0 };

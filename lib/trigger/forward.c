@@ -31,15 +31,18 @@ li_status lii_target_check(const li_trigger *t, const char *services, li_error *
     li_slice target = lii_option_text(t, "targetArn");
     lii_arn arn;
 
-    if (target.len > 0 && (lii_arn_parse(target.ptr, target.len, &arn) != 0 || lii_word_place(services, ' ', arn.service) < 0))
+    if (target.len > 0 &&
+        (lii_arn_parse(target.ptr, target.len, &arn) != 0 || lii_word_place(services, ' ', arn.service) < 0))
         return lii_option_wrong("targetArn", err, "it must be an ARN of one of these services: %s", services);
     if (target.len > 0 && t->function.len > 0)
-        return lii_option_wrong("targetArn", err, "a trigger has either a function or a targetArn, but this one has both");
+        return lii_option_wrong("targetArn", err,
+                                "a trigger has either a function or a targetArn, but this one has both");
     if (has_group && !lii_target_is_of(t, "sqs"))
         return lii_option_wrong("messageGroupId", err, "it can only be set when targetArn is a queue");
     if (!has_group && lii_is_fifo_arn(target) && lii_field_find(t->kind->fields, "messageGroupId") != SIZE_MAX)
-        return lii_target_is_of(t, "sqs") ? lii_option_wrong("messageGroupId", err, "it is required for a FIFO queue (SqsParameters)")
-                                          : lii_option_wrong("targetArn", err, "a FIFO topic cannot be the target of a rule or schedule");
+        return lii_target_is_of(t, "sqs")
+                   ? lii_option_wrong("messageGroupId", err, "it is required for a FIFO queue (SqsParameters)")
+                   : lii_option_wrong("targetArn", err, "a FIFO topic cannot be the target of a rule or schedule");
     return LI_OK;
 }
 
@@ -47,11 +50,11 @@ li_status lii_target_check(const li_trigger *t, const char *services, li_error *
 
 typedef struct forwarding {
     li_engine *engine;
-    lii_target_entry *entry;     /* NULL: it goes to a local topic or stream */
+    lii_target_entry *entry; /* NULL: it goes to a local topic or stream */
     lii_direct_done done;
     void *user;
     li_record record;
-    li_record_attribute attributes[];    /* followed by all texts */
+    li_record_attribute attributes[]; /* followed by all texts */
 } forwarding;
 
 static li_slice copy_text(char **at, li_slice text)
@@ -72,11 +75,13 @@ static forwarding *forwarding_new(li_engine *engine, const li_record *m)
     char *at;
 
     for (i = 0; i < m->n_attributes; i++)
-        size += sizeof *m->attributes + m->attributes[i].name.len + m->attributes[i].type.len + m->attributes[i].value.len + 3;
+        size += sizeof *m->attributes + m->attributes[i].name.len + m->attributes[i].type.len +
+                m->attributes[i].value.len + 3;
     f = lii_alloc(lii_engine_allocator(engine), sizeof *f + size);
     if (!f)
         return NULL;
-    *f = (forwarding){ .engine = engine, .record = { .size = sizeof f->record, .kind = LI_RECORD_MESSAGE, .is_success = 1 } };
+    *f = (forwarding){ .engine = engine,
+                       .record = { .size = sizeof f->record, .kind = LI_RECORD_MESSAGE, .is_success = 1 } };
     at = (char *)(f->attributes + m->n_attributes);
     lii_engine_new_id(engine, &f->record.id);
     f->record.time_ms = li_engine_now_ms(engine);
@@ -116,7 +121,8 @@ static li_status put_into_stream(li_engine *engine, const li_record *r)
     const char *name = strrchr(r->target.ptr, '/');
     li_local_stream *stream;
 
-    if (!name || li_local_stream_get(engine, name + 1, LI_Z, &stream) != LI_OK || !lii_slice_is(r->target, li_local_stream_get_arn(stream)))
+    if (!name || li_local_stream_get(engine, name + 1, LI_Z, &stream) != LI_OK ||
+        !lii_slice_is(r->target, li_local_stream_get_arn(stream)))
         return LI_E_NOT_FOUND;
     return li_local_stream_put(stream, r->group.ptr, r->group.len, r->body.ptr, r->body.len, NULL);
 }
@@ -129,7 +135,8 @@ static li_status put(forwarding *f)
     li_status status = LI_E_NOT_FOUND;
     li_destination topic;
 
-    if (resolve && lii_arn_is_of(r->target.ptr, r->target.len, "sns") && resolve(f->engine, r->target.ptr, &topic) == LI_OK)
+    if (resolve && lii_arn_is_of(r->target.ptr, r->target.len, "sns") &&
+        resolve(f->engine, r->target.ptr, &topic) == LI_OK)
         return topic.ops->put(topic.self, r, forwarded, f, NULL);
     f->entry = lii_destination_find(f->engine, r->target.ptr, &status);
     if (f->entry) {
@@ -157,9 +164,12 @@ li_status lii_forward(li_engine *engine, const li_record *message, lii_direct_do
     return LI_OK;
 }
 
-li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out, lii_direct_done done, void *user)
+li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out,
+                            lii_direct_done done, void *user)
 {
-    li_record message = { .target = lii_option_text(t, "targetArn"), .body = event, .trace = lii_engine_trace(t->engine) };
+    li_record message = { .target = lii_option_text(t, "targetArn"),
+                          .body = event,
+                          .trace = lii_engine_trace(t->engine) };
 
     (void)o, (void)out;
     message.group = lii_option_text(t, lii_target_is_of(t, "kinesis") ? "partitionKey" : "messageGroupId");

@@ -8,7 +8,7 @@
 #define LII_TARGET_ARN_FIELD(help) \
     { "targetArn", "Target instead of a function", LII_FIELD_ARN, 0, NULL, 1, 1024, LII_ARN("[a-z]+", "[a-zA-Z0-9_./\\-]+"), NULL, NULL, help, NULL }
 
-int lii_has_target(const li_trigger *t);                         /* the option targetArn is set */
+int lii_has_target(const li_trigger *t); /* the option targetArn is set */
 int lii_target_is_of(const li_trigger *t, const char *service);
 int lii_is_fifo_arn(li_slice arn);
 /* For prepare: check the options of a target. services lists those that it can be of, such as "sqs sns". */
@@ -18,7 +18,8 @@ li_status lii_target_check(const li_trigger *t, const char *services, li_error *
  * ID are read. After LI_OK, done is called when the target has stored the message or refused it. */
 li_status lii_forward(li_engine *engine, const li_record *message, lii_direct_done done, void *user);
 /* A direct hook: the event is the message, for the options targetArn, and messageGroupId or partitionKey. */
-li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out, lii_direct_done done, void *user);
+li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out,
+                            lii_direct_done done, void *user);
 
 /* lii_occasion_run, but all messages for local queues are stored with one write. */
 li_status lii_fan_out(lii_occasion *occasion, li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err);

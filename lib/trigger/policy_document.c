@@ -4,9 +4,10 @@
 
 #include "trigger/policy.h"
 
-enum { DOCUMENT_TEXT = 2049 };   /* the longest string that is compared, with its NUL */
+enum { DOCUMENT_TEXT = 2049 }; /* the longest string that is compared, with its NUL */
 
-static const char condition_operators[] = "StringEquals StringNotEquals StringLike StringNotLike ArnEquals ArnNotEquals ArnLike ArnNotLike Bool";
+static const char condition_operators[] =
+    "StringEquals StringNotEquals StringLike StringNotLike ArnEquals ArnNotEquals ArnLike ArnNotLike Bool";
 
 static lii_json_value element(lii_json_value object, const char *name)
 {
@@ -90,8 +91,10 @@ static int meets_conditions(lii_json_value conditions, const char *account, li_s
                 actual = lii_slice(account, LI_Z);
             else if (strcmp(key, "lambda:eventsourcetoken") == 0)
                 actual = token;
-            if (has_match(values, actual, operator[0] == 'A' ? is_arn_match : strstr(operator, "Like") ? lii_text_is_like : is_same_text) ==
-                (strstr(operator, "Not") != NULL))
+            if (has_match(values, actual,
+                                  operator[0] == 'A'         ? is_arn_match
+                                  : strstr(operator, "Like") ? lii_text_is_like
+                                                             : is_same_text) == (strstr(operator, "Not") != NULL))
                 return 0;
         }
     }
@@ -103,7 +106,8 @@ int lii_document_effect(const lii_statement *s, li_engine *engine, const char *p
     lii_json_value statement = lii_json_root(s->json.ptr, s->json.len), who = element(statement, "Principal");
     int is_everyone = has_match(who.type == LII_JSON_OBJECT ? element(who, "AWS") : who, LII_S("*"), is_same_text);
 
-    if (!(is_everyone || (who.type == LII_JSON_OBJECT && has_match(element(who, "Service"), lii_slice(principal, LI_Z), is_same_text))) ||
+    if (!(is_everyone || (who.type == LII_JSON_OBJECT &&
+                          has_match(element(who, "Service"), lii_slice(principal, LI_Z), is_same_text))) ||
         !has_match(element(statement, "Action"), LII_S("lambda:invokefunction"), is_action_match) ||
         !meets_conditions(element(statement, "Condition"), li_engine_get_account(engine), arn, token))
         return 0;
@@ -125,7 +129,8 @@ static int are_strings(lii_json_value values, int may_be_bool)
 
 /* Every member of the object must be among the names, if there are any. With has_strings, its values must be
  * strings. */
-static li_status check_elements(lii_json_value object, const char *what, const char *names, int has_strings, li_error *err)
+static li_status check_elements(lii_json_value object, const char *what, const char *names, int has_strings,
+                                li_error *err)
 {
     char text[DOCUMENT_TEXT];
     lii_json_value name, value;
@@ -135,16 +140,19 @@ static li_status check_elements(lii_json_value object, const char *what, const c
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy", "%s must be a JSON object", what);
     while (lii_json_next(object, &at, &name, &value)) {
         if (lii_word_place(names, ' ', document_text(name, text)) < 0 && names[0])
-            return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "policy", "%s has \"%.60s\", which is not supported; use one of: %s", what, text, names);
+            return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "policy",
+                             "%s has \"%.60s\", which is not supported; use one of: %s", what, text, names);
         if (has_strings && !are_strings(value, !names[0]))
-            return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy", "\"%.60s\" in %s must be a string or a list of strings", text, what);
+            return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy",
+                             "\"%.60s\" in %s must be a string or a list of strings", text, what);
     }
     return LI_OK;
 }
 
 static li_status check_statement(lii_json_value statement, const char *arn, li_error *err)
 {
-    li_status status = check_elements(statement, "A statement", "Sid Effect Principal Action Resource Condition", 0, err);
+    li_status status =
+        check_elements(statement, "A statement", "Sid Effect Principal Action Resource Condition", 0, err);
     lii_json_value effect, who, conditions, keys;
     char text[DOCUMENT_TEXT];
     size_t at = 0;
@@ -155,9 +163,11 @@ static li_status check_statement(lii_json_value statement, const char *arn, li_e
     who = element(statement, "Principal");
     conditions = element(statement, "Condition");
     if (lii_word_place("Allow Deny", ' ', document_text(effect, text)) < 0)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy", "The Effect of a statement must be Allow or Deny");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy",
+                         "The Effect of a statement must be Allow or Deny");
     if (!are_strings(element(statement, "Action"), 0))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy", "The Action of a statement must be a string or a list of strings");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy",
+                         "The Action of a statement must be a string or a list of strings");
     if (!has_match(element(statement, "Resource"), lii_slice(arn, LI_Z), is_arn_match))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy", "The Resource of a statement must match %s", arn);
     if (!lii_slice_is(document_text(who, text), "*"))
@@ -183,7 +193,8 @@ lii_statement *lii_document_statement(const li_allocator *allocator, lii_json_va
     return s;
 }
 
-li_status lii_document_read(const li_allocator *allocator, li_slice json, const char *arn, lii_statement **first, li_error *err)
+li_status lii_document_read(const li_allocator *allocator, li_slice json, const char *arn, lii_statement **first,
+                            li_error *err)
 {
     lii_statement **link = first;
     const lii_statement *other;
@@ -193,8 +204,9 @@ li_status lii_document_read(const li_allocator *allocator, li_slice json, const 
     size_t at = 0;
 
     if (lii_json_check(json.ptr, json.len, 16, &error) != 0)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy", "The policy is not valid JSON at line %u, column %u: %s", error.line,
-                         error.column, error.reason);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy",
+                         "The policy is not valid JSON at line %u, column %u: %s", error.line, error.column,
+                         error.reason);
     status = check_elements(lii_json_root(json.ptr, json.len), "The policy", "Version Id Statement", 0, err);
     while (status == LI_OK && next_value(element(lii_json_root(json.ptr, json.len), "Statement"), &at, &statement)) {
         status = check_statement(statement, arn, err);
@@ -205,7 +217,8 @@ li_status lii_document_read(const li_allocator *allocator, li_slice json, const 
             return lii_no_memory(err, "a policy");
         for (other = *first; other != *link; other = other->next)
             if (other->id.len > 0 && lii_slice_equal(other->id, (*link)->id))
-                return lii_blame(err, LI_E_INVALID, LI_DETAIL_NONE, other->id, "Two statements of the policy have the Sid %.*s");
+                return lii_blame(err, LI_E_INVALID, LI_DETAIL_NONE, other->id,
+                                 "Two statements of the policy have the Sid %.*s");
         link = &(*link)->next;
     }
     if (status == LI_OK && !*first)

@@ -27,8 +27,8 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
 static void ended(void *user, const li_durable_info *info)
 {
     (void)user;
-    printf("%s after %u days: %.*s\n", li_durable_status_name(info->status), (unsigned)((info->end_ms - info->start_ms) / 86400000),
-           (int)info->result.len, info->result.ptr);
+    printf("%s after %u days: %.*s\n", li_durable_status_name(info->status),
+           (unsigned)((info->end_ms - info->start_ms) / 86400000), (int)info->result.len, info->result.ptr);
 }
 
 int main(void)

@@ -24,7 +24,8 @@ int main(void)
     spec.name = li_z("order");
     spec.handler = handler;
     if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_config_set(engine, "history.bytes", 1 << 20, NULL) != LI_OK ||
-        li_function_register(engine, &spec, NULL, NULL) != LI_OK || li_invoke(engine, "order", LI_Z, "{}", LI_Z, NULL, NULL, NULL) != LI_OK)
+        li_function_register(engine, &spec, NULL, NULL) != LI_OK ||
+        li_invoke(engine, "order", LI_Z, "{}", LI_Z, NULL, NULL, NULL) != LI_OK)
         return 1;
     li_history_each(engine, 0, print_error, NULL);
     return li_engine_free(engine) == LI_OK ? 0 : 1;

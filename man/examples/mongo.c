@@ -30,13 +30,15 @@ int main(void)
     place.target = li_z("arn:aws:rds:");
     place.uri = li_z("mongodb://localhost:27017");
     mapping.source_arn = li_z("arn:aws:rds:us-east-1:000000000000:cluster:shop");
-    mapping.properties = li_z("{\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"shop\",\"CollectionName\":\"orders\"}}");
+    mapping.properties =
+        li_z("{\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"shop\",\"CollectionName\":\"orders\"}}");
     mapping.function = li_z("orders");
     mapping.position = LI_POSITION_TRIM_HORIZON;
     mapping.batch_size = 100;
     mapping.window_ms = 500;
     if (li_function_register(engine, &function, NULL, &err) != LI_OK ||
-        li_engine_connect(engine, li_part_mongo(), &place, 1, &err) != LI_OK || li_mapping_create(engine, &mapping, NULL, &err) != LI_OK) {
+        li_engine_connect(engine, li_part_mongo(), &place, 1, &err) != LI_OK ||
+        li_mapping_create(engine, &mapping, NULL, &err) != LI_OK) {
         fprintf(stderr, "%s\n", err.text);
         return 1;
     }

@@ -44,6 +44,6 @@ int main(void)
         pthread_cond_wait(&ended, &lock);
     pthread_mutex_unlock(&lock);
     li_process_free(process);
-    li_processes_free(processes);                /* the sleep in the background went with its shell */
+    li_processes_free(processes); /* the sleep in the background went with its shell */
     return 0;
 }

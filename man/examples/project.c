@@ -26,7 +26,8 @@ int main(int argc, char **argv)
     options.n_parameters = 1;
     is_done = li_engine_new(&engine, NULL, &err) == LI_OK && li_services_add(engine, &err) == LI_OK &&
               li_api_new(engine, NULL, &api) == LI_OK && li_stack_new(engine, api, NULL, &stack, &err) == LI_OK &&
-              li_project_read(path, &options, &project, &err) == LI_OK && li_project_apply(project, stack, NULL, &err) == LI_OK &&
+              li_project_read(path, &options, &project, &err) == LI_OK &&
+              li_project_apply(project, stack, NULL, &err) == LI_OK &&
               li_stack_each(stack, print_resource, NULL) == LI_OK;
     for (i = 0; (problem = li_project_get_problem(project, i)) != NULL; i++)
         printf("%s:%u: %s: %s\n", problem->file, problem->line, problem->is_error ? "error" : "warning", problem->text);

@@ -70,7 +70,7 @@ int main(void)
         return 1;
     li_invoke_begin(engine, "hello", LI_Z, "{\"a\":1}", LI_Z, NULL, done, NULL);
     li_engine_run_until_idle(engine, NULL);
-    ask("GET", "/2018-06-01/runtime/invocation/next", "", id);       /* is answered when there is an event */
+    ask("GET", "/2018-06-01/runtime/invocation/next", "", id); /* is answered when there is an event */
     li_engine_run_until_idle(engine, NULL);
     snprintf(target, sizeof target, "/2018-06-01/runtime/invocation/%s/response", id);
     ask("POST", target, "\"hello\"", id);

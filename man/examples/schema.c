@@ -43,13 +43,15 @@ int main(void)
     log.name = li_z("orders");
     function.name = li_z("orders");
     function.handler = handle;
-    if (li_local_log_new(engine, &log, &orders, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK)
+    if (li_local_log_new(engine, &log, &orders, NULL) != LI_OK ||
+        li_function_register(engine, &function, NULL, NULL) != LI_OK)
         return 1;
     mapping.source_arn = li_z(li_local_stream_get_arn(orders));
     mapping.function = li_z("orders");
     mapping.position = LI_POSITION_TRIM_HORIZON;
-    mapping.properties = li_z("{\"SelfManagedKafkaEventSourceConfig\":{\"SchemaRegistryConfig\":{\"SchemaRegistryURI\":\"https://registry\","
-                              "\"EventRecordFormat\":\"JSON\",\"SchemaValidationConfigs\":[{\"Attribute\":\"VALUE\"}]}}}");
+    mapping.properties = li_z(
+        "{\"SelfManagedKafkaEventSourceConfig\":{\"SchemaRegistryConfig\":{\"SchemaRegistryURI\":\"https://registry\","
+        "\"EventRecordFormat\":\"JSON\",\"SchemaValidationConfigs\":[{\"Attribute\":\"VALUE\"}]}}}");
     li_local_log_put(orders, 0, NULL, 0, "\0\0\0\0\7{\"item\":1}", 15, NULL);
     if (li_mapping_create(engine, &mapping, NULL, NULL) != LI_OK)
         return 1;

@@ -18,7 +18,8 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     printf("%s\n", found ? "a batch with a bad record" : "a good batch");
     if (found) {
         found += sizeof bad - 1;
-        snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{\"itemIdentifier\":\"%.*s\"}]}", (int)strcspn(found, "\""), found);
+        snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{\"itemIdentifier\":\"%.*s\"}]}",
+                 (int)strcspn(found, "\""), found);
         li_invocation_respond(invocation, answer, LI_Z);
     }
     return LI_DONE;

@@ -43,8 +43,8 @@ int main(void)
               li_api_new(engine, NULL, &api) == LI_OK && li_stack_new(engine, api, NULL, &stack, &err) == LI_OK &&
               li_template_read(text, strlen(text), NULL, &read, &err) == LI_OK &&
               li_template_apply(stack, (const li_template *const *)&read, 1, NULL, &err) == LI_OK &&
-              li_local_queue_find(engine, "Orders", LI_Z, &orders) == LI_OK && li_local_queue_send_message(orders, &message) == LI_OK &&
-              li_engine_run_until_idle(engine, NULL) == LI_OK;
+              li_local_queue_find(engine, "Orders", LI_Z, &orders) == LI_OK &&
+              li_local_queue_send_message(orders, &message) == LI_OK && li_engine_run_until_idle(engine, NULL) == LI_OK;
     if (!is_done)
         puts(err.text);
     li_template_free(read);

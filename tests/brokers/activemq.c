@@ -61,7 +61,7 @@ static int handle(sending *s, pn_event_t *event)
     case PN_LINK_FLOW:
         send_some(s, pn_event_link(event));
         return 1;
-    case PN_DELIVERY:                  /* the broker has it on disk */
+    case PN_DELIVERY: /* the broker has it on disk */
         s->n_stored += pn_delivery_remote_state(pn_event_delivery(event)) == PN_ACCEPTED;
         pn_delivery_settle(pn_event_delivery(event));
         send_some(s, pn_event_link(event));

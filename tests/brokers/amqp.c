@@ -31,15 +31,17 @@ static int send_records(int n)
     int i;
 
     if (amqp_socket_open(socket, getenv("RABBITMQ_HOST"), port("RABBITMQ_PORT")) != AMQP_STATUS_OK ||
-        amqp_login(c, "/", 0, FRAME_MOST, 0, AMQP_SASL_METHOD_PLAIN, getenv("RABBITMQ_USER"), getenv("RABBITMQ_PASSWORD")).reply_type !=
-            AMQP_RESPONSE_NORMAL)
+        amqp_login(c, "/", 0, FRAME_MOST, 0, AMQP_SASL_METHOD_PLAIN, getenv("RABBITMQ_USER"),
+                   getenv("RABBITMQ_PASSWORD"))
+                .reply_type != AMQP_RESPONSE_NORMAL)
         return 1;
     amqp_channel_open(c, 1);
     amqp_queue_declare(c, 1, queue, 0, 1, 0, 0, amqp_empty_table);
     amqp_confirm_select(c, 1);
     for (i = 0; i < n; i++) {
         snprintf(text, sizeof text, "%06d", i);
-        if (amqp_basic_publish(c, 1, amqp_empty_bytes, queue, 0, 0, &lasting, amqp_cstring_bytes(text)) != AMQP_STATUS_OK)
+        if (amqp_basic_publish(c, 1, amqp_empty_bytes, queue, 0, 0, &lasting, amqp_cstring_bytes(text)) !=
+            AMQP_STATUS_OK)
             return 1;
     }
     while (confirmed < (uint64_t)n) {

@@ -73,13 +73,16 @@ const char *broker_queue = "orders";
 static int send_messages(int n)
 {
     char body[2000];
-    int i, at = snprintf(body, sizeof body, "{\"QueueName\":\"%s\",\"Attributes\":{\"VisibilityTimeout\":\"30\"}}", broker_queue);
+    int i, at = snprintf(body, sizeof body, "{\"QueueName\":\"%s\",\"Attributes\":{\"VisibilityTimeout\":\"30\"}}",
+                         broker_queue);
     int failed = at < 0 || call("SQS_ENDPOINT", "sqs", "AmazonSQS.CreateQueue", body);
 
     for (i = 0; i < n && !failed; i++) {
         if (i % QUEUE_AT_ONCE == 0)
-            at = snprintf(body, sizeof body, "{\"QueueUrl\":\"%s/000000000000/%s\",\"Entries\":[", getenv("SQS_ENDPOINT"), broker_queue);
-        at += snprintf(body + at, sizeof body - (size_t)at, "%s{\"Id\":\"%d\",\"MessageBody\":\"%06d\"}", i % QUEUE_AT_ONCE ? "," : "", i, i);
+            at = snprintf(body, sizeof body, "{\"QueueUrl\":\"%s/000000000000/%s\",\"Entries\":[",
+                          getenv("SQS_ENDPOINT"), broker_queue);
+        at += snprintf(body + at, sizeof body - (size_t)at, "%s{\"Id\":\"%d\",\"MessageBody\":\"%06d\"}",
+                       i % QUEUE_AT_ONCE ? "," : "", i, i);
         if (i % QUEUE_AT_ONCE == QUEUE_AT_ONCE - 1 || i == n - 1) {
             snprintf(body + at, sizeof body - (size_t)at, "]}");
             failed = call("SQS_ENDPOINT", "sqs", "AmazonSQS.SendMessageBatch", body);
@@ -123,17 +126,22 @@ static void write_base64(char out[9], const char *text)
 static int send_stream(int n)
 {
     char *body = malloc(STREAM_AT_ONCE * 60 + 100), text[16], data[9];
-    int i, at = 0, failed = call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.CreateStream", "{\"StreamName\":\"orders\",\"ShardCount\":4}");
+    int i, at = 0,
+           failed = call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.CreateStream",
+                         "{\"StreamName\":\"orders\",\"ShardCount\":4}");
 
-    for (i = 0; i < 100 && !failed && call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecord",
-                                           "{\"StreamName\":\"orders\",\"PartitionKey\":\"0\",\"Data\":\"MDAwMDAw\"}"); i++)
-        ;                              /* it is being made; this is record 0, which comes again */
+    for (i = 0; i < 100 && !failed &&
+                call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecord",
+                     "{\"StreamName\":\"orders\",\"PartitionKey\":\"0\",\"Data\":\"MDAwMDAw\"}");
+         i++)
+        ; /* it is being made; this is record 0, which comes again */
     for (i = 0; i < n && !failed; i++) {
         if (i % STREAM_AT_ONCE == 0)
             at = sprintf(body, "{\"StreamName\":\"orders\",\"Records\":[");
         sprintf(text, "%06d", i);
         write_base64(data, text);
-        at += sprintf(body + at, "%s{\"PartitionKey\":\"%d\",\"Data\":\"%s\"}", i % STREAM_AT_ONCE ? "," : "", i % KEYS, data);
+        at += sprintf(body + at, "%s{\"PartitionKey\":\"%d\",\"Data\":\"%s\"}", i % STREAM_AT_ONCE ? "," : "", i % KEYS,
+                      data);
         if (i % STREAM_AT_ONCE == STREAM_AT_ONCE - 1 || i == n - 1) {
             strcpy(body + at, "]}");
             failed = call("KINESIS_ENDPOINT", "kinesis", "Kinesis_20131202.PutRecords", body);
@@ -165,15 +173,18 @@ static int map_stream(li_mapping_spec *spec, li_error *err)
 static int send_changes(int n)
 {
     char body[TABLE_AT_ONCE * 80 + 100];
-    int i, at = 0, failed = call("DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "CreateTable",
-                                 "{\"TableName\":\"orders\",\"BillingMode\":\"PAY_PER_REQUEST\",\"KeySchema\":[{\"AttributeName\":\"id\","
-                                 "\"KeyType\":\"HASH\"}],\"AttributeDefinitions\":[{\"AttributeName\":\"id\",\"AttributeType\":\"S\"}],"
-                                 "\"StreamSpecification\":{\"StreamEnabled\":true,\"StreamViewType\":\"KEYS_ONLY\"}}");
+    int i, at = 0,
+           failed = call(
+               "DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "CreateTable",
+               "{\"TableName\":\"orders\",\"BillingMode\":\"PAY_PER_REQUEST\",\"KeySchema\":[{\"AttributeName\":\"id\","
+               "\"KeyType\":\"HASH\"}],\"AttributeDefinitions\":[{\"AttributeName\":\"id\",\"AttributeType\":\"S\"}],"
+               "\"StreamSpecification\":{\"StreamEnabled\":true,\"StreamViewType\":\"KEYS_ONLY\"}}");
 
     for (i = 0; i < n && !failed; i++) {
         if (i % TABLE_AT_ONCE == 0)
             at = sprintf(body, "{\"RequestItems\":{\"orders\":[");
-        at += sprintf(body + at, "%s{\"PutRequest\":{\"Item\":{\"id\":{\"S\":\"%06d\"}}}}", i % TABLE_AT_ONCE ? "," : "", i);
+        at += sprintf(body + at, "%s{\"PutRequest\":{\"Item\":{\"id\":{\"S\":\"%06d\"}}}}",
+                      i % TABLE_AT_ONCE ? "," : "", i);
         if (i % TABLE_AT_ONCE == TABLE_AT_ONCE - 1 || i == n - 1) {
             strcpy(body + at, "]}}");
             failed = call("DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "BatchWriteItem", body);
@@ -195,7 +206,8 @@ static int map_table(li_mapping_spec *spec, li_error *err)
     char *arn;
 
     (void)err;
-    if (broker_ask("DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "DescribeTable", "{\"TableName\":\"orders\"}", &answer) != 0 ||
+    if (broker_ask("DYNAMODB_ENDPOINT", "dynamodb", DYNAMODB "DescribeTable", "{\"TableName\":\"orders\"}", &answer) !=
+            0 ||
         !(arn = strstr(answer.data, name)) || !(arn = strchr(arn + sizeof name, '"')))
         return 1;
     arn[1 + strcspn(arn + 1, "\"")] = '\0';

@@ -9,17 +9,18 @@
 
 typedef struct broker_kind {
     const char *name;
-    const char *member;                          /* of a record in the event: what was sent, which is its number in six digits */
+    const char *member; /* of a record in the event: what was sent, which is its number in six digits */
     int is_base64;
-    int has_limits;                              /* mappings of it may give up, halve batches and have an on-failure destination */
-    int reports;                                 /* and answer with batchItemFailures; this many kinds of names: 1 by offset */
+    int has_limits; /* mappings of it may give up, halve batches and have an on-failure destination */
+    int reports;    /* and answer with batchItemFailures; this many kinds of names: 1 by offset */
     /* Both find the server in the environment, as its script has written it. 0: done. */
-    int (*send)(int n);                          /* records 0 to n - 1, in order; of Kafka 0: the topic is deleted */
+    int (*send)(int n); /* records 0 to n - 1, in order; of Kafka 0: the topic is deleted */
     int (*source)(li_mapping_spec *spec, li_error *err);
     int (*connect)(li_engine *engine, li_error *err); /* before; NULL: nothing to do */
-    int has_store;                               /* the engine keeps how far its mapping has come, beside the ledger */
+    int has_store; /* the engine keeps how far its mapping has come, beside the ledger */
 } broker_kind;
 
-extern const broker_kind broker_kafka, broker_sqs, broker_kinesis, broker_dynamodb, broker_rabbitmq, broker_activemq, broker_mongodb;
+extern const broker_kind broker_kafka, broker_sqs, broker_kinesis, broker_dynamodb, broker_rabbitmq, broker_activemq,
+    broker_mongodb;
 
 #endif

@@ -60,8 +60,9 @@ static int send_records(int n)
         return 1;
     for (i = 0; i < n && !failed; i++) {
         snprintf(text, sizeof text, "%06d", i);
-        failed = rd_kafka_producev(client, RD_KAFKA_V_TOPIC("orders"), RD_KAFKA_V_PARTITION(i % PARTITIONS), RD_KAFKA_V_VALUE(text, 6),
-                                   RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_END) != RD_KAFKA_RESP_ERR_NO_ERROR;
+        failed = rd_kafka_producev(client, RD_KAFKA_V_TOPIC("orders"), RD_KAFKA_V_PARTITION(i % PARTITIONS),
+                                   RD_KAFKA_V_VALUE(text, 6), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+                                   RD_KAFKA_V_END) != RD_KAFKA_RESP_ERR_NO_ERROR;
     }
     failed |= rd_kafka_flush(client, 60000) != RD_KAFKA_RESP_ERR_NO_ERROR;
     rd_kafka_destroy(client);

@@ -28,7 +28,9 @@ static const broker_kind *const kinds[] = {
     &broker_kafka,
 #endif
 #ifdef WITH_AWS
-    &broker_sqs, &broker_kinesis, &broker_dynamodb,
+    &broker_sqs,
+    &broker_kinesis,
+    &broker_dynamodb,
 #endif
 #ifdef WITH_AMQP
     &broker_rabbitmq,
@@ -68,7 +70,8 @@ static int number_of(const char *at)
 
         for (k = 0; k < 4; k++)
             bits = bits << 6 | (unsigned)(strchr(digits, at[(unsigned)i + k]) - digits);
-        number = number * 1000 + (int)((bits >> 16) - '0') * 100 + (int)((bits >> 8 & 255) - '0') * 10 + (int)((bits & 255) - '0');
+        number = number * 1000 + (int)((bits >> 16) - '0') * 100 + (int)((bits >> 8 & 255) - '0') * 10 +
+                 (int)((bits & 255) - '0');
     }
     return number;
 }
@@ -96,7 +99,8 @@ static void report(li_invocation *invocation, const char *event, const char *rec
     for (p = event; (p = strstr(p, "\"offset\":")) != NULL && p < record; p++)
         offset = p + 9;
     if (partition && offset)
-        snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{\"itemIdentifier\":{\"partition\":\"orders-%d\",\"offset\":%lld}}]}",
+        snprintf(answer, sizeof answer,
+                 "{\"batchItemFailures\":[{\"itemIdentifier\":{\"partition\":\"orders-%d\",\"offset\":%lld}}]}",
                  atoi(partition), atoll(offset));
     else
         snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{}]}");
@@ -205,8 +209,10 @@ static int run(const char *path)
     sigemptyset(&end);
     sigaddset(&end, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &end, NULL);
-    if (ledger < 0 || (kind->has_store && open_store(path, &options, &err) != LI_OK) || li_engine_new(&engine, &options, &err) != LI_OK ||
-        li_destination_callback_new(give_up, NULL, &target) != LI_OK || li_destination_add(engine, "ledger:", LI_Z, &target, &err) != LI_OK ||
+    if (ledger < 0 || (kind->has_store && open_store(path, &options, &err) != LI_OK) ||
+        li_engine_new(&engine, &options, &err) != LI_OK ||
+        li_destination_callback_new(give_up, NULL, &target) != LI_OK ||
+        li_destination_add(engine, "ledger:", LI_Z, &target, &err) != LI_OK ||
         li_function_register(engine, &function, NULL, &err) != LI_OK ||
         (kind->connect && kind->connect(engine, &err) != 0) || kind->source(&mapping, &err) != 0 ||
         !is_made(engine, &mapping, &err) || li_engine_start(engine, 4, &err) != LI_OK) {

@@ -35,7 +35,7 @@ static int send_documents(int n)
 
     snprintf(there.uri, sizeof there.uri, "%s", getenv("MONGODB_URI"));
     mongod_connect(&there);
-    failed = port && !mongod_begin(&there);          /* one that was given is a set already */
+    failed = port && !mongod_begin(&there); /* one that was given is a set already */
     orders = mongoc_client_get_collection(there.client, "shop", "orders");
     for (i = 0; i < n && !failed; i += AT_ONCE)
         failed = send_some(orders, i, i + AT_ONCE < n ? i + AT_ONCE : n);
@@ -46,7 +46,10 @@ static int send_documents(int n)
 
 static int connect_cluster(li_engine *engine, li_error *err)
 {
-    li_endpoint place = { .size = sizeof place, .service = li_z("docdb"), .target = li_z("arn:aws:rds:"), .uri = li_z(getenv("MONGODB_URI")) };
+    li_endpoint place = { .size = sizeof place,
+                          .service = li_z("docdb"),
+                          .target = li_z("arn:aws:rds:"),
+                          .uri = li_z(getenv("MONGODB_URI")) };
 
     return li_engine_connect(engine, li_part_mongo(), &place, 1, err) != LI_OK;
 }
@@ -55,7 +58,8 @@ static int map_stream(li_mapping_spec *spec, li_error *err)
 {
     (void)err;
     spec->source_arn = li_z("arn:aws:rds:us-east-1:000000000000:cluster:shop#shop.orders");
-    spec->properties = li_z("{\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"shop\",\"CollectionName\":\"orders\"}}");
+    spec->properties =
+        li_z("{\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"shop\",\"CollectionName\":\"orders\"}}");
     spec->position = LI_POSITION_TRIM_HORIZON;
     return 0;
 }

@@ -5,13 +5,13 @@
 #include "mutants.h"
 
 typedef struct bad_source {
-    li_source_ops ops;           /* first: what the user sees */
+    li_source_ops ops; /* first: what the user sees */
     li_source_ops in;
     void *self;
     const char *rule;
-    li_source_host host;         /* with a post_event that tells nobody */
+    li_source_host host; /* with a post_event that tells nobody */
     const li_source_host *given;
-    void *leaked;                /* a list */
+    void *leaked; /* a list */
 } bad_source;
 
 static int is(const bad_source *s, const char *rule)
@@ -49,7 +49,8 @@ static li_status bad_start(void *self, const li_source_lane *lane, const li_sour
     bad_source *s = self;
     li_source_position wrong = *from;
 
-    if ((is(s, "place") && from->kind == LI_POSITION_STORED) || (is(s, "latest") && (s->in.caps & LI_SOURCE_OWN_POSITION)))
+    if ((is(s, "place") && from->kind == LI_POSITION_STORED) ||
+        (is(s, "latest") && (s->in.caps & LI_SOURCE_OWN_POSITION)))
         wrong.kind = LI_POSITION_TRIM_HORIZON;
     return s->in.start(s->self, lane, &wrong);
 }
@@ -125,7 +126,8 @@ static li_status bad_encode(void *self, const li_item *const *items, size_t n, c
     return s->in.encode(s->self, items, n, out);
 }
 
-static li_status bad_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status bad_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms)
 {
     const bad_source *s = self;
 
@@ -163,7 +165,8 @@ static void bad_free(void *self)
     free(s);
 }
 
-static li_status bad_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+static li_status bad_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                              const li_writer *out)
 {
     const bad_source *s = self;
     li_status status = s->in.describe(s->self, lane, items, n, out);

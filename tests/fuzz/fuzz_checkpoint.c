@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static struct {
     li_engine *engine;
     li_clock *clock;
-    li_invocation *turn;         /* NULL: none runs */
+    li_invocation *turn; /* NULL: none runs */
     char arn[LI_DURABLE_ARN_SIZE], token[200], callback[400];
     uint32_t n_events;
 } f;
@@ -47,7 +47,7 @@ static void take_text(const char *json, size_t len, const char *name, char *out,
 static void take_answer(void *user, const char *json, size_t len)
 {
     (void)user;
-    f.token[0] = '\0';           /* of an execution that has ended, or is paused, there is none */
+    f.token[0] = '\0'; /* of an execution that has ended, or is paused, there is none */
     take_text(json, len, "\"CheckpointToken\":\"", f.token, sizeof f.token);
     take_text(json, len, "\"CallbackId\":\"", f.callback, sizeof f.callback);
 }
@@ -66,7 +66,8 @@ static uint32_t count_events(void)
 
     f.n_events = 0;
     status = li_durable_history(f.engine, f.arn, LI_Z, count, NULL, NULL);
-    check(status == LI_OK || (status == LI_E_NOT_FOUND && li_clock_now_ns(f.clock) >= RETENTION_NS), "the history is gone");
+    check(status == LI_OK || (status == LI_E_NOT_FOUND && li_clock_now_ns(f.clock) >= RETENTION_NS),
+          "the history is gone");
     return f.n_events;
 }
 
@@ -92,7 +93,8 @@ static void send(const char *updates)
     /* timers that are due end by any checkpoint: they are no part of what is refused */
     li_durable_checkpoint(f.engine, f.arn, LI_Z, li_z(f.token), li_z(NULL), li_z(NULL), take_answer, NULL, NULL);
     before = count_events();
-    status = li_durable_checkpoint(f.engine, f.arn, LI_Z, li_z(f.token), li_z(NULL), li_z(updates), take_answer, NULL, &err);
+    status =
+        li_durable_checkpoint(f.engine, f.arn, LI_Z, li_z(f.token), li_z(NULL), li_z(updates), take_answer, NULL, &err);
     check(status == LI_OK || err.text[0], "an error without a text");
     check(status == LI_OK || count_events() == before, "a part of a refused checkpoint has happened");
 }
@@ -151,12 +153,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     options.clock = f.clock;
     check(li_engine_new(&f.engine, &options, NULL) == LI_OK && li_durable_add(f.engine, NULL) == LI_OK &&
               li_function_register(f.engine, &spec, NULL, NULL) == LI_OK &&
-              li_durable_start(f.engine, "f", LI_Z, "1", LI_Z, NULL, f.arn, NULL) == LI_OK, "no execution");
+              li_durable_start(f.engine, "f", LI_Z, "1", LI_Z, NULL, f.arn, NULL) == LI_OK,
+          "no execution");
     begin_turn();
     for (line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
         take(line);
     count_events();
-    while (f.turn) {             /* one may have run out of time, and another waits */
+    while (f.turn) { /* one may have run out of time, and another waits */
         li_respond(f.turn, "{\"Status\":\"SUCCEEDED\"}", LI_Z);
         f.turn = NULL;
         begin_turn();

@@ -38,8 +38,10 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
     int32_t r;
 
     (void)environment;
-    if ((r = li_durable_step(d, "charge", work, user, &result)) != LI_DONE || (r = li_durable_child(d, "pack", pack, user, NULL)) != LI_DONE ||
-        (r = li_durable_wait(d, "cool-off", LI_SECOND_NS)) != LI_DONE || (r = li_durable_invoke(d, NULL, "order", result, NULL)) != LI_DONE)
+    if ((r = li_durable_step(d, "charge", work, user, &result)) != LI_DONE ||
+        (r = li_durable_child(d, "pack", pack, user, NULL)) != LI_DONE ||
+        (r = li_durable_wait(d, "cool-off", LI_SECOND_NS)) != LI_DONE ||
+        (r = li_durable_invoke(d, NULL, "order", result, NULL)) != LI_DONE)
         return r;
     return li_invocation_respond(invocation, result.ptr, result.len) == LI_OK ? LI_DONE : LI_FAILED;
 }
@@ -55,8 +57,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     spec.name = li_z("order");
     spec.handler = order;
     spec.flags = LI_FUNCTION_DURABLE;
-    check(li_clock_virtual_new(NULL, NULL, &options.clock) == LI_OK && li_engine_new(&engine, &options, NULL) == LI_OK &&
-              li_durable_add(engine, NULL) == LI_OK && li_function_register(engine, &spec, NULL, NULL) == LI_OK, "no engine");
+    check(li_clock_virtual_new(NULL, NULL, &options.clock) == LI_OK &&
+              li_engine_new(&engine, &options, NULL) == LI_OK && li_durable_add(engine, NULL) == LI_OK &&
+              li_function_register(engine, &spec, NULL, NULL) == LI_OK,
+          "no engine");
     status = li_durable_replay(engine, "order", LI_Z, size ? (const char *)data : "", size, &err);
     check(status == LI_OK || err.text[0], "an error without a text");
     check(li_engine_free(engine) == LI_OK, "the engine is in use");

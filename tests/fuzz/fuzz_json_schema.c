@@ -16,7 +16,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (li_json_schema_check(schema.ptr, schema.len, schema.ptr, schema.len, NULL) == LI_E_JSON || !mark)
         return 0;
-    if (lii_json_schema_validate(&lii_malloc_allocator, schema, schema, lii_piece(mark + 1, size - schema.len - 1), &err) != LI_OK && !err.text[0])
+    if (lii_json_schema_validate(&lii_malloc_allocator, schema, schema, lii_piece(mark + 1, size - schema.len - 1),
+                                 &err) != LI_OK &&
+        !err.text[0])
         abort();
     return 0;
 }

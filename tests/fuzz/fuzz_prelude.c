@@ -19,7 +19,7 @@ static int32_t answer(li_invocation *invocation, void *environment, void *user)
     for (at = 0; at < says.len; at += n) {
         n = says.len - at < says.piece ? says.len - at : says.piece;
         if (li_invocation_stream(invocation, says.text + at, n) != LI_OK)
-            return LI_DONE;      /* it is refused, and nobody listens any more */
+            return LI_DONE; /* it is refused, and nobody listens any more */
     }
     return LI_DONE;
 }
@@ -40,7 +40,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static asked a;
     static char target[100];
-    li_api_request request = { .size = sizeof request, .method = li_z("POST"), .target = li_z("/2021-10-31/functions/f/url"),
+    li_api_request request = { .size = sizeof request,
+                               .method = li_z("POST"),
+                               .target = li_z("/2021-10-31/functions/f/url"),
                                .body = li_z("{\"AuthType\":\"NONE\",\"InvokeMode\":\"RESPONSE_STREAM\"}") };
     const char *at;
 

@@ -16,7 +16,7 @@ enum { MAX_OPEN = 4, MAX_HEADERS = 8 };
 static struct {
     li_engine *engine;
     li_clock *clock;
-    li_runtime *runtime;         /* retained; NULL: none was started yet */
+    li_runtime *runtime; /* retained; NULL: none was started yet */
     li_stream *reader;
     li_runtime_request *open[MAX_OPEN];
     int n_open;
@@ -105,7 +105,8 @@ static void request(char *line, int is_left_open)
     text = field(&line, '\t');
     mark = memchr(text.ptr, '@', text.len);
     if (mark)
-        snprintf(target, sizeof target, "%.*s%s%.*s", (int)(mark - text.ptr), text.ptr, f.id, (int)(text.ptr + text.len - mark - 1), mark + 1);
+        snprintf(target, sizeof target, "%.*s%s%.*s", (int)(mark - text.ptr), text.ptr, f.id,
+                 (int)(text.ptr + text.len - mark - 1), mark + 1);
     head.target = mark ? li_z(target) : text;
     head.headers = headers;
     head.ready = ready;
@@ -181,7 +182,8 @@ static int begin(li_runtimes **runtimes)
     if (li_clock_virtual_new(NULL, &clock, &f.clock) != LI_OK)
         return -1;
     engine.clock = f.clock;
-    return li_engine_new(&f.engine, &engine, NULL) == LI_OK && li_runtimes_new(f.engine, &options, runtimes, NULL) == LI_OK &&
+    return li_engine_new(&f.engine, &engine, NULL) == LI_OK &&
+                   li_runtimes_new(f.engine, &options, runtimes, NULL) == LI_OK &&
                    li_function_create(f.engine, &spec, NULL, NULL) == LI_OK
                ? 0
                : -1;

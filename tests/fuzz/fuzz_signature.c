@@ -22,16 +22,22 @@ static void ask_signed(asked *a, const char *text, size_t size)
 {
     const char *stop = memchr(text, '\n', size);
     char target[5000], authorization[5000], now[32];
-    li_api_header headers[4] = { { li_z("Host"), li_z("localhost") }, { li_z("X-Amz-Date"), li_z(now) }, { li_z("Authorization"), li_z(authorization) },
+    li_api_header headers[4] = { { li_z("Host"), li_z("localhost") },
+                                 { li_z("X-Amz-Date"), li_z(now) },
+                                 { li_z("Authorization"), li_z(authorization) },
                                  { li_z("X-Two"), li_z("  a   b ") } };
-    li_api_request request = { .size = sizeof request, .method = li_z("GET"), .target = li_z(target), .headers = headers, .n_headers = 4 };
+    li_api_request request = {
+        .size = sizeof request, .method = li_z("GET"), .target = li_z(target), .headers = headers, .n_headers = 4
+    };
     time_t at = time(NULL);
 
     if (!stop || memchr(text, '\0', size))
         return;
     strftime(now, sizeof now, "%Y%m%dT%H%M%SZ", gmtime(&at));
-    snprintf(authorization, sizeof authorization, "AWS4-HMAC-SHA256 Credential=K/%.8s/us-east-1/lambda/aws4_request, SignedHeaders=host;x-amz-date;%.*s, "
-             "Signature=%064d", now, (int)(stop - text), text, 0);
+    snprintf(authorization, sizeof authorization,
+             "AWS4-HMAC-SHA256 Credential=K/%.8s/us-east-1/lambda/aws4_request, SignedHeaders=host;x-amz-date;%.*s, "
+             "Signature=%064d",
+             now, (int)(stop - text), text, 0);
     snprintf(target, sizeof target, "/2015-03-31/functions?%.*s", (int)(size - (size_t)(stop - text) - 1), stop + 1);
     request.body = li_z("");
     ask(a, &request);
@@ -49,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     MUST(copy);
     if (size > 0)
         memcpy(copy, data, size);
-    if (!a.api) {                /* it changes nothing: one for all */
+    if (!a.api) { /* it changes nothing: one for all */
         options.secret = secret;
         ask_begin(&a, &options, "f", never, NULL);
     }

@@ -32,7 +32,8 @@ static int stays(const char *path, const struct stat *info, int type, struct FTW
     char end[PATH_MAX];
 
     (void)info, (void)type, (void)at;
-    check(!realpath(path, end) || (strncmp(end, root, root_len) == 0 && (end[root_len] == '/' || end[root_len] == '\0')));
+    check(!realpath(path, end) ||
+          (strncmp(end, root, root_len) == 0 && (end[root_len] == '/' || end[root_len] == '\0')));
     return 0;
 }
 
@@ -43,7 +44,7 @@ static void unpack(const char *zip, size_t len)
 
     snprintf(path, sizeof path, "%s/code", root);
     status = lii_unpack(path, zip, len, NULL);
-    check((status == LI_OK) == (checked == LI_OK) || status == LI_E_IO);       /* names that are too long for the disk */
+    check((status == LI_OK) == (checked == LI_OK) || status == LI_E_IO); /* names that are too long for the disk */
     check((access(path, F_OK) == 0) == (status == LI_OK));
     root_len += 5;
     memcpy(root + root_len - 5, "/code", 6);
@@ -52,7 +53,7 @@ static void unpack(const char *zip, size_t len)
     root_len -= 5;
     root[root_len] = '\0';
     lii_unpack_remove(path);
-    check(rmdir(root) == 0 && mkdir(root, 0700) == 0);       /* nothing came to lie beside the folder */
+    check(rmdir(root) == 0 && mkdir(root, 0700) == 0); /* nothing came to lie beside the folder */
 }
 
 /* Lines: a sign for the kind of file, its name, and behind a space what is in it. A few letters make names that
@@ -71,8 +72,11 @@ static void add_lines(zip_maker *zip, const char *text, size_t len)
         blank = memchr(text, ' ', (size_t)(end - text));
         if (end - text > 1)
             zip_add(zip, text + 1, (size_t)((blank ? blank : end) - text - 1),
-                    *text & 1 ? S_IFLNK | 0777 : *text & 2 ? S_IFDIR | 0755 : *text & 4 ? 0 : S_IFREG | 0644, blank ? blank + 1 : "",
-                    blank ? (size_t)(end - blank - 1) : 0);
+                    *text & 1   ? S_IFLNK | 0777
+                    : *text & 2 ? S_IFDIR | 0755
+                    : *text & 4 ? 0
+                                : S_IFREG | 0644,
+                    blank ? blank + 1 : "", blank ? (size_t)(end - blank - 1) : 0);
     }
 }
 

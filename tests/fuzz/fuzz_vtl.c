@@ -13,7 +13,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const char *text = size ? (const char *)data : "", *mark = memchr(text, '`', size);
     li_slice template = lii_piece(text, mark ? (size_t)(mark - text) : size);
-    lii_vtl_input input = { .params = LII_S("{\"path\":{\"a\":\"1\"},\"header\":{\"B\":\"2\"}}"), .context = LII_S("{\"stage\":\"x\"}") };
+    lii_vtl_input input = { .params = LII_S("{\"path\":{\"a\":\"1\"},\"header\":{\"B\":\"2\"}}"),
+                            .context = LII_S("{\"stage\":\"x\"}") };
     li_status checked = li_vtl_check(template.ptr, template.len, NULL), status;
     li_error err = LI_ERROR_INIT;
     lii_buf out, overrides;

@@ -13,7 +13,8 @@ static int32_t says(li_invocation *invocation, void *environment, void *user)
     const char *payload = li_invocation_get_payload(invocation, &len);
     cJSON *event = cJSON_ParseWithLength(payload, len);
     const cJSON *body = cJSON_GetObjectItemCaseSensitive(event, "body");
-    const cJSON *type = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(event, "queryStringParameters"), "type");
+    const cJSON *type =
+        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(event, "queryStringParameters"), "type");
     char *text = cJSON_IsString(body) ? body->valuestring : NULL;
     li_status status = LI_OK;
 

@@ -88,7 +88,8 @@ static void check_descriptor_and_fork(li_engine *engine)
     CHECK(li_invoke_event(engine, "count", LI_Z, "{}", LI_Z, NULL, NULL, &err) == LI_OK && poll(&ready, 1, 0) == 1);
     child = fork();
     if (child == 0)
-        _exit(li_engine_step(engine, NULL) != LI_E_FORKED || li_engine_step(new_engine((li_engine_options)LI_ENGINE_OPTIONS_INIT), NULL) != LI_OK);
+        _exit(li_engine_step(engine, NULL) != LI_E_FORKED ||
+              li_engine_step(new_engine((li_engine_options)LI_ENGINE_OPTIONS_INIT), NULL) != LI_OK);
     CHECK(waitpid(child, &status, 0) == child && status == 0);
     CHECK(li_engine_run_until_idle(engine, NULL) == LI_OK);
 }
@@ -98,14 +99,15 @@ static void check_descriptor_and_fork(li_engine *engine)
     li_processes *processes;
 
     CHECK(li_engine_fd(engine) == LI_E_NOTSUP && strstr(logged, "li_engine_fd is not supported on " SYSTEM));
-    CHECK(li_processes_new(&processes, &err) == LI_E_NOTSUP && strstr(err.text, "process executor is not supported on " SYSTEM));
+    CHECK(li_processes_new(&processes, &err) == LI_E_NOTSUP &&
+          strstr(err.text, "process executor is not supported on " SYSTEM));
 }
 #endif
 
 static int32_t never_finish(li_invocation *invocation, void *environment, void *user)
 {
     (void)environment;
-    *(li_invocation *_Atomic *)user = invocation;
+    *(li_invocation * _Atomic *)user = invocation;
     return LI_PENDING;
 }
 
@@ -146,7 +148,8 @@ static void check_engine(void)
 
     check_descriptor_and_fork(engine);
     if (is_system("WebAssembly")) {
-        CHECK(li_engine_start(engine, 1, &err) == LI_E_NOTSUP && strstr(err.text, "threads is not supported on WebAssembly"));
+        CHECK(li_engine_start(engine, 1, &err) == LI_E_NOTSUP &&
+              strstr(err.text, "threads is not supported on WebAssembly"));
     } else {
         check_timeout(engine);
         run_events_on_threads(engine);
@@ -163,7 +166,8 @@ static void check_zones(void)
     options.kind = LI_SCHEDULE_SCHEDULER;
     options.zone = li_z("Europe/Berlin");
     status = li_schedule_new(NULL, "cron(0 9 * * ? *)", LI_Z, &options, &schedule, &err);
-    CHECK(is_system("Windows") ? status == LI_E_NOTSUP && strstr(err.text, "Windows has no time zone files") : status == LI_OK);
+    CHECK(is_system("Windows") ? status == LI_E_NOTSUP && strstr(err.text, "Windows has no time zone files")
+                               : status == LI_OK);
     li_schedule_free(schedule);
 }
 
@@ -200,7 +204,8 @@ static void write_queue(const char *path)
 
     CHECK(open_queue(path, &options) == LI_OK);
     engine = new_engine(options);
-    CHECK(li_invoke_event(engine, "count", LI_Z, "{}", LI_Z, NULL, NULL, &err) == LI_OK && li_engine_free(engine) == LI_OK);
+    CHECK(li_invoke_event(engine, "count", LI_Z, "{}", LI_Z, NULL, NULL, &err) == LI_OK &&
+          li_engine_free(engine) == LI_OK);
 }
 
 static void read_queue(const char *path)

@@ -17,19 +17,19 @@
 enum { STEPS = 150, KEYS = 6, KINDS = 3, PARTITIONS = 3, STREAM = 0, LOG = 1, FIFO = 2 };
 
 typedef struct life {
-    uint64_t plan, moods;            /* what the world does, and what the function does */
+    uint64_t plan, moods; /* what the world does, and what the function does */
     li_clock *clock;
     li_engine *engine;
     li_local_stream *stream, *log;
     li_local_fifo *queue;
     char uuids[KINDS][40];
     uint32_t batch_size[KINDS];
-    uint32_t largest[KINDS];         /* of any time: a batch that runs ends as it began */
+    uint32_t largest[KINDS]; /* of any time: a batch that runs ends as it began */
     int put[KINDS][KEYS], done[KINDS][KEYS];
     uint32_t n_shards;
-    int is_calm;                     /* faults are over */
+    int is_calm; /* faults are over */
     int step;
-    char why[400];                   /* "" as long as all is well */
+    char why[400]; /* "" as long as all is well */
 } life;
 
 static uint32_t roll(uint64_t *s, uint32_t n)
@@ -43,7 +43,8 @@ static uint32_t roll(uint64_t *s, uint32_t n)
 static void say(life *l, const char *what, int kind, int key, int number)
 {
     if (!l->why[0])
-        snprintf(l->why, sizeof l->why, "step %d: %.256s (source %d, key %d, record %d)", l->step, what, kind, key, number);
+        snprintf(l->why, sizeof l->why, "step %d: %.256s (source %d, key %d, record %d)", l->step, what, kind, key,
+                 number);
 }
 
 /* Records are "KEY.NUMBER"; of streams and logs they come in base64. */
@@ -126,7 +127,8 @@ static void map(life *l, int kind, int is_new)
     li_mapping *mapping = NULL;
     li_error err = LI_ERROR_INIT;
 
-    spec.source_arn = kind == FIFO ? li_z("arn:aws:sqs:us-east-1:000000000000:q.fifo") : li_z(li_local_stream_get_arn(kind == STREAM ? l->stream : l->log));
+    spec.source_arn = kind == FIFO ? li_z("arn:aws:sqs:us-east-1:000000000000:q.fifo")
+                                   : li_z(li_local_stream_get_arn(kind == STREAM ? l->stream : l->log));
     spec.function = li_z("work");
     spec.batch_size = l->batch_size[kind] = 1 + roll(&l->plan, kind == FIFO ? 10 : 30);
     spec.window_ms = kind == FIFO ? 0 : roll(&l->plan, 3) * 1000;
@@ -212,7 +214,8 @@ static void begin(life *l)
         abort();
     options.clock = l->clock;
     if (li_engine_new(&l->engine, &options, NULL) != LI_OK ||
-        li_function_register(l->engine, &function, NULL, NULL) != LI_OK || li_local_stream_new(l->engine, &stream, &l->stream, NULL) != LI_OK ||
+        li_function_register(l->engine, &function, NULL, NULL) != LI_OK ||
+        li_local_stream_new(l->engine, &stream, &l->stream, NULL) != LI_OK ||
         li_local_fifo_new(l->engine, &queue, &l->queue, NULL) != LI_OK)
         abort();
     stream.name = li_z("l");
@@ -240,8 +243,8 @@ static int live(uint64_t seed)
     if (li_engine_free(l.engine) != LI_OK || li_clock_free(l.clock) != LI_OK)
         say(&l, "the engine cannot be freed", 0, 0, 0);
     if (l.why[0])
-        printf("seed %llu: %s\n  again: build/tests/sim/mappings %llu..%llu\n", (unsigned long long)seed, l.why, (unsigned long long)seed,
-               (unsigned long long)seed);
+        printf("seed %llu: %s\n  again: build/tests/sim/mappings %llu..%llu\n", (unsigned long long)seed, l.why,
+               (unsigned long long)seed, (unsigned long long)seed);
     return l.why[0] != '\0';
 }
 

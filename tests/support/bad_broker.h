@@ -20,7 +20,7 @@ typedef struct heard {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     int n_posted;
-    uint64_t now_ms;                   /* as it is set */
+    uint64_t now_ms; /* as it is set */
     li_status status;
     char reason[64], text[200];
     int n_states;
@@ -182,7 +182,8 @@ static inline void check_bad_broker(int i, li_source *(*make)(int port))
     ck_assert_int_eq(source->ops->open(source->self, &h.host, NULL), LI_OK);
     ((lii_broker *)source->self)->connect_ms = 200;
     ck_assert_uint_eq(heard_fetch(&h, source, &fetch, items), 0);
-    ck_assert_msg(h.status == LI_E_IO || h.status == LI_E_TIMEOUT, "%s: %s, %s", bad_brokers[i].what, li_status_name(h.status), h.text);
+    ck_assert_msg(h.status == LI_E_IO || h.status == LI_E_TIMEOUT, "%s: %s, %s", bad_brokers[i].what,
+                  li_status_name(h.status), h.text);
     ck_assert_str_eq(h.reason, "the broker does not respond");
     ck_assert_msg(h.text[0] != '\0', "%s: nothing is said", bad_brokers[i].what);
     first_ms = source->ops->next_ready_ms(source->self, NULL) - h.now_ms;
@@ -191,7 +192,7 @@ static inline void check_bad_broker(int i, li_source *(*make)(int port))
     heard_fetch(&h, source, &fetch, items);
     ck_assert_uint_gt(source->ops->next_ready_ms(source->self, NULL) - h.now_ms, first_ms);
     h.now_ms += 60000;
-    ((lii_broker *)source->self)->connect_ms = 60000;      /* it would wait for so long */
+    ((lii_broker *)source->self)->connect_ms = 60000; /* it would wait for so long */
     ck_assert_int_eq(source->ops->fetch(source->self, NULL, 0, &fetch), LI_OK);
     source->ops->close(source->self);
     source->ops->free(source->self);

@@ -17,8 +17,11 @@ static inline int make_certificate(const char *folder, const char *name, char ce
 
     snprintf(certificate, 200, "%s/%s.crt", folder, name);
     snprintf(key, 200, "%s/%s.key", folder, name);
-    snprintf(command, sizeof command, "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout %s -out %s -days 2 -subj /CN=%s "
-             "-addext subjectAltName=DNS:%s 2>/dev/null", key, certificate, name, name);
+    snprintf(
+        command, sizeof command,
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout %s -out %s -days 2 -subj /CN=%s "
+        "-addext subjectAltName=DNS:%s 2>/dev/null",
+        key, certificate, name, name);
     return system(command) == 0;
 }
 

@@ -24,7 +24,7 @@ enum { FAKE_WAITS = 0, FAKE_OUT = 1, FAKE_DONE = 2, FAKE_DEAD = 3, FAKE_MOST = 2
 
 typedef struct fake_message {
     char text[48];
-    int state;                         /* FAKE_* */
+    int state; /* FAKE_* */
     int n_failed;
 } fake_message;
 
@@ -33,13 +33,13 @@ typedef struct fake_broker {
     pthread_cond_t changed;
     pthread_t thread;
     pn_proactor_t *proactor;
-    pn_connection_t *connection;       /* the one there is; NULL: none */
+    pn_connection_t *connection; /* the one there is; NULL: none */
     pn_link_t *link;
-    const char *refuses;               /* the condition with which the next connections end; NULL: none */
-    const char *certificate, *key;     /* files: connections are encrypted; NULL: they are not */
+    const char *refuses;           /* the condition with which the next connections end; NULL: none */
+    const char *certificate, *key; /* files: connections are encrypted; NULL: they are not */
     int port;
-    int n_opened;                      /* connections */
-    int is_going;                      /* the next wake ends the connection */
+    int n_opened; /* connections */
+    int is_going; /* the next wake ends the connection */
     int n_messages, n_done, n_dead;
     fake_message *messages;
 } fake_broker;

@@ -21,16 +21,21 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FAKE_WHOLE = 0, FAKE_HALF = 1, FAKE_NEVER = 2, FAKE_CLOSES = 3,
-       FAKE_LATE = 4 }; /* how an answer ends; LATE: it waits for is_let */
+enum {
+    FAKE_WHOLE = 0,
+    FAKE_HALF = 1,
+    FAKE_NEVER = 2,
+    FAKE_CLOSES = 3,
+    FAKE_LATE = 4
+}; /* how an answer ends; LATE: it waits for is_let */
 enum { FAKE_ANSWERS = 64, FAKE_ASKED = 400 };
 
 typedef struct fake_answer {
     /* what the X-Amz-Target, or the first line, has in it; or a part of the target, a space, and how the body begins */
     char action[100];
     int status, how, is_used, is_always;
-    const char *body;            /* static */
-    const char *header;          /* one more line of the response, with its CRLF; NULL if there is none */
+    const char *body;   /* static */
+    const char *header; /* one more line of the response, with its CRLF; NULL if there is none */
 } fake_answer;
 
 typedef struct fake_aws {
@@ -39,10 +44,10 @@ typedef struct fake_aws {
     pthread_mutex_t lock;
     fake_answer answers[FAKE_ANSWERS];
     int n_answers;
-    char *asked[FAKE_ASKED];     /* "ACTION BODY" */
-    char regions[FAKE_ASKED][32];        /* that each request was signed for */
-    char keys[FAKE_ASKED][32];           /* the access key ID that signed each */
-    double times_ms[FAKE_ASKED];         /* when each arrived, by the monotonic clock */
+    char *asked[FAKE_ASKED];      /* "ACTION BODY" */
+    char regions[FAKE_ASKED][32]; /* that each request was signed for */
+    char keys[FAKE_ASKED][32];    /* the access key ID that signed each */
+    double times_ms[FAKE_ASKED];  /* when each arrived, by the monotonic clock */
     int n_asked;
     atomic_int n_open, is_let;
 } fake_aws;
@@ -83,7 +88,8 @@ static inline int fake_is_for(const fake_answer *a, const char *action, const ch
 
     if (strstr(action, a->action))
         return 1;
-    return begin && strncmp(body, begin + 1, strlen(begin + 1)) == 0 && memmem(action, strlen(action), a->action, (size_t)(begin - a->action));
+    return begin && strncmp(body, begin + 1, strlen(begin + 1)) == 0 &&
+           memmem(action, strlen(action), a->action, (size_t)(begin - a->action));
 }
 
 static inline fake_answer fake_answer_to(fake_aws *f, const char *action, const char *body, const char *credential)
@@ -154,7 +160,7 @@ static inline int fake_serve(fake_aws *f, int fd, char *text, size_t size)
     else
         snprintf(action, sizeof action, "%.*s", (int)strcspn(text, "\r\n"), text);
     if (strncmp(text, "POST /elsewhere ", 16) == 0 || strncmp(text, "GET /elsewhere ", 15) == 0)
-        snprintf(action, sizeof action, "elsewhere");    /* where answers of 3xx point to */
+        snprintf(action, sizeof action, "elsewhere"); /* where answers of 3xx point to */
     a = fake_answer_to(f, action, end + 4, strstr(text, "Credential="));
     if (a.how == FAKE_NEVER) {
         while (recv(fd, text, size, 0) > 0)
@@ -167,8 +173,10 @@ static inline int fake_serve(fake_aws *f, int fd, char *text, size_t size)
         poll(NULL, 0, 1);
     if (strcmp(a.body, "{}") == 0)
         poll(NULL, 0, 5);
-    head = (size_t)snprintf(answer, sizeof answer, "HTTP/1.1 %d X\r\n%s%sContent-Type: application/x-amz-json-1.0\r\nContent-Length: %zu\r\n\r\n",
-                            a.status, a.status / 100 == 3 ? "Location: /elsewhere\r\n" : "", a.header ? a.header : "", strlen(a.body));
+    head = (size_t)snprintf(
+        answer, sizeof answer,
+        "HTTP/1.1 %d X\r\n%s%sContent-Type: application/x-amz-json-1.0\r\nContent-Length: %zu\r\n\r\n", a.status,
+        a.status / 100 == 3 ? "Location: /elsewhere\r\n" : "", a.header ? a.header : "", strlen(a.body));
     if (send(fd, answer, head, MSG_NOSIGNAL | MSG_MORE) < 0 ||
         send(fd, a.body, a.how == FAKE_HALF ? strlen(a.body) / 2 : strlen(a.body), MSG_NOSIGNAL) < 0)
         return -1;

@@ -16,20 +16,20 @@ enum { RABBIT_MOST = 32 };
 typedef struct fake_rabbit {
     int fd, port;
     pthread_t thread;
-    pthread_mutex_t lock;                  /* for all below */
+    pthread_mutex_t lock; /* for all below */
     struct {
         int is_acked, is_again;
-        uint64_t tag;                      /* 0: it waits */
-    } messages[RABBIT_MOST];               /* their bodies: "0", "1", … */
-    int n_messages, n_out, most_out;       /* without an answer: now, and at most ever */
-    int prefetch, heartbeat;               /* as the consumer wants them */
-    int n_returned;                        /* answers that gave something back */
-    int n_acks;                            /* answers that took something */
-    int n_crossing;                        /* so many new ones are on the line when the next is given back */
-    int n_deleted;                         /* 1: the queue is deleted before its first message, and made again */
-    int tells_deletion;                    /* the client wants to hear of that */
-    int has_rival;                         /* another consumer takes what is given back */
-    int n_wrong;                           /* answers about a message that was not out */
+        uint64_t tag;                /* 0: it waits */
+    } messages[RABBIT_MOST];         /* their bodies: "0", "1", … */
+    int n_messages, n_out, most_out; /* without an answer: now, and at most ever */
+    int prefetch, heartbeat;         /* as the consumer wants them */
+    int n_returned;                  /* answers that gave something back */
+    int n_acks;                      /* answers that took something */
+    int n_crossing;                  /* so many new ones are on the line when the next is given back */
+    int n_deleted;                   /* 1: the queue is deleted before its first message, and made again */
+    int tells_deletion;              /* the client wants to hear of that */
+    int has_rival;                   /* another consumer takes what is given back */
+    int n_wrong;                     /* answers about a message that was not out */
     uint64_t last_tag;
 } fake_rabbit;
 
@@ -67,7 +67,8 @@ static inline int rabbit_read(int fd, rabbit_frame *f)
 
 static inline void rabbit_write(int fd, int type, int channel, const char *data, size_t len)
 {
-    unsigned char frame[512] = { (unsigned char)type, 0, (unsigned char)channel, 0, 0, (unsigned char)(len >> 8), (unsigned char)len };
+    unsigned char frame[512] = { (unsigned char)type, 0, (unsigned char)channel, 0, 0, (unsigned char)(len >> 8),
+                                 (unsigned char)len };
 
     memcpy(frame + 7, data, len);
     frame[7 + len] = 0xCE;
@@ -138,8 +139,11 @@ static inline void rabbit_cross_locked(fake_rabbit *r, int fd)
 static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
 {
     switch (f->type == 1 ? rabbit_number(f->data, 2) * 1000 + rabbit_number(f->data + 2, 2) : 0) {
-    case 10011:                            /* a heartbeat each minute, if the client wants one */
-        r->tells_deletion = memmem(f->data, f->len, "\x16" "consumer_cancel_notifyt\1", 25) != NULL;
+    case 10011: /* a heartbeat each minute, if the client wants one */
+        r->tells_deletion = memmem(f->data, f->len,
+                                   "\x16"
+                                   "consumer_cancel_notifyt\1",
+                                   25) != NULL;
         RABBIT_SAY(fd, 0, "\0\x0a\0\x1e\0\0\0\2\0\0\0\x3c");
         break;
     case 10031:
@@ -182,7 +186,7 @@ static inline void *rabbit_main(void *user)
 
     while ((fd = accept(r->fd, NULL, NULL)) >= 0) {
         is_consumed = 0;
-        if (rabbit_take(fd, f.data, 8))    /* "AMQP" and its version */
+        if (rabbit_take(fd, f.data, 8)) /* "AMQP" and its version */
             RABBIT_SAY(fd, 0, "\0\x0a\0\x0a\0\x09\0\0\0\0\0\0\0\5PLAIN\0\0\0\5en_US");
         while (rabbit_read(fd, &f)) {
             pthread_mutex_lock(&r->lock);
@@ -199,7 +203,7 @@ static inline void *rabbit_main(void *user)
             pthread_mutex_unlock(&r->lock);
         }
         pthread_mutex_lock(&r->lock);
-        for (i = 0; i < r->n_messages; i++)          /* what had no answer is the broker's again */
+        for (i = 0; i < r->n_messages; i++) /* what had no answer is the broker's again */
             if (r->messages[i].tag)
                 rabbit_settle_locked(r, r->messages[i].tag, 0, 0);
         pthread_mutex_unlock(&r->lock);

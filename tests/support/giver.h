@@ -5,14 +5,14 @@
 #include "fixture.h"
 
 typedef struct giver {
-    const char *data;            /* the first piece */
-    size_t len;                  /* of each */
-    size_t step;                 /* from a piece to the next; 0: all are the same */
+    const char *data; /* the first piece */
+    size_t len;       /* of each */
+    size_t step;      /* from a piece to the next; 0: all are the same */
     int n_pieces;
-    int n_given;                 /* in this run */
-    int n_blocked, n_ready;      /* times that there was no room; and that there was some again */
-    int was_cancelled;           /* at the end */
-    li_status last;              /* of the last piece */
+    int n_given;            /* in this run */
+    int n_blocked, n_ready; /* times that there was no room; and that there was some again */
+    int was_cancelled;      /* at the end */
+    li_status last;         /* of the last piece */
 } giver;
 
 static inline void give_on(void *user, li_invocation *invocation);

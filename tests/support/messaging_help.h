@@ -23,7 +23,7 @@ static struct {
     } pending[64];
     size_t n_pending;
     int n_submits;
-    int is_held;                 /* submits wait for commit() */
+    int is_held; /* submits wait for commit() */
 } disk;
 
 static inline void commit(void)
@@ -38,7 +38,8 @@ static inline void commit(void)
     }
 }
 
-static inline li_status disk_submit(void *self, const li_store_change *changes, size_t n, li_store_done done, void *user)
+static inline li_status disk_submit(void *self, const li_store_change *changes, size_t n, li_store_done done,
+                                    void *user)
 {
     (void)self;
     ck_assert_uint_lt(disk.n_pending, sizeof disk.pending / sizeof disk.pending[0]);
@@ -72,7 +73,8 @@ static inline void messaging_open(uint64_t start_ms)
 {
     stored_open_at(&w, NULL, start_ms);
     ck_assert_int_eq(li_config_set(w.engine, "local_sources.store", 1, NULL), LI_OK);
-    ck_assert_int_eq(li_api_new(w.engine, &(li_api_options){ .size = sizeof(li_api_options), .flags = LI_API_ADMIN }, &api), LI_OK);
+    ck_assert_int_eq(
+        li_api_new(w.engine, &(li_api_options){ .size = sizeof(li_api_options), .flags = LI_API_ADMIN }, &api), LI_OK);
     add_function(w.engine, "keeper", keep, NULL);
 }
 
@@ -124,15 +126,19 @@ static inline const char *quoted(const char *text)
 }
 
 /* Without an operation, the body is a form. The status is 0 until the request is answered. */
-static inline int call_with(const char *service, const char *path, const char *operation, const char *body, const char *name, const char *value)
+static inline int call_with(const char *service, const char *path, const char *operation, const char *body,
+                            const char *name, const char *value)
 {
     char scope[200], target[80];
     li_api_header headers[] = { { li_z("Authorization"), li_z(scope) },
-                                { li_z("Content-Type"), li_z(operation ? "application/x-amz-json-1.0" : "application/x-www-form-urlencoded") },
+                                { li_z("Content-Type"), li_z(operation ? "application/x-amz-json-1.0"
+                                                                       : "application/x-www-form-urlencoded") },
                                 { li_z(name), li_z(value) },
                                 { li_z("X-Amz-Target"), li_z(target) } };
 
-    snprintf(scope, sizeof scope, "AWS4-HMAC-SHA256 Credential=made-up/20260101/us-east-1/%s/aws4_request, SignedHeaders=host, Signature=0", service);
+    snprintf(scope, sizeof scope,
+             "AWS4-HMAC-SHA256 Credential=made-up/20260101/us-east-1/%s/aws4_request, SignedHeaders=host, Signature=0",
+             service);
     snprintf(target, sizeof target, "Service.%s", operation ? operation : "");
     return ask_with("POST", path, headers, operation ? 4 : 3, li_z(quoted(body)));
 }
@@ -153,7 +159,9 @@ static inline const char *receive(const char *queue)
 {
     char request[300];
 
-    snprintf(request, sizeof request, "{'QueueUrl':'%s','MaxNumberOfMessages':10,'AttributeNames':['All'],'MessageAttributeNames':['All']}", queue);
+    snprintf(request, sizeof request,
+             "{'QueueUrl':'%s','MaxNumberOfMessages':10,'AttributeNames':['All'],'MessageAttributeNames':['All']}",
+             queue);
     TO_SQS("ReceiveMessage", request, 200, "");
     return got.body;
 }

@@ -12,21 +12,27 @@
 
 #include "connector/mongo/mongo.h"
 
-enum { MONGO_CHANGES = 1000, MONGO_CONNECTIONS = 16, MONGO_BEGAN = 1767139200, MONGO_QUERY = 2004, MONGO_MESSAGE = 2013 };
+enum {
+    MONGO_CHANGES = 1000,
+    MONGO_CONNECTIONS = 16,
+    MONGO_BEGAN = 1767139200,
+    MONGO_QUERY = 2004,
+    MONGO_MESSAGE = 2013
+};
 
 typedef struct mongo {
     pthread_t thread;
-    pthread_mutex_t lock;              /* for what follows */
-    bson_t *changes[MONGO_CHANGES];    /* number i has the token i + 1 */
-    int n, first;                      /* those before first are forgotten, */
-    int forgets;                       /* and so many more, one just before each stream is opened */
-    int cursors[1000], n_cursors;      /* where each stands */
+    pthread_mutex_t lock;           /* for what follows */
+    bson_t *changes[MONGO_CHANGES]; /* number i has the token i + 1 */
+    int n, first;                   /* those before first are forgotten, */
+    int forgets;                    /* and so many more, one just before each stream is opened */
+    int cursors[1000], n_cursors;   /* where each stands */
     int hides_log;
     /* atomic, as cuts and n_watched: a code of the server's: every stream gets it; 0: none; -136: 136 in the sense of
      * CappedPositionLost */
     int refuse;
-    int cuts;                          /* so many answers end in their middle */
-    int n_watched;                     /* streams that were opened */
+    int cuts;      /* so many answers end in their middle */
+    int n_watched; /* streams that were opened */
     int listener, port, is_ending;
     char uri[100];
 } mongo;
@@ -46,9 +52,9 @@ static void mongo_insert(mongo *m, int id)
     char token[16];
 
     snprintf(token, sizeof token, "%08x", m->n + 1);
-    mongo_add(m, BCON_NEW("_id", "{", "_data", BCON_UTF8(token), "}", "operationType", "insert", "clusterTime", BCON_TIMESTAMP(MONGO_BEGAN + m->n, 1),
-                          "fullDocument", "{", "_id", BCON_INT32(id), "}", "ns", "{", "db", "shop", "coll", "orders", "}", "documentKey", "{", "_id",
-                          BCON_INT32(id), "}"));
+    mongo_add(m, BCON_NEW("_id", "{", "_data", BCON_UTF8(token), "}", "operationType", "insert", "clusterTime",
+                          BCON_TIMESTAMP(MONGO_BEGAN + m->n, 1), "fullDocument", "{", "_id", BCON_INT32(id), "}", "ns",
+                          "{", "db", "shop", "coll", "orders", "}", "documentKey", "{", "_id", BCON_INT32(id), "}"));
 }
 
 /* ---- answers */
@@ -58,8 +64,8 @@ static int mongo_place(const mongo *m, const bson_t *options)
     bson_iter_t at, token;
     uint32_t seconds, increment;
 
-    if ((bson_iter_init_find(&at, options, "resumeAfter") || bson_iter_init_find(&at, options, "startAfter")) && bson_iter_recurse(&at, &token) &&
-        bson_iter_find(&token, "_data"))
+    if ((bson_iter_init_find(&at, options, "resumeAfter") || bson_iter_init_find(&at, options, "startAfter")) &&
+        bson_iter_recurse(&at, &token) && bson_iter_find(&token, "_data"))
         return (int)strtol(bson_iter_utf8(&token, NULL), NULL, 16);
     if (!bson_iter_init_find(&at, options, "startAtOperationTime"))
         return m->n;
@@ -69,8 +75,11 @@ static int mongo_place(const mongo *m, const bson_t *options)
 
 static bson_t *mongo_error(int code)
 {
-    return BCON_NEW("ok", BCON_DOUBLE(0), "errmsg", BCON_UTF8(code == 136 ? "modifyChangeStreams has not been run for this collection"
-                                                              : code == -136 ? "CappedPositionLost: CollectionScan died" : "no"), "code", BCON_INT32(abs(code)));
+    return BCON_NEW("ok", BCON_DOUBLE(0), "errmsg",
+                    BCON_UTF8(code == 136    ? "modifyChangeStreams has not been run for this collection"
+                              : code == -136 ? "CappedPositionLost: CollectionScan died"
+                                             : "no"),
+                    "code", BCON_INT32(abs(code)));
 }
 
 static bson_t *mongo_batch(mongo *m, int cursor, const char *name)
@@ -81,7 +90,7 @@ static bson_t *mongo_batch(mongo *m, int cursor, const char *name)
 
     bson_append_document_begin(answer, "cursor", -1, &inner);
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"   /* its successor in libbson 2 does not exist in version 1 */
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations" /* its successor in libbson 2 does not exist in version 1 */
     bson_append_array_begin(&inner, name, -1, &list);
 #pragma GCC diagnostic pop
     for (i = 0; i < 1000 && m->cursors[cursor] < m->n; i++) {
@@ -90,7 +99,8 @@ static bson_t *mongo_batch(mongo *m, int cursor, const char *name)
     }
     bson_append_array_end(&inner, &list);
     snprintf(token, sizeof token, "%08x", m->cursors[cursor]);
-    BCON_APPEND(&inner, "id", BCON_INT64(cursor + 1), "ns", "shop.orders", "postBatchResumeToken", "{", "_data", BCON_UTF8(token), "}");
+    BCON_APPEND(&inner, "id", BCON_INT64(cursor + 1), "ns", "shop.orders", "postBatchResumeToken", "{", "_data",
+                BCON_UTF8(token), "}");
     bson_append_document_end(answer, &inner);
     BCON_APPEND(answer, "ok", BCON_DOUBLE(1));
     return answer;
@@ -124,7 +134,8 @@ static bson_t *mongo_find(const mongo *m, const bson_t *command)
 {
     bson_iter_t at, order;
 
-    ck_assert(bson_iter_init(&at, command) && bson_iter_find_descendant(&at, "sort.$natural", &order) && bson_iter_as_int64(&order) == 1);
+    ck_assert(bson_iter_init(&at, command) && bson_iter_find_descendant(&at, "sort.$natural", &order) &&
+              bson_iter_as_int64(&order) == 1);
     if (m->hides_log)
         return mongo_error(13);
     return BCON_NEW("cursor", "{", "id", BCON_INT64(0), "ns", "local.oplog.rs", "firstBatch", "[", "{", "ts",
@@ -141,13 +152,16 @@ static bson_t *mongo_answer(mongo *m, const bson_t *command)
     if (strcmp(name, "aggregate") == 0)
         return mongo_watch(m, command);
     if (strcmp(name, "getMore") == 0)
-        return __atomic_load_n(&m->refuse, __ATOMIC_ACQUIRE) ? mongo_error(__atomic_load_n(&m->refuse, __ATOMIC_ACQUIRE)) : mongo_batch(m, (int)bson_iter_as_int64(&first) - 1, "nextBatch");
+        return __atomic_load_n(&m->refuse, __ATOMIC_ACQUIRE)
+                   ? mongo_error(__atomic_load_n(&m->refuse, __ATOMIC_ACQUIRE))
+                   : mongo_batch(m, (int)bson_iter_as_int64(&first) - 1, "nextBatch");
     if (strcmp(name, "find") == 0)
         return mongo_find(m, command);
     if (strcmp(name, "ping") == 0)
         return BCON_NEW("ok", BCON_DOUBLE(1), "operationTime", BCON_TIMESTAMP(MONGO_BEGAN + m->n - 1, 1));
-    return BCON_NEW("ismaster", BCON_BOOL(true), "maxBsonObjectSize", BCON_INT32(16777216), "maxMessageSizeBytes", BCON_INT32(48000000),
-                    "maxWriteBatchSize", BCON_INT32(100000), "minWireVersion", BCON_INT32(0), "maxWireVersion", BCON_INT32(13), "ok", BCON_DOUBLE(1));
+    return BCON_NEW("ismaster", BCON_BOOL(true), "maxBsonObjectSize", BCON_INT32(16777216), "maxMessageSizeBytes",
+                    BCON_INT32(48000000), "maxWriteBatchSize", BCON_INT32(100000), "minWireVersion", BCON_INT32(0),
+                    "maxWireVersion", BCON_INT32(13), "ok", BCON_DOUBLE(1));
 }
 
 /* ---- messages */
@@ -177,9 +191,10 @@ static int mongo_serve(mongo *m, int fd)
     ck_assert(bson_init_static(&command, text + at, (size_t)head[0] - sizeof head - at));
     pthread_mutex_lock(&m->lock);
     said = mongo_answer(m, &command);
-    is_whole = __atomic_load_n(&m->cuts, __ATOMIC_ACQUIRE) == 0 || __atomic_fetch_sub(&m->cuts, 1, __ATOMIC_ACQ_REL) == 0;
+    is_whole = __atomic_load_n(&m->cuts, __ATOMIC_ACQUIRE) == 0 ||
+               __atomic_fetch_sub(&m->cuts, 1, __ATOMIC_ACQ_REL) == 0;
     pthread_mutex_unlock(&m->lock);
-    before = head[3] == MONGO_QUERY ? 36 : 21;         /* a number of documents, or a byte that says that one follows */
+    before = head[3] == MONGO_QUERY ? 36 : 21; /* a number of documents, or a byte that says that one follows */
     answer[0] = (int32_t)(before + said->len);
     answer[2] = head[1];
     answer[3] = head[3] == MONGO_QUERY ? 1 : MONGO_MESSAGE;

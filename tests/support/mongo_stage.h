@@ -15,9 +15,9 @@ static li_error err;
 static char uuid[40];
 static struct {
     int runs, fail_times;
-    int n;                             /* whole documents, as they came */
+    int n; /* whole documents, as they came */
     int ids[100];
-    char event[8192];                  /* the last */
+    char event[8192]; /* the last */
 } f;
 
 static int32_t see(li_invocation *invocation, void *environment, void *user)
@@ -41,7 +41,11 @@ static int32_t see(li_invocation *invocation, void *environment, void *user)
  * password. */
 static void live(const char *uri, const char *user)
 {
-    li_endpoint place = { .size = sizeof place, .service = li_z("docdb"), .target = li_z("arn:aws:docdb:"), .uri = li_z(uri), .key = li_z(user),
+    li_endpoint place = { .size = sizeof place,
+                          .service = li_z("docdb"),
+                          .target = li_z("arn:aws:docdb:"),
+                          .uri = li_z(uri),
+                          .key = li_z(user),
                           .secret = li_z(user ? "hush" : NULL) };
 
     stored_open(&w, NULL);

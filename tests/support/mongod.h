@@ -17,11 +17,11 @@ enum { MONGOD_LOG_MB = 16, MONGOD_TRIES = 1200 };
 
 typedef struct mongod {
     char program[300];
-    char dir[40], certificate[200];    /* which it has for localhost, and for no address */
+    char dir[40], certificate[200]; /* which it has for localhost, and for no address */
     char uri[100];
     int port;
     pid_t pid;
-    mongoc_client_t *client;           /* a test's own, or that of who starts it */
+    mongoc_client_t *client; /* a test's own, or that of who starts it */
 } mongod;
 
 /* Debian has none: it is on the PATH, or `make all-deps` has brought it. */
@@ -77,9 +77,30 @@ static inline int mongod_free_port(void)
 static inline pid_t mongod_spawn(const mongod *m)
 {
     char port[12], log_mb[12], log[60], pem[60];
-    const char *const command[] = { m->program, "--dbpath", m->dir, "--port", port, "--bind_ip", "127.0.0.1", "--nounixsocket", "--replSet", "one",
-                                    "--oplogSize", log_mb, "--syncdelay", "1", "--wiredTigerCacheSizeGB", "0.25", "--tlsMode", "preferTLS",
-                                    "--tlsCertificateKeyFile", pem, "--tlsCAFile", pem, "--tlsAllowConnectionsWithoutCertificates", NULL };
+    const char *const command[] = { m->program,
+                                    "--dbpath",
+                                    m->dir,
+                                    "--port",
+                                    port,
+                                    "--bind_ip",
+                                    "127.0.0.1",
+                                    "--nounixsocket",
+                                    "--replSet",
+                                    "one",
+                                    "--oplogSize",
+                                    log_mb,
+                                    "--syncdelay",
+                                    "1",
+                                    "--wiredTigerCacheSizeGB",
+                                    "0.25",
+                                    "--tlsMode",
+                                    "preferTLS",
+                                    "--tlsCertificateKeyFile",
+                                    pem,
+                                    "--tlsCAFile",
+                                    pem,
+                                    "--tlsAllowConnectionsWithoutCertificates",
+                                    NULL };
     pid_t pid = fork();
 
     if (pid != 0)
@@ -102,11 +123,14 @@ static inline int mongod_begin(mongod *m)
     int tries;
 
     snprintf(host, sizeof host, "127.0.0.1:%d", m->port);
-    for (tries = 0; tries < MONGOD_TRIES && !mongod_do(m, "admin", BCON_NEW("replSetInitiate", "{", "_id", "one", "members", "[", "{", "_id", BCON_INT32(0),
-                                                                          "host", BCON_UTF8(host), "}", "]", "}"));
+    for (tries = 0;
+         tries < MONGOD_TRIES && !mongod_do(m, "admin",
+                                            BCON_NEW("replSetInitiate", "{", "_id", "one", "members", "[", "{", "_id",
+                                                     BCON_INT32(0), "host", BCON_UTF8(host), "}", "]", "}"));
          tries++)
         usleep(50000);
-    for (; tries < MONGOD_TRIES && !mongod_do(m, "admin", BCON_NEW("insert", "ready", "documents", "[", "{", "}", "]")); tries++)
+    for (; tries < MONGOD_TRIES && !mongod_do(m, "admin", BCON_NEW("insert", "ready", "documents", "[", "{", "}", "]"));
+         tries++)
         usleep(50000);
     return tries < MONGOD_TRIES;
 }

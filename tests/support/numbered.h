@@ -9,7 +9,7 @@
 
 enum { EVENTS = 10000, GROUP = 20 };
 
-static li_io_ops quick;          /* the system's calls, without a disk that turns: nothing here loses its power */
+static li_io_ops quick; /* the system's calls, without a disk that turns: nothing here loses its power */
 static uint64_t clock_ms;
 static char notes[2000];
 
@@ -49,8 +49,9 @@ static inline void note(void *engine, int32_t what, const li_id *id, const char 
     snprintf(notes + len, sizeof notes - len, "%d %s;", (int)what, why);
 }
 
-static const li_queue_host host = { .size = sizeof host, .now_ms = now_ms, .wake = no_wake, .note = note, .max_events = 100000,
-                                    .max_bytes = 1 << 30 };
+static const li_queue_host host = {
+    .size = sizeof host, .now_ms = now_ms, .wake = no_wake, .note = note, .max_events = 100000, .max_bytes = 1 << 30
+};
 
 static inline void set_up(void)
 {
@@ -135,10 +136,11 @@ static inline int take_events(const li_queue *q, int n, int are_ended, char *see
     size_t got, i;
 
     ck_assert_int_eq(q->ops->lane(q->self, "fn", 2, &lane, NULL), LI_OK);
-    while (count < n && q->ops->take(q->self, lane, clock_ms, clock_ms + 1000000, GROUP, leases, &got) == LI_OK && got > 0)
+    while (count < n && q->ops->take(q->self, lane, clock_ms, clock_ms + 1000000, GROUP, leases, &got) == LI_OK &&
+           got > 0)
         for (i = 0; i < got; i++, count++) {
             memcpy(&k, leases[i].header->id.bytes, sizeof k);
-            ck_assert(k >= 0 && k < EVENTS && seen[k] == are_ended);        /* none comes twice */
+            ck_assert(k >= 0 && k < EVENTS && seen[k] == are_ended); /* none comes twice */
             seen[k] = !are_ended;
             if (are_ended)
                 ck_assert_int_eq(q->ops->ack(q->self, &leases[i].token, 1), LI_OK);

@@ -19,12 +19,12 @@
 #include <unistd.h>
 
 typedef struct pg_server {
-    char bin[200];               /* where its programs are; "": it is not installed */
+    char bin[200]; /* where its programs are; "": it is not installed */
     char dir[200];
-    pid_t pid;                   /* 0: it does not run */
-    pid_t standby;               /* of a second one, which has each commit before it is told; 0: there is none */
-    pid_t pooler;                /* between us and the server; 0: nothing is */
-    int is_safe;                 /* they flush their disks; set it before the start */
+    pid_t pid;     /* 0: it does not run */
+    pid_t standby; /* of a second one, which has each commit before it is told; 0: there is none */
+    pid_t pooler;  /* between us and the server; 0: nothing is */
+    int is_safe;   /* they flush their disks; set it before the start */
 } pg_server;
 
 /* PG_BIN, or the newest of Debian's. */
@@ -80,15 +80,26 @@ static inline const char *pg_uri(const pg_server *s, const char *rest)
     static int turn;
 
     turn = (turn + 1) % 4;
-    snprintf(uri[turn], sizeof uri[turn], "postgresql://test@/postgres?host=%s%s%s", s->dir, s->pooler ? "&port=6432" : "", rest);
+    snprintf(uri[turn], sizeof uri[turn], "postgresql://test@/postgres?host=%s%s%s", s->dir,
+             s->pooler ? "&port=6432" : "", rest);
     return uri[turn];
 }
 
 static inline void pg_serve(pg_server *s)
 {
     char data[300], sockets[300];
-    const char *const serve[] = { "postgres", "-D", data, "-c", sockets, "-c", "listen_addresses=", "-c", s->is_safe ? "fsync=on" : "fsync=off",
-                                  "-c", "max_connections=200", NULL };
+    const char *const serve[] = { "postgres",
+                                  "-D",
+                                  data,
+                                  "-c",
+                                  sockets,
+                                  "-c",
+                                  "listen_addresses=",
+                                  "-c",
+                                  s->is_safe ? "fsync=on" : "fsync=off",
+                                  "-c",
+                                  "max_connections=200",
+                                  NULL };
     int tries;
 
     snprintf(data, sizeof data, "%.200s/data", s->dir);
@@ -104,7 +115,8 @@ static inline int pg_start(pg_server *s)
     const struct passwd *user = geteuid() == 0 ? getpwnam("postgres") : NULL;
     const char *tmp = getenv("TMPDIR");
     char data[300];
-    const char *const make[] = { "initdb", "-D", data, "-U", "test", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync", NULL };
+    const char *const make[] = { "initdb", "-D", data,   "-U",         "test",      "-A",
+                                 "trust",  "-E", "UTF8", "--locale=C", "--no-sync", NULL };
 
     snprintf(s->dir, sizeof s->dir, "%.100s/li-pg-XXXXXX", tmp && strlen(tmp) < 60 ? tmp : "/tmp");
     if (!mkdtemp(s->dir) || (user && chown(s->dir, user->pw_uid, user->pw_gid) != 0))
@@ -122,9 +134,23 @@ static inline const char *pg_ask(const pg_server *s, const char *sql);
 static inline int pg_add_standby(pg_server *s)
 {
     char data[300], sockets[300];
-    const char *const copy[] = { "pg_basebackup", "-R", "-c", "fast", "--no-sync", "-D", data, "-d", pg_uri(s, ""), NULL };
-    const char *const serve[] = { "postgres", "-D", data, "-p", "5433", "-c", sockets, "-c", "listen_addresses=", "-c", s->is_safe ? "fsync=on" : "fsync=off",
-                                  "-c", "max_connections=200", NULL };
+    const char *const copy[] = {
+        "pg_basebackup", "-R", "-c", "fast", "--no-sync", "-D", data, "-d", pg_uri(s, ""), NULL
+    };
+    const char *const serve[] = { "postgres",
+                                  "-D",
+                                  data,
+                                  "-p",
+                                  "5433",
+                                  "-c",
+                                  sockets,
+                                  "-c",
+                                  "listen_addresses=",
+                                  "-c",
+                                  s->is_safe ? "fsync=on" : "fsync=off",
+                                  "-c",
+                                  "max_connections=200",
+                                  NULL };
     int tries;
 
     snprintf(data, sizeof data, "%.200s/second", s->dir);
@@ -134,7 +160,8 @@ static inline int pg_add_standby(pg_server *s)
     s->standby = pg_spawn(s, serve);
     pg_ask(s, "ALTER SYSTEM SET synchronous_standby_names = '*'");
     pg_ask(s, "SELECT pg_reload_conf()");
-    for (tries = 0; tries < 600 && strcmp(pg_ask(s, "SELECT sync_state FROM pg_stat_replication"), "sync") != 0; tries++)
+    for (tries = 0; tries < 600 && strcmp(pg_ask(s, "SELECT sync_state FROM pg_stat_replication"), "sync") != 0;
+         tries++)
         usleep(50000);
     return tries < 600 ? 0 : -1;
 }
@@ -153,8 +180,11 @@ static inline int pg_add_pooler(pg_server *s)
     file = fopen(path, "w");
     if (!file)
         return -1;
-    fprintf(file, "[databases]\npostgres = host=%s user=test\n[pgbouncer]\nlisten_addr =\nlisten_port = 6432\nunix_socket_dir = %s\n"
-                  "auth_type = any\npool_mode = transaction\ndefault_pool_size = 5\n", s->dir, s->dir);
+    fprintf(
+        file,
+        "[databases]\npostgres = host=%s user=test\n[pgbouncer]\nlisten_addr =\nlisten_port = 6432\nunix_socket_dir = %s\n"
+        "auth_type = any\npool_mode = transaction\ndefault_pool_size = 5\n",
+        s->dir, s->dir);
     fclose(file);
     s->pooler = pg_spawn(s, serve);
     for (tries = 0; tries < 600 && PQping(pg_uri(s, "")) != PQPING_OK; tries++)
@@ -204,7 +234,9 @@ static inline const char *pg_ask(const pg_server *s, const char *sql)
     PGconn *conn = PQconnectdb(pg_uri(s, ""));
     PGresult *result = PQexec(conn, sql);
 
-    snprintf(value, sizeof value, "%s", PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) > 0 ? PQgetvalue(result, 0, 0) : PQresultErrorMessage(result));
+    snprintf(value, sizeof value, "%s",
+             PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) > 0 ? PQgetvalue(result, 0, 0)
+                                                                                : PQresultErrorMessage(result));
     PQclear(result);
     PQfinish(conn);
     return value;

@@ -11,11 +11,11 @@ static li_runtimes *runtimes;
 
 /* What the host was asked for. */
 static struct {
-    li_runtime *runtime;         /* the last that was started; retained */
+    li_runtime *runtime; /* the last that was started; retained */
     int n_started, n_stopped, reason;
-    int is_refused;              /* start fails */
-    int is_gone;                 /* the client of a parked `next` */
-    const char *printed;         /* what is still in the pipe; NULL: nothing */
+    int is_refused;      /* start fails */
+    int is_gone;         /* the client of a parked `next` */
+    const char *printed; /* what is still in the pipe; NULL: nothing */
 } asked;
 
 /* An answer to a runtime. */
@@ -73,7 +73,8 @@ static void take_reply(void *user, const li_api_response *response)
         at += (size_t)snprintf(r->headers + at, sizeof r->headers - at, "%s: %s\n", response->headers[i].name.ptr,
                                response->headers[i].value.ptr);
     r->len = response->body.len;
-    snprintf(r->body, sizeof r->body, "%.*s", (int)(r->len < sizeof r->body ? r->len : 0), response->body.ptr ? response->body.ptr : "");
+    snprintf(r->body, sizeof r->body, "%.*s", (int)(r->len < sizeof r->body ? r->len : 0),
+             response->body.ptr ? response->body.ptr : "");
 }
 
 static void count_ready(void *user)
@@ -82,7 +83,8 @@ static void count_ready(void *user)
 }
 
 /* Begin a request; headers: "Name: value\n" each. */
-static inline li_runtime_request *begin_ask(li_runtime *runtime, const char *method, const char *target, const char *headers, reply *r)
+static inline li_runtime_request *begin_ask(li_runtime *runtime, const char *method, const char *target,
+                                            const char *headers, reply *r)
 {
     li_runtime_request *request = NULL;
     li_api_header of[8];
@@ -106,7 +108,8 @@ static inline li_runtime_request *begin_ask(li_runtime *runtime, const char *met
     return request;
 }
 
-static inline void ask_with(li_runtime *runtime, const char *method, const char *target, const char *headers, const char *body, reply *r)
+static inline void ask_with(li_runtime *runtime, const char *method, const char *target, const char *headers,
+                            const char *body, reply *r)
 {
     li_runtime_request *request = begin_ask(runtime, method, target, headers, r);
 
@@ -166,7 +169,7 @@ static inline void runtimes_begin(void)
     li_error err = LI_ERROR_INIT;
 
     memset(&asked, 0, sizeof asked);
-    clock.watchdog_ms = 1;       /* for runtimes that never answer */
+    clock.watchdog_ms = 1; /* for runtimes that never answer */
     ck_assert_int_eq(li_clock_virtual_new(NULL, &clock, &w.clock), LI_OK);
     engine.clock = w.clock;
     ck_assert_int_eq(li_engine_new(&w.engine, &engine, NULL), LI_OK);
@@ -180,7 +183,7 @@ static inline void runtimes_begin(void)
 
 static inline void runtimes_end(void)
 {
-    advance_s(&w, 7200);         /* whoever still works has no time left */
+    advance_s(&w, 7200); /* whoever still works has no time left */
     world_free(&w);
     li_runtime_release(asked.runtime);
     li_runtimes_free(runtimes);
@@ -204,7 +207,8 @@ static void take_result(void *user, li_status status, const li_invoke_result *re
         return;
     called.function_error = result->function_error;
     snprintf(called.payload, sizeof called.payload, "%.*s", (int)result->payload_len, result->payload);
-    snprintf(called.log, sizeof called.log, "%.*s", (int)result->log_tail_len, result->log_tail ? result->log_tail : "");
+    snprintf(called.log, sizeof called.log, "%.*s", (int)result->log_tail_len,
+             result->log_tail ? result->log_tail : "");
 }
 
 static inline void invoke(const char *payload)

@@ -49,7 +49,8 @@ static inline const char *calls(const char *name)
 
     text[0] = '\0';
     for (i = 0; (c = li_template_get_call(last, i)) != NULL; i++)
-        if (name ? strcmp(c->name, name) == 0 : strcmp(c->name, "AddTrigger") == 0 || strcmp(c->name, "CreateEventSourceMapping") == 0)
+        if (name ? strcmp(c->name, name) == 0
+                 : strcmp(c->name, "AddTrigger") == 0 || strcmp(c->name, "CreateEventSourceMapping") == 0)
             snprintf(text + strlen(text), sizeof text - strlen(text), "%s\n", c->input ? c->input : c->reason);
     return text;
 }

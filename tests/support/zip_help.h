@@ -10,7 +10,7 @@
 #include "base/crc.h"
 
 typedef struct zip_maker {
-    lii_buf out, list;           /* the files, and the directory at the end */
+    lii_buf out, list; /* the files, and the directory at the end */
     unsigned n;
 } zip_maker;
 
@@ -39,7 +39,7 @@ static inline void zip_add(zip_maker *zip, const char *name, size_t name_len, mo
         if (is_list)
             zip_number(to, mode ? 0x0314 : 20, 2);
         zip_number(to, 20, 2);
-        zip_number(to, 0, 8);                    /* flags, stored, time and date */
+        zip_number(to, 0, 8); /* flags, stored, time and date */
         zip_number(to, lii_crc32(data, len), 4);
         zip_number(to, len, 4);
         zip_number(to, len, 4);

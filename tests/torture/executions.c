@@ -123,11 +123,12 @@ static int live(const char *path, int n)
     specs[0].flags = LI_FUNCTION_DURABLE;
     specs[1].name = li_z("echo");
     specs[1].handler = echo;
-    if (li_sqlite_open(&file, &options.queue, &options.store, &err) != LI_OK || li_engine_new(&engine, &options, &err) != LI_OK ||
-        li_durable_add(engine, &err) != LI_OK || li_function_register(engine, &specs[0], NULL, &err) != LI_OK ||
+    if (li_sqlite_open(&file, &options.queue, &options.store, &err) != LI_OK ||
+        li_engine_new(&engine, &options, &err) != LI_OK || li_durable_add(engine, &err) != LI_OK ||
+        li_function_register(engine, &specs[0], NULL, &err) != LI_OK ||
         li_function_register(engine, &specs[1], NULL, &err) != LI_OK || li_engine_start(engine, 4, &err) != LI_OK)
         return fprintf(stderr, "%s\n", err.text), 2;
-    for (i = 0; i < n; i++) {            /* by name: those that were started are found */
+    for (i = 0; i < n; i++) { /* by name: those that were started are found */
         li_durable_options o = LI_DURABLE_OPTIONS_INIT;
         char name[16];
 
@@ -139,7 +140,8 @@ static int live(const char *path, int n)
     do {
         memset(counts, 0, sizeof counts);
         nap();
-        if (li_durable_each(engine, "work", LI_Z, 0, count, counts, &err) != LI_OK || counts[0] + counts[1] + counts[2] != n)
+        if (li_durable_each(engine, "work", LI_Z, 0, count, counts, &err) != LI_OK ||
+            counts[0] + counts[1] + counts[2] != n)
             return fprintf(stderr, "%d run, %d succeeded, %d failed, of %d\n", counts[0], counts[1], counts[2], n), 2;
     } while (counts[0] > 0);
     if (failed[0])

@@ -9,7 +9,7 @@
 #ifdef __cplusplus
 extern "C"
 #endif
-__declspec(dllimport) void __stdcall Sleep(unsigned long ms);
+    __declspec(dllimport) void __stdcall Sleep(unsigned long ms);
 #define LI_CH_SLEEP_MS(ms) Sleep(ms)
 #else
 #include <poll.h>
@@ -23,18 +23,18 @@ extern "C" {
 #endif
 
 typedef struct li_contract_shared_env {
-    li_contract_queue_env queue;                      /* the first server; its close is also called for the second one */
+    li_contract_queue_env queue; /* the first server; its close is also called for the second one */
     /* opens a second server on the most recently opened store; user is the queue's */
     li_status (*join)(void *user, li_queue *queue);
-    uint32_t patience_ms;                             /* how long a server may take to notice a change; 0: 60,000 */
-    uint32_t reserved;                                /* 0 */
+    uint32_t patience_ms; /* how long a server may take to notice a change; 0: 60,000 */
+    uint32_t reserved;    /* 0 */
 } li_contract_shared_env;
 
 typedef struct li_ch {
     li_cq one;
     li_cq two;
     uint32_t patience_ms;
-    uint32_t is_found;         /* the second server knows the lane "theirs"; guarded by its lock */
+    uint32_t is_found; /* the second server knows the lane "theirs"; guarded by its lock */
 } li_ch;
 
 static inline void li_ch_found(void *user, const char *lane)
@@ -70,7 +70,7 @@ static inline int li_ch_take(li_ch *w, uint32_t lane, li_lease *lease)
 
     do {
         if (w->two.queue.ops->take(w->two.queue.self, lane, w->two.now_ms, UINT64_MAX, 1, lease, &n) != LI_OK)
-            n = 0;             /* it may be unsure whether its own lease is valid */
+            n = 0; /* it may be unsure whether its own lease is valid */
     } while (n == 0 && li_ch_wait(&left_ms));
     return n == 1;
 }
@@ -102,8 +102,9 @@ static inline int li_ch_inherit(li_ch *w, li_lease *first, li_lease *second)
     li_ch_drive(&w->one, 1);
     li_cq_put(&w->one, w->one.lane, w->one.now_ms, "x", 1);
     LI_CONTRACT_CHECK(w->one.c, li_cq_take(&w->one, w->one.lane, UINT64_MAX, 1, first) == 1);
-    if (!w->one.c->has_failed && w->two.queue.ops->take(w->two.queue.self, w->two.lane, w->two.now_ms, UINT64_MAX, 1, second, &n) == LI_OK)
-        LI_CONTRACT_CHECK(w->one.c, n == 0);         /* the event stays leased while the first server lives */
+    if (!w->one.c->has_failed &&
+        w->two.queue.ops->take(w->two.queue.self, w->two.lane, w->two.now_ms, UINT64_MAX, 1, second, &n) == LI_OK)
+        LI_CONTRACT_CHECK(w->one.c, n == 0); /* the event stays leased while the first server lives */
     li_ch_drive(&w->one, 0);
     if (!w->one.c->has_failed)
         LI_CONTRACT_CHECK(w->one.c, li_ch_take(w, w->two.lane, second));
@@ -125,12 +126,14 @@ static inline void li_ch_late_writes(li_ch *w)
 
     if (!li_ch_inherit(w, &first, &second))
         return;
-    LI_CONTRACT_CHECK(w->one.c, w->one.queue.ops->resolve(w->one.queue.self, first.token, LI_EVENT_DELIVERED, "1", 1, li_cq_done, &w->one) == LI_OK);
+    LI_CONTRACT_CHECK(w->one.c, w->one.queue.ops->resolve(w->one.queue.self, first.token, LI_EVENT_DELIVERED, "1", 1,
+                                                          li_cq_done, &w->one) == LI_OK);
     li_cq_flush(&w->one);
     LI_CONTRACT_CHECK(w->one.c, w->one.done_status == LI_E_NOT_FOUND);
     w->one.queue.ops->ack(w->one.queue.self, &first.token, 1);
     li_cq_flush(&w->one);
-    LI_CONTRACT_CHECK(w->one.c, w->two.queue.ops->resolve(w->two.queue.self, second.token, LI_EVENT_DELIVERED, "2", 1, li_cq_done, &w->two) == LI_OK);
+    LI_CONTRACT_CHECK(w->one.c, w->two.queue.ops->resolve(w->two.queue.self, second.token, LI_EVENT_DELIVERED, "2", 1,
+                                                          li_cq_done, &w->two) == LI_OK);
     li_cq_flush(&w->two);
     LI_CONTRACT_CHECK(w->one.c, w->two.done_status == LI_OK);
 }
@@ -161,7 +164,8 @@ static inline void li_ch_known_key(li_ch *w)
     li_ch_put_key(&w->two);
     LI_CONTRACT_CHECK(w->one.c, w->two.key_id == id);
     if (!w->one.c->has_failed)
-        LI_CONTRACT_CHECK(w->one.c, li_cq_take(&w->one, w->one.lane, UINT64_MAX, 2, l) == 1 && li_cq_id(l[0].header) == id);
+        LI_CONTRACT_CHECK(w->one.c,
+                          li_cq_take(&w->one, w->one.lane, UINT64_MAX, 2, l) == 1 && li_cq_id(l[0].header) == id);
 }
 
 static inline int li_ch_open(li_ch *w, li_contract *c, const li_contract_shared_env *env)
@@ -177,7 +181,7 @@ static inline int li_ch_open(li_ch *w, li_contract *c, const li_contract_shared_
     LI_CONTRACT_CHECK(c, env->join(env->queue.user, &w->two.queue) == LI_OK);
     if (c->has_failed || !li_cq_attach(&w->two))
         return 0;
-    w->two.host.found = li_ch_found;                 /* from now on, its threads look for other servers' events */
+    w->two.host.found = li_ch_found; /* from now on, its threads look for other servers' events */
     li_ch_drive(&w->two, 1);
     return !c->has_failed;
 }

@@ -36,7 +36,8 @@ static inline int li_cv_rule_all(li_cv *t)
     for (i = 0; i < t->n_got; i++) {
         LI_CONTRACT_CHECK(t->c, t->got[i].identifier[0]);
         for (k = 0; k < i; k++)
-            LI_CONTRACT_CHECK(t->c, t->got[i].lane != t->got[k].lane || strcmp(t->got[i].identifier, t->got[k].identifier) != 0);
+            LI_CONTRACT_CHECK(t->c, t->got[i].lane != t->got[k].lane ||
+                                        strcmp(t->got[i].identifier, t->got[k].identifier) != 0);
     }
     return 1;
 }
@@ -142,8 +143,9 @@ static inline int li_cv_rule_event(li_cv *t)
             list[i] = &t->items[i];
             size += t->ops.encoded_size(t->source.self, list[i]);
         }
-        LI_CONTRACT_CHECK(t->c, t->ops.encode(t->source.self, list, fetch.n, &out) == LI_OK && li_cv_is_whole(e[1].text, e[1].len));
-        LI_CONTRACT_CHECK(t->c, e[1].len <= size);           /* the declared sizes must cover the output */
+        LI_CONTRACT_CHECK(t->c, t->ops.encode(t->source.self, list, fetch.n, &out) == LI_OK &&
+                                    li_cv_is_whole(e[1].text, e[1].len));
+        LI_CONTRACT_CHECK(t->c, e[1].len <= size); /* the declared sizes must cover the output */
         t->ops.release(t->source.self, &fetch);
     }
     free(e);
@@ -168,12 +170,13 @@ static inline int li_cv_rule_stop(li_cv *t)
             li_cv_copy(before, sizeof before, t->items[0].data, t->items[0].data_len);
         if (t->ops.stop)
             t->ops.stop(t->source.self, &t->lanes[lane]);
-        LI_CONTRACT_CHECK(t->c, fetch.n == 0 || (t->items[0].data_len == strlen(before) && memcmp(t->items[0].data, before, strlen(before)) == 0));
+        LI_CONTRACT_CHECK(t->c, fetch.n == 0 || (t->items[0].data_len == strlen(before) &&
+                                                 memcmp(t->items[0].data, before, strlen(before)) == 0));
         t->ops.release(t->source.self, &fetch);
     }
     t->n_lanes = 0;
     li_cv_close(t);
-    li_cv_put(t, 2, 3);                /* the source sends no notification for it */
+    li_cv_put(t, 2, 3); /* the source sends no notification for it */
     return 1;
 }
 
@@ -185,9 +188,13 @@ static inline int li_cv_rule_ready(li_cv *t)
     li_cv_take(t, 1, 0);
     __atomic_store_n(&t->n_posted, 0u, __ATOMIC_RELAXED);
     li_cv_put(t, 0, 1);
-    for (i = 0; __atomic_load_n(&t->n_posted, __ATOMIC_RELAXED) == 0 && t->env->work && i < (t->env->n_rounds ? t->env->n_rounds : 1000u); i++)
+    for (i = 0; __atomic_load_n(&t->n_posted, __ATOMIC_RELAXED) == 0 && t->env->work &&
+                i < (t->env->n_rounds ? t->env->n_rounds : 1000u);
+         i++)
         t->env->work(t->env->user);
-    LI_CONTRACT_CHECK(t->c, __atomic_load_n(&t->n_posted, __ATOMIC_RELAXED) > 0 || (t->ops.next_ready_ms && t->ops.next_ready_ms(t->source.self, &t->lanes[0]) != UINT64_MAX));
+    LI_CONTRACT_CHECK(t->c,
+                      __atomic_load_n(&t->n_posted, __ATOMIC_RELAXED) > 0 ||
+                          (t->ops.next_ready_ms && t->ops.next_ready_ms(t->source.self, &t->lanes[0]) != UINT64_MAX));
     return 1;
 }
 
@@ -210,7 +217,7 @@ static inline int li_cv_rule_steady(li_cv *t)
         li_cv_put(t, 0, 10);
         n += 10;
         li_cv_take(t, 10, LI_SETTLE_DONE);
-        for (lane = 0; lane < t->n_lanes; lane++)             /* also for fetches that return nothing */
+        for (lane = 0; lane < t->n_lanes; lane++) /* also for fetches that return nothing */
             if (li_cv_fetch(t, lane, 1, &fetch) == LI_OK)
                 t->ops.release(t->source.self, &fetch);
     }
@@ -274,8 +281,8 @@ static inline int li_cv_rule_describe(li_cv *t)
         for (i = 0; i < fetch.n; i++)
             list[i] = &t->items[i];
         if (fetch.n > 0)
-            LI_CONTRACT_CHECK(t->c, t->ops.describe(t->source.self, &t->lanes[lane], list, fetch.n, &out) == LI_OK && e->text[0] == '"' &&
-                                        li_cv_is_whole(e->text, e->len));
+            LI_CONTRACT_CHECK(t->c, t->ops.describe(t->source.self, &t->lanes[lane], list, fetch.n, &out) == LI_OK &&
+                                        e->text[0] == '"' && li_cv_is_whole(e->text, e->len));
         t->ops.release(t->source.self, &fetch);
     }
     free(e);
@@ -289,19 +296,19 @@ static inline void li_contract_source(li_contract *c, const li_contract_source_e
         const char *name;
         int (*run)(li_cv *t);
     } rules[] = {
-        { "lanes", li_cv_rule_lanes },       /* partitions have unique IDs, and can be counted without a buffer */
-        { "all", li_cv_rule_all },           /* each record arrives, with a unique ID */
-        { "order", li_cv_rule_order },       /* within a partition or message group */
-        { "demand", li_cv_rule_demand },     /* a fetch returns no more records than requested */
-        { "bytes", li_cv_rule_bytes },       /* records arrive unchanged */
-        { "event", li_cv_rule_event },       /* the event is complete JSON, within the declared size */
-        { "place", li_cv_rule_place },       /* a stream resumes after the last finished record */
-        { "latest", li_cv_rule_latest },     /* LATEST delivers later records only */
-        { "again", li_cv_rule_again },       /* unfinished records are delivered again after a crash */
-        { "done", li_cv_rule_done },         /* finished records are not delivered again */
-        { "retry", li_cv_rule_retry },       /* returned records are delivered again, in order */
-        { "stop", li_cv_rule_stop },         /* after a revocation, fetched records stay valid and no others are announced */
-        { "ready", li_cv_rule_ready },       /* new records are announced */
+        { "lanes", li_cv_rule_lanes },   /* partitions have unique IDs, and can be counted without a buffer */
+        { "all", li_cv_rule_all },       /* each record arrives, with a unique ID */
+        { "order", li_cv_rule_order },   /* within a partition or message group */
+        { "demand", li_cv_rule_demand }, /* a fetch returns no more records than requested */
+        { "bytes", li_cv_rule_bytes },   /* records arrive unchanged */
+        { "event", li_cv_rule_event },   /* the event is complete JSON, within the declared size */
+        { "place", li_cv_rule_place },   /* a stream resumes after the last finished record */
+        { "latest", li_cv_rule_latest }, /* LATEST delivers later records only */
+        { "again", li_cv_rule_again },   /* unfinished records are delivered again after a crash */
+        { "done", li_cv_rule_done },     /* finished records are not delivered again */
+        { "retry", li_cv_rule_retry },   /* returned records are delivered again, in order */
+        { "stop", li_cv_rule_stop },   /* after a revocation, fetched records stay valid and no others are announced */
+        { "ready", li_cv_rule_ready }, /* new records are announced */
         { "steady", li_cv_rule_steady },     /* memory does not grow with the number of processed records */
         { "memory", li_cv_rule_memory },     /* no record is lost when memory runs out */
         { "describe", li_cv_rule_describe }, /* members of a JSON object */

@@ -13,9 +13,9 @@ extern "C" {
 /* An allocator that counts live blocks, and can be made to fail once. */
 typedef struct li_contract_memory {
     li_allocator allocator;
-    int64_t live;              /* blocks */
-    int64_t made;              /* in total */
-    int64_t fail_in;           /* fail after this many more allocations; -1: never */
+    int64_t live;    /* blocks */
+    int64_t made;    /* in total */
+    int64_t fail_in; /* fail after this many more allocations; -1: never */
 } li_contract_memory;
 
 static inline void *li_cm_realloc(void *self, void *block, size_t size)
@@ -44,7 +44,9 @@ static inline void li_cm_free(void *self, void *block)
 
 static inline void li_contract_memory_init(li_contract_memory *memory)
 {
-    static const li_allocator_ops ops = { sizeof(li_allocator_ops), 1, 0, "counted", li_cm_alloc, li_cm_realloc, li_cm_free };
+    static const li_allocator_ops ops = {
+        sizeof(li_allocator_ops), 1, 0, "counted", li_cm_alloc, li_cm_realloc, li_cm_free
+    };
 
     memory->allocator.ops = &ops;
     memory->allocator.self = memory;
@@ -70,7 +72,7 @@ typedef struct li_contract_source_env {
     const char *arn;
     /* number of records in the test "steady"; 0: 100000. Records that the source retains count as growth */
     uint32_t n_many;
-    uint32_t n_rounds;         /* how often work is called before a test gives up; 0: 1000 */
+    uint32_t n_rounds; /* how often work is called before a test gives up; 0: 1000 */
     void *user;
 } li_contract_source_env;
 
@@ -87,7 +89,7 @@ typedef struct li_cv {
     li_contract *c;
     const li_contract_source_env *env;
     li_source source;
-    li_source_ops ops;         /* with NULL for members that an older table lacks */
+    li_source_ops ops; /* with NULL for members that an older table lacks */
     li_source_host host;
     li_source_position from;
     li_contract_memory own;
@@ -118,12 +120,13 @@ static inline void li_cv_post(void *host, int32_t event, const li_source_lane *l
     li_cv *t = (li_cv *)host;
 
     (void)event, (void)lane, (void)deadline_ms;
-    __atomic_fetch_add(&t->n_posted, 1u, __ATOMIC_RELAXED);   /* any thread */
+    __atomic_fetch_add(&t->n_posted, 1u, __ATOMIC_RELAXED); /* any thread */
     if (!t->is_open)
         li_contract_fail(t->c, "nothing is posted after close", __LINE__);
 }
 
-static inline li_status li_cv_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len)
+static inline li_status li_cv_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size,
+                                           size_t *len)
 {
     (void)host, (void)lane, (void)lane_len, (void)out, (void)out_size, (void)len;
     return LI_E_NOT_FOUND;
@@ -299,7 +302,8 @@ static inline void li_cv_settled(void *user, li_status status, size_t n_done)
 }
 
 /* Uses change if the source has it, and waits for the result. position is used by COMMIT. */
-static inline void li_cv_change(li_cv *t, size_t lane, const li_item *items, size_t n, int32_t kind, const char *position)
+static inline void li_cv_change(li_cv *t, size_t lane, const li_item *items, size_t n, int32_t kind,
+                                const char *position)
 {
     const li_item *list[LI_CV_FETCH];
     li_source_change change;
@@ -354,7 +358,8 @@ static inline size_t li_cv_take(li_cv *t, size_t n, int32_t how)
         size_t before = count;
 
         for (lane = 0; lane < t->n_lanes && count < n; lane++) {
-            if (li_cv_fetch(t, lane, n - count < (size_t)LI_CV_FETCH ? n - count : (size_t)LI_CV_FETCH, &fetch) != LI_OK)
+            if (li_cv_fetch(t, lane, n - count < (size_t)LI_CV_FETCH ? n - count : (size_t)LI_CV_FETCH, &fetch) !=
+                LI_OK)
                 continue;
             for (k = 0; k < fetch.n && k < LI_CV_FETCH; k++)
                 li_cv_keep(t, lane, &t->items[k]);

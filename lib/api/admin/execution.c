@@ -1,11 +1,11 @@
 /* execution.c - durable executions of all functions in one list, and histories tried on the functions of today. */
 #include "api/lambda/durable.h"
 
-enum { LIST_MOST = 1000, HISTORY_MOST = 128 << 20 };     /* of all that an execution may write, and its names */
+enum { LIST_MOST = 1000, HISTORY_MOST = 128 << 20 }; /* of all that an execution may write, and its names */
 
 typedef struct listing {
     lii_json_writer w;
-    char version[24];                 /* ""; all */
+    char version[24]; /* ""; all */
     size_t n;
 } listing;
 
@@ -37,7 +37,8 @@ static void list_executions(lii_request *request)
     l.n = 0;
     l.version[0] = '\0';
     if (lii_request_query(request, "function", function, sizeof function) < 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The parameter function must be a function name");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "The parameter function must be a function name");
         return;
     }
     if (function[0]) {
@@ -79,7 +80,8 @@ static void replay(lii_request *request)
     li_slice name = request->parts[0], history = request->given.body;
     const li_api_options *o = &request->api->options;
     li_error err = LI_ERROR_INIT;
-    li_status status = li_durable_replay(request->engine, name.ptr, name.len, history.ptr ? history.ptr : "", history.len, &err);
+    li_status status =
+        li_durable_replay(request->engine, name.ptr, name.len, history.ptr ? history.ptr : "", history.len, &err);
 
     if (status == LI_E_NOTSUP && o->replay)
         o->replay(o->user, name, history, tell_difference, request);

@@ -17,16 +17,16 @@ typedef struct history_row {
     uint64_t sequence;
     li_id id;
     struct history_row *same_id; /* another attempt */
-    lii_buf members;             /* of its JSON object, without the braces. Empty if its first entry was deleted meanwhile */
+    lii_buf members; /* of its JSON object, without the braces. Empty if its first entry was deleted meanwhile */
     lii_json_writer w;
     int has_result, has_cause;
 } history_row;
 
 typedef struct history_search {
-    char function[200], status[16], trace[200], request_id[64];  /* the filters; "": any */
-    lii_buf batches;             /* li_id, sorted: the batches that have a record of the trace */
-    lii_buf chosen;              /* uint64_t: the sequences of the invocations that match */
-    history_row *rows;           /* by sequence */
+    char function[200], status[16], trace[200], request_id[64]; /* the filters; "": any */
+    lii_buf batches;   /* li_id, sorted: the batches that have a record of the trace */
+    lii_buf chosen;    /* uint64_t: the sequences of the invocations that match */
+    history_row *rows; /* by sequence */
     size_t n_rows, n_steps;
     lii_table by_id;
     lii_json_writer *steps;
@@ -77,7 +77,8 @@ static int32_t note_batch(void *user, const li_history_entry *e)
 static int is_of_trace(const history_search *s, const li_history_entry *e)
 {
     return lii_slice_is(lii_trace_field(e->trace, "Root="), s->trace) ||
-           (s->batches.len > 0 && bsearch(&e->id, s->batches.data, s->batches.len / sizeof e->id, sizeof e->id, compare_ids));
+           (s->batches.len > 0 &&
+            bsearch(&e->id, s->batches.data, s->batches.len / sizeof e->id, sizeof e->id, compare_ids));
 }
 
 static int32_t choose_invocation(void *user, const li_history_entry *e)
@@ -85,10 +86,12 @@ static int32_t choose_invocation(void *user, const li_history_entry *e)
     history_search *s = user;
     int is_chosen;
 
-    if (e->kind != (s->status[0] ? LI_HISTORY_RESULT : LI_HISTORY_INVOKE) || (s->function[0] && strcmp(s->function, e->function) != 0))
+    if (e->kind != (s->status[0] ? LI_HISTORY_RESULT : LI_HISTORY_INVOKE) ||
+        (s->function[0] && strcmp(s->function, e->function) != 0))
         return 0;
     if (s->status[0])
-        is_chosen = strcmp(s->status, "failed") == 0 ? strcmp(e->what, "success") != 0 : strcmp(e->what, s->status) == 0;
+        is_chosen = strcmp(s->status, "failed") == 0 ? strcmp(e->what, "success") != 0
+                                                     : strcmp(e->what, s->status) == 0;
     else
         is_chosen = (!s->trace[0] || is_of_trace(s, e)) && strncmp(e->what, s->request_id, strlen(s->request_id)) == 0;
     if (is_chosen)
@@ -140,7 +143,7 @@ static int32_t fill_row(void *user, const li_history_entry *e)
     if (row && e->kind == LI_HISTORY_INVOKE) {
         write_beginning(&row->w, e);
         row->id = e->id;
-        lii_table_put(&s->by_id, (const char *)&row->id, sizeof row->id, row, &other);       /* its room is reserved */
+        lii_table_put(&s->by_id, (const char *)&row->id, sizeof row->id, row, &other); /* its room is reserved */
         row->same_id = other;
     } else if (row && row->members.len > 0) {
         write_outcome(&row->w, e);
@@ -186,7 +189,8 @@ static int32_t note_related(void *user, const li_history_entry *e)
     }
     if (s->trace[0] && e->kind == LI_HISTORY_STEP && row)
         write_step(s, e, row);
-    else if (s->trace[0] && e->kind == LI_HISTORY_SEND && lii_slice_is(lii_trace_field(e->parent_trace, "Root="), s->trace))
+    else if (s->trace[0] && e->kind == LI_HISTORY_SEND &&
+             lii_slice_is(lii_trace_field(e->parent_trace, "Root="), s->trace))
         write_step(s, e, NULL);
     return 0;
 }
@@ -260,7 +264,8 @@ static const char *read_filters(const lii_request *request, history_search *s, s
 {
     char number[8] = "";
 
-    if (lii_request_query(request, "function", s->function, sizeof s->function) < 0 || lii_request_query(request, "trace", s->trace, sizeof s->trace) < 0 ||
+    if (lii_request_query(request, "function", s->function, sizeof s->function) < 0 ||
+        lii_request_query(request, "trace", s->trace, sizeof s->trace) < 0 ||
         lii_request_query(request, "request", s->request_id, sizeof s->request_id) < 0)
         return "The parameter function, trace or request is too long, or cannot be URL-decoded";
     if (lii_request_query(request, "status", s->status, sizeof s->status) < 0 ||
@@ -268,7 +273,8 @@ static const char *read_filters(const lii_request *request, history_search *s, s
         return "The parameter status must be success, error, timeout or failed";
     if (s->status[0] && (s->trace[0] || s->request_id[0]))
         return "The parameter status cannot be combined with trace or request";
-    if (lii_request_query(request, "max", number, sizeof number) < 0 || strspn(number, "0123456789") != strlen(number) ||
+    if (lii_request_query(request, "max", number, sizeof number) < 0 ||
+        strspn(number, "0123456789") != strlen(number) ||
         (*max = number[0] ? strtoul(number, NULL, 10) : ROWS_DEFAULT) < 1 || *max > ROWS_MAX)
         return "The parameter max must be between 1 and 1000";
     return NULL;
@@ -304,6 +310,5 @@ static void list_invocations(lii_request *request)
 }
 
 const lii_route lii_invocation_routes[] = {
-    { "GET", "/_lambdainvoke/invocations", "invocations", list_invocations, LII_DOCUMENT, LII_ADMIN },
-    LII_ROUTES_END
+    { "GET", "/_lambdainvoke/invocations", "invocations", list_invocations, LII_DOCUMENT, LII_ADMIN }, LII_ROUTES_END
 };

@@ -11,7 +11,7 @@ typedef struct history_detail {
     uint64_t sequence;
     int is_found, is_truncated;
     lii_json_writer w;
-    lii_buf text;                /* the log, or the event that is run again */
+    lii_buf text; /* the log, or the event that is run again */
     char function[72], qualifier[136], tenant[LI_TENANT_MAX + 1];
     int32_t type;
 } history_detail;
@@ -31,8 +31,10 @@ static int read_invocation(history_detail *d, int32_t (*each)(void *user, const 
     if (d->is_found)
         lii_reply_error(d->request, 500, "ServiceException", "Service", "out of memory");
     else
-        lii_reply_error(d->request, 404, "ResourceNotFoundException", "User",
-                        "Invocation %.*s is not in the history. Its ID is wrong, or it was deleted to stay within history.bytes.", LII_TEXT_OF(id));
+        lii_reply_error(
+            d->request, 404, "ResourceNotFoundException", "User",
+            "Invocation %.*s is not in the history. Its ID is wrong, or it was deleted to stay within history.bytes.",
+            LII_TEXT_OF(id));
     return -1;
 }
 
@@ -86,7 +88,8 @@ static lii_json_value execution_input(li_slice event)
 
     if (lii_json_check(event.ptr, event.len, LII_JSON_DEPTH, NULL) != 0)
         return first;
-    state = lii_json_get(lii_json_get(lii_json_root(event.ptr, event.len), "InitialExecutionState", LI_Z), "Operations", LI_Z);
+    state = lii_json_get(lii_json_get(lii_json_root(event.ptr, event.len), "InitialExecutionState", LI_Z), "Operations",
+                         LI_Z);
     if (state.type == LII_JSON_ARRAY)
         lii_json_next(state, &at, &key, &first);
     return lii_json_get(lii_json_get(first, "ExecutionDetails", LI_Z), "InputPayload", LI_Z);

@@ -18,10 +18,10 @@ typedef struct link_item {
 
 typedef struct link_search {
     li_engine *engine;
-    lii_table links;             /* by "KIND\nFROM\nTO" */
-    lii_table senders;           /* by the Parent of an invocation's trace */
-    lii_table caused;            /* by request ID: what a trigger, mapping or destination has invoked */
-    const char *from;            /* the function whose configuration is being read */
+    lii_table links;   /* by "KIND\nFROM\nTO" */
+    lii_table senders; /* by the Parent of an invocation's trace */
+    lii_table caused;  /* by request ID: what a trigger, mapping or destination has invoked */
+    const char *from;  /* the function whose configuration is being read */
     li_status status;
 } link_search;
 
@@ -170,7 +170,5 @@ static void list_links(lii_request *request)
         lii_reply_error(request, 500, "ServiceException", "Service", "out of memory");
 }
 
-const lii_route lii_link_routes[] = {
-    { "GET", "/_lambdainvoke/links", "links", list_links, LII_DOCUMENT, LII_ADMIN },
-    LII_ROUTES_END
-};
+const lii_route lii_link_routes[] = { { "GET", "/_lambdainvoke/links", "links", list_links, LII_DOCUMENT, LII_ADMIN },
+                                      LII_ROUTES_END };

@@ -36,11 +36,13 @@ static void list_functions(lii_request *request)
     char after[200] = "";
 
     if (lii_request_query(request, "after", after, sizeof after) < 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "The parameter after must be a function name");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "The parameter after must be a function name");
         return;
     }
     lii_reply_list(request, &o.w, "Functions");
-    li_function_each(request->engine, after[0] ? after : NULL, after[0] ? LI_Z : 0, FUNCTIONS_SHOWN, write_function, &o);
+    li_function_each(request->engine, after[0] ? after : NULL, after[0] ? LI_Z : 0, FUNCTIONS_SHOWN, write_function,
+                     &o);
     lii_json_close(&o.w, ']');
     lii_json_member_string(&o.w, "Partition", li_engine_get_partition(request->engine), LI_Z);
     lii_json_member_string(&o.w, "Region", li_engine_get_region(request->engine), LI_Z);
@@ -50,6 +52,5 @@ static void list_functions(lii_request *request)
 }
 
 const lii_route lii_overview_routes[] = {
-    { "GET", "/_lambdainvoke/functions", "functions", list_functions, LII_DOCUMENT, LII_ADMIN },
-    LII_ROUTES_END
+    { "GET", "/_lambdainvoke/functions", "functions", list_functions, LII_DOCUMENT, LII_ADMIN }, LII_ROUTES_END
 };

@@ -56,7 +56,8 @@ static int read_values(li_slice query, lii_buf *texts, li_sample_value *values)
         if (n == VALUES || !equals)
             return -1;
         for (i = 0; i < 2; i++, part = &values[n].value) {
-            li_slice raw = i == 0 ? lii_slice(at, (size_t)(equals - at)) : lii_slice(equals + 1, (size_t)(stop - equals) - 1);
+            li_slice raw = i == 0 ? lii_slice(at, (size_t)(equals - at))
+                                  : lii_slice(equals + 1, (size_t)(stop - equals) - 1);
             char *text = texts->data + texts->len;
             long len = lii_percent_decode(raw, 1, text, raw.len + 1);
 
@@ -93,7 +94,8 @@ static void make_sample(lii_request *request)
                         "The query must have at most %d parameters, each as NAME=VALUE", VALUES);
         return;
     }
-    status = li_event_sample(NULL, service.ptr, service.len, event.ptr, event.len, n ? values : NULL, (size_t)n, write_event, &request->out, &err);
+    status = li_event_sample(NULL, service.ptr, service.len, event.ptr, event.len, n ? values : NULL, (size_t)n,
+                             write_event, &request->out, &err);
     lii_buf_fini(&texts);
     if (status == LI_E_NOT_FOUND)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "%s", err.text);

@@ -14,7 +14,7 @@ enum { SHARDS_MOST = 1000, KEY_MOST = 256, DATA_MOST = 10485760 };
 
 typedef struct listing {
     lii_json_writer *w;
-    const char *only;                  /* NULL: all of the kind */
+    const char *only; /* NULL: all of the kind */
     int32_t is_log;
     uint32_t n;
 } listing;
@@ -23,7 +23,8 @@ static void add_stream(void *user, const li_local_stream_info *info)
 {
     listing *l = user;
 
-    if (info->is_log != l->is_log || lii_arn_is_of(info->arn, LI_Z, "dynamodb") || (l->only && strcmp(l->only, info->name) != 0))
+    if (info->is_log != l->is_log || lii_arn_is_of(info->arn, LI_Z, "dynamodb") ||
+        (l->only && strcmp(l->only, info->name) != 0))
         return;
     l->n++;
     lii_json_open(l->w, '{');
@@ -130,10 +131,11 @@ static li_local_stream *find(lii_request *request, int is_log)
     li_config_get(request->engine, "local_queues.auto", &is_on);
     if (is_on)
         return make(request, is_log, 0, &is_new);
-    if (li_local_stream_get(request->engine, request->parts[0].ptr, request->parts[0].len, &stream) == LI_OK && is_log_of(stream) == is_log)
+    if (li_local_stream_get(request->engine, request->parts[0].ptr, request->parts[0].len, &stream) == LI_OK &&
+        is_log_of(stream) == is_log)
         return stream;
-    lii_reply_error(request, 404, "ResourceNotFoundException", "User", "There is no local %s %s", is_log ? "log" : "stream",
-                    request->parts[0].ptr);
+    lii_reply_error(request, 404, "ResourceNotFoundException", "User", "There is no local %s %s",
+                    is_log ? "log" : "stream", request->parts[0].ptr);
     return NULL;
 }
 
@@ -145,8 +147,10 @@ static int wrong(lii_request *request, const char *why)
     return -1;
 }
 
-static const char too_large[] = "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.";
-static const char full[] = "The stream or topic is full of unread records. Retry when its mappings have caught up, or raise limits.local_stream_bytes.";
+static const char too_large[] =
+    "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.";
+static const char full[] =
+    "The stream or topic is full of unread records. Retry when its mappings have caught up, or raise limits.local_stream_bytes.";
 
 static int refuse_record(lii_request *request, li_status status)
 {
@@ -193,7 +197,10 @@ static int put_one(lii_request *request, li_local_stream *stream, lii_json_write
 {
     li_slice data, key = lii_measured(lii_body_text(record, "PartitionKey"));
 
-    return decode(request, cJSON_GetObjectItemCaseSensitive(record, "Data"), &data) != 0 || put_record(request, stream, w, key, data) != 0 ? -1 : 0;
+    return decode(request, cJSON_GetObjectItemCaseSensitive(record, "Data"), &data) != 0 ||
+                   put_record(request, stream, w, key, data) != 0
+               ? -1
+               : 0;
 }
 
 /* All of them are right, or none is put. Data is bytes from here on, as many as the number beside it says. */
@@ -204,7 +211,8 @@ static int check_all(lii_request *request, const cJSON *records)
     cJSON *data;
     size_t n;
 
-    cJSON_ArrayForEach(record, records) {
+    cJSON_ArrayForEach(record, records)
+    {
         n = lii_measured(lii_body_text(record, "PartitionKey")).len;
         data = cJSON_GetObjectItemCaseSensitive(record, "Data");
         if (n < 1 || n > KEY_MOST)
@@ -232,12 +240,14 @@ static int put_all(lii_request *request, li_local_stream *stream, lii_json_write
         return -1;
     lii_buf_init(&results, &lii_malloc_allocator);
     lii_json_begin(w, &results);
-    cJSON_ArrayForEach(record, records) {
+    cJSON_ArrayForEach(record, records)
+    {
         const cJSON *data = cJSON_GetObjectItemCaseSensitive(record, "Data");
         li_slice key = lii_body_text(record, "PartitionKey");
 
         if (status == LI_OK)
-            status = li_local_stream_put(stream, key.ptr, key.len, data->valuestring, (size_t)data->valuedouble, sequence);
+            status =
+                li_local_stream_put(stream, key.ptr, key.len, data->valuestring, (size_t)data->valuedouble, sequence);
         if (status != LI_OK && record == records->child)
             return refuse_record(request, status);
         lii_json_open(w, '{');
@@ -245,7 +255,9 @@ static int put_all(lii_request *request, li_local_stream *stream, lii_json_write
             lii_json_member_string(w, "SequenceNumber", sequence, LI_Z);
         } else {
             n_failed++;
-            lii_json_member_string(w, "ErrorCode", status == LI_E_FULL ? "ProvisionedThroughputExceededException" : "InternalFailure", LI_Z);
+            lii_json_member_string(w, "ErrorCode",
+                                   status == LI_E_FULL ? "ProvisionedThroughputExceededException" : "InternalFailure",
+                                   LI_Z);
             lii_json_member_string(w, "ErrorMessage", status == LI_E_FULL ? full : li_strerror(status), LI_Z);
         }
         lii_json_close(w, '}');
@@ -262,7 +274,8 @@ static cJSON *object_of(li_slice body)
 {
     cJSON *document = body.len > 0 && body.ptr[0] == '{' ? cJSON_ParseWithLength(body.ptr, body.len) : NULL;
 
-    if (cJSON_HasObjectItem(document, "Data") || cJSON_HasObjectItem(document, "Records") || cJSON_HasObjectItem(document, "Value"))
+    if (cJSON_HasObjectItem(document, "Data") || cJSON_HasObjectItem(document, "Records") ||
+        cJSON_HasObjectItem(document, "Value"))
         return document;
     cJSON_Delete(document);
     return NULL;
@@ -295,10 +308,12 @@ static void put_stream_records(lii_request *request)
 
 static int is_log_record(lii_request *request, const cJSON *body)
 {
-    const cJSON *key = cJSON_GetObjectItemCaseSensitive(body, "Key"), *value = cJSON_GetObjectItemCaseSensitive(body, "Value"),
+    const cJSON *key = cJSON_GetObjectItemCaseSensitive(body, "Key"),
+                *value = cJSON_GetObjectItemCaseSensitive(body, "Value"),
                 *partition = cJSON_GetObjectItemCaseSensitive(body, "Partition");
 
-    if ((!key || cJSON_IsNull(key) || cJSON_IsString(key)) && (cJSON_IsNull(value) || cJSON_IsString(value)) && (!partition || cJSON_IsNumber(partition)))
+    if ((!key || cJSON_IsNull(key) || cJSON_IsString(key)) && (cJSON_IsNull(value) || cJSON_IsString(value)) &&
+        (!partition || cJSON_IsNumber(partition)))
         return 1;
     wrong(request, "The Key and Value of a record must be strings or null, and its Partition must be a number.");
     return 0;
@@ -320,7 +335,8 @@ static void put_log_record(lii_request *request)
     if (cJSON_HasObjectItem(body, "Value")) {
         key = lii_measured(lii_body_text(body, "Key"));
         value = lii_measured(lii_body_text(body, "Value"));
-        if (!is_log_record(request, body) || lii_body_number(request, body, "Partition", 0, SHARDS_MOST - 1, &partition) < 0) {
+        if (!is_log_record(request, body) ||
+            lii_body_number(request, body, "Partition", 0, SHARDS_MOST - 1, &partition) < 0) {
             cJSON_Delete(body);
             return;
         }
@@ -328,7 +344,8 @@ static void put_log_record(lii_request *request)
     status = li_local_log_put(log, (uint32_t)partition, key.ptr, key.len, value.ptr, value.len, &offset);
     cJSON_Delete(body);
     if (status == LI_E_NOT_FOUND)
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The topic has no partition %d", (int)partition);
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The topic has no partition %d",
+                        (int)partition);
     else if (status != LI_OK)
         refuse_record(request, status);
     if (status != LI_OK)
@@ -355,13 +372,15 @@ static void reshard(lii_request *request, int is_merge)
     cJSON_Delete(body);
     if (got < 0)
         return;
-    status = is_merge ? li_local_stream_merge(stream, (uint32_t)shard, (uint32_t)neighbour) : li_local_stream_split(stream, (uint32_t)shard);
+    status = is_merge ? li_local_stream_merge(stream, (uint32_t)shard, (uint32_t)neighbour)
+                      : li_local_stream_split(stream, (uint32_t)shard);
     if (status == LI_OK)
         lii_reply_empty(request, 204);
     else if (status == LI_E_NOT_FOUND || status == LI_E_INVALID)
-        wrong(request, status == LI_E_INVALID ?
-              "Only adjacent shards can be merged, and only a shard with more than one hash key can be split." :
-              "The shard does not exist or is closed.");
+        wrong(request,
+              status == LI_E_INVALID
+                  ? "Only adjacent shards can be merged, and only a shard with more than one hash key can be split."
+                  : "The shard does not exist or is closed.");
     else
         lii_reply_plain(request, status, NULL);
 }

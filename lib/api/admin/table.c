@@ -47,7 +47,8 @@ static void put_table(lii_request *request)
     o.name = request->parts[0];
     o.partition_key = lii_body_text(body, "PartitionKey");
     o.sort_key = lii_body_text(body, "SortKey");
-    o.view_type = view.ptr ? lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', view) : LI_VIEW_NEW_AND_OLD_IMAGES;
+    o.view_type = view.ptr ? lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', view)
+                           : LI_VIEW_NEW_AND_OLD_IMAGES;
     o.is_change = li_local_table_get(request->engine, o.name.ptr, o.name.len, NULL) == LI_OK;
     status = li_local_table_new(request->engine, &o, &stream, &err);
     cJSON_Delete(body);
@@ -86,7 +87,8 @@ static void put_record(lii_request *request)
     }
     cJSON_Delete(body);
     if (li_local_table_get(request->engine, request->parts[0].ptr, request->parts[0].len, &stream) != LI_OK) {
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The table %s has no local stream", request->parts[0].ptr);
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The table %s has no local stream",
+                        request->parts[0].ptr);
         return;
     }
     status = li_local_table_put(stream, &change, &err);

@@ -13,11 +13,11 @@ typedef enum lii_protocol { LII_AWS_JSON, LII_AWS_QUERY, LII_AWS_REST } lii_prot
 
 typedef struct lii_aws_call {
     lii_request *request;
-    char service[40];            /* as requests are signed for it: "sqs" */
-    char operation[80];          /* "" where the path says it */
+    char service[40];   /* as requests are signed for it: "sqs" */
+    char operation[80]; /* "" where the path says it */
     lii_protocol protocol;
-    int has_form;                /* in the query protocol: the body has parameters too, and not only the URL */
-    int accepts_json;            /* in the query protocol: the response is JSON and not XML */
+    int has_form;     /* in the query protocol: the body has parameters too, and not only the URL */
+    int accepts_json; /* in the query protocol: the response is JSON and not XML */
 } lii_aws_call;
 
 /* An operation responds, now or later. body has the request's parameters, and is valid only for the call. */
@@ -28,7 +28,8 @@ typedef struct lii_aws_operation {
     lii_aws_run *run;
 } lii_aws_operation;
 /* Each table ends in a row without a name. */
-extern const lii_aws_operation lii_sqs_operations[], lii_sns_operations[], lii_events_operations[], lii_kinesis_operations[], lii_logs_operations[];
+extern const lii_aws_operation lii_sqs_operations[], lii_sns_operations[], lii_events_operations[],
+    lii_kinesis_operations[], lii_logs_operations[];
 /* Whether a request to CloudWatch Logs names the log group of a function, which an emulator knows nothing about. */
 int lii_logs_is_local(const lii_aws_call *call);
 
@@ -44,32 +45,35 @@ typedef struct lii_aws_error {
 /* ---- parameters.c */
 enum { LII_AWS_BATCH_MAX = 10, LII_AWS_SHOWN = 40, LII_AWS_TRACE = 1024 };
 #define LII_AWS_NUL "\xc0\x80"   /* stands for a NUL in a parameter. It is not UTF-8, so that checks of text refuse it */
-li_status lii_aws_fail(lii_aws_error *error, const char *code, const char *format, ...) __attribute__((format(printf, 3, 4)));
-struct cJSON *lii_aws_parameters(const lii_aws_call *call);                              /* NULL: the response is an error */
-const struct cJSON *lii_aws_member(const struct cJSON *map, const char *name);           /* NULL: it is absent or null */
-const struct cJSON *lii_aws_map(const struct cJSON *map, const char *name);              /* NULL: it is not an object */
-const char *lii_aws_text(const struct cJSON *map, const char *name);                     /* "": it is not a string */
+li_status lii_aws_fail(lii_aws_error *error, const char *code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+struct cJSON *lii_aws_parameters(const lii_aws_call *call);                    /* NULL: the response is an error */
+const struct cJSON *lii_aws_member(const struct cJSON *map, const char *name); /* NULL: it is absent or null */
+const struct cJSON *lii_aws_map(const struct cJSON *map, const char *name);    /* NULL: it is not an object */
+const char *lii_aws_text(const struct cJSON *map, const char *name);           /* "": it is not a string */
 /* Returns 0 if value is not an integer in the range. If value is NULL, *out keeps its default. */
 int lii_aws_integer(const struct cJSON *value, int64_t lowest, int64_t highest, int64_t *out);
-int lii_aws_boolean(const struct cJSON *value);                                          /* 1, 0, or -1 if it is neither */
-const char *lii_aws_shown(const struct cJSON *value, char room[LII_AWS_SHOWN]);          /* for the text of an error */
+int lii_aws_boolean(const struct cJSON *value);                                 /* 1, 0, or -1 if it is neither */
+const char *lii_aws_shown(const struct cJSON *value, char room[LII_AWS_SHOWN]); /* for the text of an error */
 /* X-Amzn-Trace-Id, or ""; call may be NULL */
 const char *lii_aws_trace(const lii_aws_call *call, char trace[LII_AWS_TRACE]);
-long lii_aws_bad_character(const char *text);                                            /* the first that XML does not allow, or -1 */
-int lii_aws_is_fifo_id(const char *text);                                                /* a valid group or deduplication ID */
+long lii_aws_bad_character(const char *text); /* the first that XML does not allow, or -1 */
+int lii_aws_is_fifo_id(const char *text);     /* a valid group or deduplication ID */
 /* Returns what is wrong with a message attribute, or NULL. Its size is added to *size. */
 const char *lii_aws_check_attribute(const struct cJSON *attribute, size_t *size);
 /* of the member `body` and the attributes */
 size_t lii_aws_message_size(const struct cJSON *message, const char *body);
 li_status lii_aws_check_batch(const struct cJSON *entries, lii_aws_error *error);
 /* Write the BatchResultErrorEntry of an entry. */
-void lii_aws_write_failure(const lii_aws_call *call, const struct cJSON *entry, li_status status, const lii_aws_error *error, lii_json_writer *w);
-void lii_aws_set(struct cJSON *map, const char *name, const char *text);                 /* NULL removes the member */
+void lii_aws_write_failure(const lii_aws_call *call, const struct cJSON *entry, li_status status,
+                           const lii_aws_error *error, lii_json_writer *w);
+void lii_aws_set(struct cJSON *map, const char *name, const char *text); /* NULL removes the member */
 
 /* ---- sqs_send.c, sqs_receive.c */
 /* Send a message that has the members of SendMessage, and write the members of the response. Without a call, as for the
  * admin route, a message to a FIFO queue needs no deduplication ID. */
-li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, const struct cJSON *message, lii_json_writer *w, lii_aws_error *error);
+li_status lii_aws_message_send(const lii_aws_call *call, li_local_queue *queue, const struct cJSON *message,
+                               lii_json_writer *w, lii_aws_error *error);
 /* a member of MessageAttributes */
 void lii_aws_write_attribute(lii_json_writer *w, const li_record_attribute *attribute);
 
@@ -87,7 +91,8 @@ void lii_aws_record_send(const lii_aws_call *call, const char *trace, const char
 void lii_aws_reply(const lii_aws_call *call);
 void lii_aws_reply_document(const lii_aws_call *call, struct cJSON *document);
 /* Answer with an error in the words of the service's protocol. */
-void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, const char *format, ...) __attribute__((format(printf, 4, 5)));
+void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 /* Answer that a message could not be stored, with an error that the SDKs retry: a throttle for LI_E_FULL, and 500
  * otherwise. */
 void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status);

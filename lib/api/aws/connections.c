@@ -7,7 +7,7 @@
 #include "base/os.h"
 #include "base/time.h"
 
-enum { MESSAGE_MAX = 131072 };   /* quotas of API Gateway: WebSocket message payload size */
+enum { MESSAGE_MAX = 131072 }; /* quotas of API Gateway: WebSocket message payload size */
 static const char PLACE[] = "/@connections/";
 
 /* A client signs the path that it asks for; the host may have put the place of its API before that. */
@@ -33,7 +33,8 @@ static int read_id(const lii_request *request, char *out, size_t size)
 
     mark += sizeof PLACE - 1;
     end = memchr(mark, '?', (size_t)(target.ptr + target.len - mark));
-    return lii_percent_decode(lii_slice(mark, (size_t)((end ? end : target.ptr + target.len) - mark)), 0, out, size) > 0;
+    return lii_percent_decode(lii_slice(mark, (size_t)((end ? end : target.ptr + target.len) - mark)), 0, out, size) >
+           0;
 }
 
 static void write_found(lii_request *request, const li_api_connection *c)
@@ -70,7 +71,8 @@ static void answer(const lii_aws_call *call, int32_t what, const char *id)
     else if (status == LI_E_NOT_FOUND)
         lii_aws_refuse(call, 410, "GoneException", "No WebSocket client has the connection ID %.100s", id);
     else
-        lii_aws_refuse(call, status == LI_E_FULL ? 429 : 500, status == LI_E_FULL ? "LimitExceededException" : "InternalServerError", "%s",
+        lii_aws_refuse(call, status == LI_E_FULL ? 429 : 500,
+                       status == LI_E_FULL ? "LimitExceededException" : "InternalServerError", "%s",
                        status == LI_E_FULL ? "The WebSocket client is not reading its messages" : li_strerror(status));
 }
 
@@ -106,5 +108,6 @@ const lii_route *lii_connections_route(li_slice target)
 
     const char *query = memchr(target.ptr, '?', target.len);
 
-    return lii_memmem(target.ptr, query ? (size_t)(query - target.ptr) : target.len, PLACE, sizeof PLACE - 1) ? &route : NULL;
+    return lii_memmem(target.ptr, query ? (size_t)(query - target.ptr) : target.len, PLACE, sizeof PLACE - 1) ? &route
+                                                                                                              : NULL;
 }

@@ -27,8 +27,8 @@ static void record_entry(const lii_aws_call *call, const char *trace, lii_json_v
 
     if (bus.type == LII_JSON_STRING && bus.len < sizeof name)
         name[lii_json_text(bus, name, sizeof name - 1)] = '\0';
-    snprintf(arn, sizeof arn, "arn:%s:events:%s:%s:event-bus/%s", li_engine_get_partition(engine), li_engine_get_region(engine),
-             li_engine_get_account(engine), name);
+    snprintf(arn, sizeof arn, "arn:%s:events:%s:%s:event-bus/%s", li_engine_get_partition(engine),
+             li_engine_get_region(engine), li_engine_get_account(engine), name);
     lii_aws_record_send(call, trace, strncmp(name, "arn:", 4) == 0 ? name : arn, lii_piece(entry.ptr, entry.len));
 }
 
@@ -48,7 +48,8 @@ static void add_trace(const lii_aws_call *call, li_slice body, lii_buf *out)
         *lineage = '\0';
     entries = lii_json_get(lii_json_root(body.ptr, body.len), "Entries", LI_Z);
     while (entries.type == LII_JSON_ARRAY && n++ < ENTRIES_MAX && lii_json_next(entries, &at, NULL, &entry)) {
-        if (lii_json_get(entry, "Source", LI_Z).type != LII_JSON_STRING || lii_json_get(entry, "TraceHeader", LI_Z).type != LII_JSON_NONE)
+        if (lii_json_get(entry, "Source", LI_Z).type != LII_JSON_STRING ||
+            lii_json_get(entry, "TraceHeader", LI_Z).type != LII_JSON_NONE)
             continue;
         record_entry(call, trace, entry);
         lii_buf_add(out, copied, (size_t)(entry.ptr + 1 - copied));
@@ -68,16 +69,18 @@ static void put_events(const lii_aws_call *call, const struct cJSON *parameters)
     li_status status;
     lii_buf traced;
 
-    (void)parameters;            /* the engine reads the text, which keeps its numbers exact */
+    (void)parameters; /* the engine reads the text, which keeps its numbers exact */
     body.ptr = body.ptr ? body.ptr : "";
     lii_buf_init(&traced, &lii_malloc_allocator);
     add_trace(call, body, &traced);
     if (traced.len > 0 && traced.status == LI_OK)
         body = lii_piece(traced.data, traced.len);
-    status = li_trigger_publish(call->request->engine, "events", LI_Z, body.ptr, body.len, answered, call->request, &err);
+    status =
+        li_trigger_publish(call->request->engine, "events", LI_Z, body.ptr, body.len, answered, call->request, &err);
     lii_buf_fini(&traced);
     if (status != LI_OK)
-        lii_aws_refuse(call, status == LI_E_NOMEM ? 500 : 400, status == LI_E_NOMEM ? "InternalException" : "ValidationException", "%s", err.text);
+        lii_aws_refuse(call, status == LI_E_NOMEM ? 500 : 400,
+                       status == LI_E_NOMEM ? "InternalException" : "ValidationException", "%s", err.text);
 }
 
 const lii_aws_operation lii_events_operations[] = { { "events", "PutEvents", put_events }, { NULL, NULL, NULL } };

@@ -10,12 +10,12 @@
 #include "base/os.h"
 #include "base/utf8.h"
 
-enum { MEMBERS_MAX = 2000, PARTS_MAX = 12 };     /* ten messages with ten attributes each have 400 members */
+enum { MEMBERS_MAX = 2000, PARTS_MAX = 12 }; /* ten messages with ten attributes each have 400 members */
 
 /* SQS repeats the singular of a list or a map, where other services have NAME.member.N and NAME.entry.N. */
 static const struct flattened {
     const char *singular, *plural;
-    const char *key;             /* of a map; NULL: a list */
+    const char *key; /* of a map; NULL: a list */
 } flattened[] = {
     { "Attribute", "Attributes", "Name" },
     { "MessageAttribute", "MessageAttributes", "Name" },
@@ -69,9 +69,8 @@ static cJSON *take_lowest(cJSON *numbered)
 {
     cJSON *lowest = numbered->child, *each;
 
-    cJSON_ArrayForEach(each, numbered)
-        if (strtol(each->string, NULL, 10) < strtol(lowest->string, NULL, 10))
-            lowest = each;
+    cJSON_ArrayForEach(each, numbered) if (strtol(each->string, NULL, 10) < strtol(lowest->string, NULL, 10))
+        lowest = each;
     return cJSON_DetachItemViaPointer(numbered, lowest);
 }
 
@@ -117,7 +116,7 @@ static void collect_all(cJSON *object)
             cJSON_Delete(collected);
             continue;
         }
-        collected->valueint = 1;         /* this loop comes to it again, and the keys of a map can be any text */
+        collected->valueint = 1; /* this loop comes to it again, and the keys of a map can be any text */
         cJSON_Delete(cJSON_DetachItemViaPointer(object, each));
     }
 }
@@ -133,7 +132,8 @@ static int decode(li_slice text, lii_buf *room)
         return 0;
     do {
         nul = lii_memmem(text.ptr, text.len, "%00", 3);
-        len = lii_percent_decode_in(lii_piece(text.ptr, nul ? (size_t)(nul - text.ptr) : text.len), LII_PERCENT_PLUS | LII_PERCENT_STRICT, room->data + room->len);
+        len = lii_percent_decode_in(lii_piece(text.ptr, nul ? (size_t)(nul - text.ptr) : text.len),
+                                    LII_PERCENT_PLUS | LII_PERCENT_STRICT, room->data + room->len);
         if (len == SIZE_MAX)
             return 0;
         room->len += len;
@@ -220,12 +220,12 @@ static void write_element(const lii_aws_call *call, const char *name, const cJSO
         lii_buf_addf(out, "%.0f", value->valuedouble);
     else if (cJSON_IsBool(value))
         lii_buf_add_z(out, cJSON_IsTrue(value) ? "true" : "false");
-    cJSON_ArrayForEach(each, value)
-        write_member(call, each);
+    cJSON_ArrayForEach(each, value) write_member(call, each);
     lii_buf_addf(out, "</%s>", name);
 }
 
-static void write_entry(const lii_aws_call *call, const char *name, const char *key, const char *value, const cJSON *entry)
+static void write_entry(const lii_aws_call *call, const char *name, const char *key, const char *value,
+                        const cJSON *entry)
 {
     lii_buf *out = &call->request->out;
 
@@ -251,13 +251,13 @@ static void write_member(const lii_aws_call *call, const cJSON *member)
     snprintf(item, sizeof item, "%sResultEntry", call->operation);
     if (!is_flat)
         lii_buf_addf(&call->request->out, "<%s>", member->string);
-    cJSON_ArrayForEach(each, member)
-        if (cJSON_IsArray(member))
-            write_element(call, !is_flat ? "member" : f ? f->singular : item, each);
-        else if (is_flat && f && f->key)
-            write_entry(call, f->singular, f->key, "Value", each);
-        else
-            write_entry(call, "entry", "key", "value", each);
+    cJSON_ArrayForEach(each, member) if (cJSON_IsArray(member)) write_element(call,
+                                                                              !is_flat ? "member"
+                                                                              : f      ? f->singular
+                                                                                       : item,
+                                                                              each);
+    else if (is_flat && f && f->key) write_entry(call, f->singular, f->key, "Value", each);
+    else write_entry(call, "entry", "key", "value", each);
     if (!is_flat)
         lii_buf_addf(&call->request->out, "</%s>", member->string);
 }
@@ -304,10 +304,12 @@ void lii_aws_form_reply(const lii_aws_call *call)
         return;
     }
     lii_buf_addf(out, "<%sResponse xmlns=\"%s\">", call->operation,
-                 strcmp(call->service, "sqs") == 0 ? "http://queue.amazonaws.com/doc/2012-11-05/" : "http://sns.amazonaws.com/doc/2010-03-31/");
+                 strcmp(call->service, "sqs") == 0 ? "http://queue.amazonaws.com/doc/2012-11-05/"
+                                                   : "http://sns.amazonaws.com/doc/2010-03-31/");
     snprintf(name, sizeof name, "%sResult", call->operation);
     write_element(call, name, result);
-    lii_buf_addf(out, "<ResponseMetadata><RequestId>" LII_AWS_REQUEST_ID "</RequestId></ResponseMetadata></%sResponse>", call->operation);
+    lii_buf_addf(out, "<ResponseMetadata><RequestId>" LII_AWS_REQUEST_ID "</RequestId></ResponseMetadata></%sResponse>",
+                 call->operation);
     cJSON_Delete(result);
     lii_reply_raw(call->request, 200, "text/xml", out->data, out->len);
 }

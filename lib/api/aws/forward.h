@@ -4,7 +4,7 @@
 
 #include "api/aws/aws.h"
 
-enum { LII_FORWARD_BYTES = 64 << 20 };           /* the limit of a request's body */
+enum { LII_FORWARD_BYTES = 64 << 20 }; /* the limit of a request's body */
 
 int lii_aws_is_forwarded(const lii_aws_call *call);
 /* Responds, now or later. The call is copied. */

@@ -8,7 +8,15 @@
 #include "base/base64.h"
 #include "base/format/names.h"
 
-enum { RECORDS_MAX = 500, KEY_MAX = 256, REQUEST_MAX = 10485760, SHARDS_MAX = 1000, ON_DEMAND_SHARDS = 4, LIST_MAX = 10000, HOUR_MS = 3600000 };
+enum {
+    RECORDS_MAX = 500,
+    KEY_MAX = 256,
+    REQUEST_MAX = 10485760,
+    SHARDS_MAX = 1000,
+    ON_DEMAND_SHARDS = 4,
+    LIST_MAX = 10000,
+    HOUR_MS = 3600000
+};
 
 static void refuse(const lii_aws_call *call, li_status status, const lii_aws_error *error)
 {
@@ -21,14 +29,17 @@ static void refuse(const lii_aws_call *call, li_status status, const lii_aws_err
 /* NULL: the response is an error. */
 static li_local_stream *find(const lii_aws_call *call, const cJSON *body)
 {
-    const char *arn = lii_aws_text(body, "StreamARN"), *name = strchr(arn, '/') ? strchr(arn, '/') + 1 : lii_aws_text(body, "StreamName");
+    const char *arn = lii_aws_text(body, "StreamARN"),
+               *name = strchr(arn, '/') ? strchr(arn, '/') + 1 : lii_aws_text(body, "StreamName");
     li_local_stream *stream;
 
-    if (li_local_stream_get(call->request->engine, name, LI_Z, &stream) == LI_OK && lii_arn_is_of(li_local_stream_get_arn(stream), LI_Z, "kinesis") &&
+    if (li_local_stream_get(call->request->engine, name, LI_Z, &stream) == LI_OK &&
+        lii_arn_is_of(li_local_stream_get_arn(stream), LI_Z, "kinesis") &&
         (!arn[0] || strcmp(arn, li_local_stream_get_arn(stream)) == 0))
         return stream;
     if (name[0])
-        lii_aws_refuse(call, 400, "ResourceNotFoundException", "Stream %.200s under account %s not found.", name, li_engine_get_account(call->request->engine));
+        lii_aws_refuse(call, 400, "ResourceNotFoundException", "Stream %.200s under account %s not found.", name,
+                       li_engine_get_account(call->request->engine));
     else
         lii_aws_refuse(call, 400, "InvalidArgumentException", "Either StreamName or StreamARN should be provided.");
     return NULL;
@@ -87,18 +98,23 @@ static li_status read_record(const cJSON *given, li_local_record *r, lii_aws_err
     r->key = lii_slice(lii_aws_text(given, "PartitionKey"), LI_Z);
     r->data = lii_piece(data, data ? lii_base64_read(data, strlen(data), data) : SIZE_MAX);
     if (r->data.len == SIZE_MAX)
-        return lii_aws_fail(error, data ? "SerializationException" : "ValidationException", "Data must be a base64-encoded string.");
+        return lii_aws_fail(error, data ? "SerializationException" : "ValidationException",
+                            "Data must be a base64-encoded string.");
     if (r->key.len == 0 || r->key.len > KEY_MAX)
-        return lii_aws_fail(error, "ValidationException", "1 validation error detected: Value at 'partitionKey' failed to satisfy constraint: "
+        return lii_aws_fail(error, "ValidationException",
+                            "1 validation error detected: Value at 'partitionKey' failed to satisfy constraint: "
                             "Member must have length between 1 and 256");
     if (hash_key[0] && !read_hash_key(hash_key, &r->hash_key))
-        return lii_aws_fail(error, "InvalidArgumentException", "Invalid ExplicitHashKey. ExplicitHashKey must be in the range: [0, 2^128-1]. "
-                            "Specified value was %.100s", hash_key);
+        return lii_aws_fail(error, "InvalidArgumentException",
+                            "Invalid ExplicitHashKey. ExplicitHashKey must be in the range: [0, 2^128-1]. "
+                            "Specified value was %.100s",
+                            hash_key);
     return LI_OK;
 }
 
 /* All records are valid, or none is put. */
-static li_status read_records(const cJSON *body, const cJSON *first, size_t n, li_local_record *records, lii_aws_error *error)
+static li_status read_records(const cJSON *body, const cJSON *first, size_t n, li_local_record *records,
+                              lii_aws_error *error)
 {
     size_t size = 0, i;
 
@@ -172,7 +188,8 @@ static li_status put_all(const lii_aws_call *call, li_local_stream *stream, li_l
         write_result(&w, &records[i]);
     for (; i < n; i++) {
         lii_json_open(&w, '{');
-        lii_json_member_string(&w, "ErrorCode", status == LI_E_FULL ? "ProvisionedThroughputExceededException" : "InternalFailure", LI_Z);
+        lii_json_member_string(
+            &w, "ErrorCode", status == LI_E_FULL ? "ProvisionedThroughputExceededException" : "InternalFailure", LI_Z);
         lii_json_member_string(&w, "ErrorMessage", li_strerror(status), LI_Z);
         lii_json_close(&w, '}');
     }
@@ -184,8 +201,9 @@ static void put_records(const lii_aws_call *call, const cJSON *body)
 {
     const cJSON *given = lii_aws_member(body, "Records");
     size_t n = cJSON_IsArray(given) ? (size_t)cJSON_GetArraySize(given) : 0;
-    lii_aws_error error = { "ValidationException", "1 validation error detected: Value at 'records' failed to satisfy constraint: "
-                                                   "Member must have length between 1 and 500" };
+    lii_aws_error error = { "ValidationException",
+                            "1 validation error detected: Value at 'records' failed to satisfy constraint: "
+                            "Member must have length between 1 and 500" };
     li_local_stream *stream = find(call, body);
     li_status status = LI_E_VALIDATION;
     li_local_record *records = NULL;
@@ -224,7 +242,10 @@ static void create_stream(const lii_aws_call *call, const cJSON *body)
     if (status == LI_OK)
         lii_aws_reply_document(call, cJSON_CreateObject());
     else if (status == LI_E_CONFLICT || status == LI_E_VALIDATION || status == LI_E_FULL)
-        lii_aws_refuse(call, 400, status == LI_E_CONFLICT ? "ResourceInUseException" : status == LI_E_FULL ? "LimitExceededException" : "ValidationException",
+        lii_aws_refuse(call, 400,
+                       status == LI_E_CONFLICT ? "ResourceInUseException"
+                       : status == LI_E_FULL   ? "LimitExceededException"
+                                               : "ValidationException",
                        "%s", err.text);
     else
         lii_aws_refuse_unstored(call, status);
@@ -244,7 +265,9 @@ static int by_name(const void *a, const void *b)
 /* A NextToken is the name of the last stream of the page before. */
 static void list_streams(const lii_aws_call *call, const cJSON *body)
 {
-    const char *after = lii_aws_text(body, lii_aws_member(body, "NextToken") ? "NextToken" : "ExclusiveStartStreamName"), **names;
+    const char *after =
+                   lii_aws_text(body, lii_aws_member(body, "NextToken") ? "NextToken" : "ExclusiveStartStreamName"),
+               **names;
     int64_t left = LIST_MAX;
     lii_json_writer w;
     lii_buf list;
@@ -354,13 +377,11 @@ static void describe_stream(const lii_aws_call *call, const cJSON *body)
     lii_aws_reply(call);
 }
 
-const lii_aws_operation lii_kinesis_operations[] = {
-    { "kinesis", "PutRecord", put_record },
-    { "kinesis", "PutRecords", put_records },
-    { "kinesis", "CreateStream", create_stream },
-    { "kinesis", "ListStreams", list_streams },
-    { "kinesis", "ListShards", list_shards },
-    { "kinesis", "DescribeStream", describe_stream },
-    { "kinesis", "DescribeStreamSummary", describe_stream },
-    { NULL, NULL, NULL }
-};
+const lii_aws_operation lii_kinesis_operations[] = { { "kinesis", "PutRecord", put_record },
+                                                     { "kinesis", "PutRecords", put_records },
+                                                     { "kinesis", "CreateStream", create_stream },
+                                                     { "kinesis", "ListStreams", list_streams },
+                                                     { "kinesis", "ListShards", list_shards },
+                                                     { "kinesis", "DescribeStream", describe_stream },
+                                                     { "kinesis", "DescribeStreamSummary", describe_stream },
+                                                     { NULL, NULL, NULL } };

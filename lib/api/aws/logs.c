@@ -8,9 +8,15 @@
 
 #include "api/aws/logs.h"
 
-enum { EVENTS_MAX = 10000, PAGE_BYTES = 1048576, EVENT_OVERHEAD = 26, STREAMS_MAX = 100, PATTERN_MAX = 1024,
-       /* a request applies its pattern to this much text, and the next page continues */
-       MATCHED_BYTES_MAX = 2 * PAGE_BYTES };
+enum {
+    EVENTS_MAX = 10000,
+    PAGE_BYTES = 1048576,
+    EVENT_OVERHEAD = 26,
+    STREAMS_MAX = 100,
+    PATTERN_MAX = 1024,
+    /* a request applies its pattern to this much text, and the next page continues */
+    MATCHED_BYTES_MAX = 2 * PAGE_BYTES
+};
 
 /* ---- parameters */
 
@@ -31,10 +37,10 @@ static const char *expected_type(const cJSON *value, char type)
     if (type == 'b')
         return cJSON_IsBool(value) ? NULL : "true or false";
     if (type == 'w')
-        return cJSON_IsNumber(value) && lii_aws_integer(value, 0, INT64_C(1) << 53, &number) ? NULL : "an integer that is not negative";
-    cJSON_ArrayForEach(each, value)
-        if (!cJSON_IsString(each))
-            return "a list of strings";
+        return cJSON_IsNumber(value) && lii_aws_integer(value, 0, INT64_C(1) << 53, &number)
+                   ? NULL
+                   : "an integer that is not negative";
+    cJSON_ArrayForEach(each, value) if (!cJSON_IsString(each)) return "a list of strings";
     return cJSON_IsArray(value) ? NULL : "a list of strings";
 }
 
@@ -65,8 +71,8 @@ int lii_logs_limit(const lii_aws_call *call, const cJSON *body, int64_t highest,
     *limit = highest;
     if (lii_aws_integer(lii_aws_member(body, "limit"), 1, highest, limit))
         return 0;
-    lii_aws_refuse(call, 400, "InvalidParameterException", "limit must be between 1 and %lld, but is %s", (long long)highest,
-                   lii_aws_shown(lii_aws_member(body, "limit"), shown));
+    lii_aws_refuse(call, 400, "InvalidParameterException", "limit must be between 1 and %lld, but is %s",
+                   (long long)highest, lii_aws_shown(lii_aws_member(body, "limit"), shown));
     return -1;
 }
 
@@ -74,15 +80,15 @@ int lii_logs_limit(const lii_aws_call *call, const cJSON *body, int64_t highest,
 
 typedef struct log_query {
     char group[LII_LOGS_NAME];
-    const char *stream, *stream_prefix, *pattern;        /* "": any */
-    const cJSON *streams;                                /* NULL: any */
+    const char *stream, *stream_prefix, *pattern; /* "": any */
+    const cJSON *streams;                         /* NULL: any */
     int64_t from_ms, before_ms, limit;
-    int is_filter;                                       /* the operation is FilterLogEvents */
+    int is_filter; /* the operation is FilterLogEvents */
     int is_backward;
-    uint64_t after, until;       /* the page covers the entries with after < sequence <= until */
+    uint64_t after, until; /* the page covers the entries with after < sequence <= until */
     int has_more, has_stream;
-    lii_buf places;              /* a log_place for each candidate */
-    lii_buf events;              /* the JSON of each event of the page, with a NUL */
+    lii_buf places; /* a log_place for each candidate */
+    lii_buf events; /* the JSON of each event of the page, with a NUL */
 } log_query;
 
 typedef struct log_place {
@@ -94,10 +100,9 @@ static int is_in_streams(const log_query *q, const char *stream)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, q->streams)
-        if (strcmp(each->valuestring, stream) == 0)
-            return 1;
-    return !q->streams && (!q->stream[0] || strcmp(q->stream, stream) == 0) && strncmp(stream, q->stream_prefix, strlen(q->stream_prefix)) == 0;
+    cJSON_ArrayForEach(each, q->streams) if (strcmp(each->valuestring, stream) == 0) return 1;
+    return !q->streams && (!q->stream[0] || strcmp(q->stream, stream) == 0) &&
+           strncmp(stream, q->stream_prefix, strlen(q->stream_prefix)) == 0;
 }
 
 /* Whether an entry is wanted, apart from the filter pattern. */
@@ -106,7 +111,8 @@ static int is_candidate(log_query *q, const li_history_entry *e)
     if (e->kind != LI_HISTORY_LOG || strcmp(e->log_group, q->group) != 0 || !is_in_streams(q, e->log_stream))
         return 0;
     q->has_stream = 1;
-    return e->sequence > q->after && e->sequence <= q->until && e->time_ms >= (uint64_t)q->from_ms && e->time_ms < (uint64_t)q->before_ms;
+    return e->sequence > q->after && e->sequence <= q->until && e->time_ms >= (uint64_t)q->from_ms &&
+           e->time_ms < (uint64_t)q->before_ms;
 }
 
 static int32_t note_place(void *user, const li_history_entry *e)
@@ -127,7 +133,8 @@ static void choose_range(log_query *q)
     size_t n = q->places.len / sizeof *places, taken = 0, bytes = 0;
     size_t most = q->pattern[0] ? n : (size_t)q->limit, most_bytes = q->pattern[0] ? MATCHED_BYTES_MAX : PAGE_BYTES;
 
-    while (taken < n && taken < most && ((bytes += places[q->is_backward ? n - 1 - taken : taken].size) <= most_bytes || taken == 0))
+    while (taken < n && taken < most &&
+           ((bytes += places[q->is_backward ? n - 1 - taken : taken].size) <= most_bytes || taken == 0))
         taken++;
     q->has_more = taken < n;
     if (q->has_more && q->is_backward)
@@ -167,7 +174,8 @@ static int32_t note_event(void *user, const li_history_entry *e)
 static void write_events(log_query *q, lii_json_writer *w)
 {
     const log_place *places = (const log_place *)(void *)q->places.data;
-    size_t n = q->places.len / sizeof *places, taken = n < (size_t)q->limit ? n : (size_t)q->limit, first = q->is_backward ? n - taken : 0, i;
+    size_t n = q->places.len / sizeof *places, taken = n < (size_t)q->limit ? n : (size_t)q->limit,
+           first = q->is_backward ? n - taken : 0, i;
 
     for (i = 0; i < taken; i++) {
         const char *event = q->events.data + places[q->is_backward && q->is_filter ? n - 1 - i : first + i].size;
@@ -178,7 +186,7 @@ static void write_events(log_query *q, lii_json_writer *w)
     if (taken > 0 && (taken < n || !q->is_filter)) {
         q->after = places[first].sequence - 1;
         q->until = places[first + taken - 1].sequence;
-    } else if (!q->is_filter) {  /* a client has reached the end when it gets its own token back */
+    } else if (!q->is_filter) { /* a client has reached the end when it gets its own token back */
         q->after = q->until = q->is_backward ? q->until : q->after;
     }
 }
@@ -248,10 +256,11 @@ static int read_log_query(const lii_aws_call *call, const cJSON *body, log_query
     q->before_ms = INT64_MAX - 1;
     lii_aws_integer(lii_aws_member(body, "startTime"), 0, INT64_MAX, &q->from_ms);
     lii_aws_integer(lii_aws_member(body, "endTime"), 0, INT64_MAX, &q->before_ms);
-    q->before_ms += q->is_filter;                        /* only GetLogEvents excludes the end time */
+    q->before_ms += q->is_filter; /* only GetLogEvents excludes the end time */
     q->is_backward = from_head ? cJSON_IsFalse(from_head) : !q->is_filter;
     q->until = UINT64_MAX;
-    if (len > 0 && (len < 3 || !strchr("fb", token[0]) || token[1] != '/' || strspn(token + 2, "0123456789") != len - 2))
+    if (len > 0 &&
+        (len < 3 || !strchr("fb", token[0]) || token[1] != '/' || strspn(token + 2, "0123456789") != len - 2))
         return lii_logs_refuse(call, "The specified nextToken is invalid.");
     if (len > 0) {
         q->is_backward = token[0] == 'b';
@@ -262,8 +271,11 @@ static int read_log_query(const lii_aws_call *call, const cJSON *body, log_query
 
 static void filter_log_events(const lii_aws_call *call, const cJSON *body)
 {
-    log_query q = { .stream = "", .stream_prefix = lii_aws_text(body, "logStreamNamePrefix"), .pattern = lii_aws_text(body, "filterPattern"),
-                    .streams = lii_aws_member(body, "logStreamNames"), .is_filter = 1 };
+    log_query q = { .stream = "",
+                    .stream_prefix = lii_aws_text(body, "logStreamNamePrefix"),
+                    .pattern = lii_aws_text(body, "filterPattern"),
+                    .streams = lii_aws_member(body, "logStreamNames"),
+                    .is_filter = 1 };
     li_error err = LI_ERROR_INIT;
 
     if (lii_logs_check(call, body, "logStreamNames:a logStreamNamePrefix:s filterPattern:s interleaved:b") != 0)

@@ -7,10 +7,10 @@
 
 #include "api/aws/aws.h"
 
-enum { LII_LOGS_NAME = 513 };    /* bytes of the name of a log group or log stream, with its NUL */
+enum { LII_LOGS_NAME = 513 }; /* bytes of the name of a log group or log stream, with its NUL */
 
 /* These functions return 0, or -1 after they have responded with an error. */
-int lii_logs_refuse(const lii_aws_call *call, const char *message);      /* InvalidParameterException */
+int lii_logs_refuse(const lii_aws_call *call, const char *message); /* InvalidParameterException */
 /* Check the parameters. members is "NAME:TYPE ...", where TYPE is s (string), w (whole number, not negative), b
  * (boolean) or a (strings). */
 int lii_logs_check(const lii_aws_call *call, const cJSON *body, const char *members);

@@ -16,13 +16,13 @@ enum { NAMES_A_PAGE = 50, TIME_DIGITS = 20 };
 typedef struct log_name {
     uint64_t first_ms, last_ms, bytes;
     char *name;
-    char key[];                  /* what it is sorted by, and the token of the next page: the name, optionally after a time */
+    char key[]; /* what it is sorted by, and the token of the next page: the name, optionally after a time */
 } log_name;
 
 typedef struct log_names {
     li_engine *engine;
-    const char *group;           /* collect the streams of this group; NULL: collect groups */
-    const char *wanted;          /* only look for this group; NULL: collect all */
+    const char *group;  /* collect the streams of this group; NULL: collect groups */
+    const char *wanted; /* only look for this group; NULL: collect all */
     int is_found;
     lii_table table;
     li_status status;
@@ -105,7 +105,8 @@ li_slice lii_logs_name_in(const char *identifier)
 
 static int has_group(li_engine *engine, const cJSON *body, char group[LII_LOGS_NAME])
 {
-    li_slice name = lii_logs_name_in(lii_aws_text(body, lii_aws_member(body, "logGroupName") ? "logGroupName" : "logGroupIdentifier"));
+    li_slice name = lii_logs_name_in(
+        lii_aws_text(body, lii_aws_member(body, "logGroupName") ? "logGroupName" : "logGroupIdentifier"));
     log_names all = { .engine = engine, .wanted = group };
 
     snprintf(group, LII_LOGS_NAME, "%.*s", name.len < LII_LOGS_NAME ? (int)name.len : 0, name.ptr);
@@ -124,7 +125,8 @@ int lii_logs_group(const lii_aws_call *call, const cJSON *body, char group[LII_L
         return lii_logs_refuse(call, "Give either logGroupName or logGroupIdentifier, but not both");
     li_config_get(call->request->engine, "history.bytes", &bytes);
     if (bytes == 0)
-        lii_aws_refuse(call, 400, "ResourceNotFoundException", "No logs are stored, because the setting history.bytes is 0.");
+        lii_aws_refuse(call, 400, "ResourceNotFoundException",
+                       "No logs are stored, because the setting history.bytes is 0.");
     else if (!has_group(call->request->engine, body, group))
         lii_aws_refuse(call, 400, "ResourceNotFoundException", "The specified log group does not exist.");
     else
@@ -149,8 +151,8 @@ int lii_logs_is_local(const lii_aws_call *call)
 
 typedef struct log_listing {
     log_names all;
-    const char *prefix, *part;   /* of the names */
-    const cJSON *identifiers;    /* NULL: any */
+    const char *prefix, *part; /* of the names */
+    const cJSON *identifiers;  /* NULL: any */
     const char *token;
     int64_t limit;
     int is_by_time, is_descending;
@@ -161,11 +163,10 @@ static int is_listed_name(const log_listing *l, const log_name *n)
     const cJSON *each;
     int order = strcmp(n->key, l->token);
 
-    if (strncmp(n->name, l->prefix, strlen(l->prefix)) != 0 || !strstr(n->name, l->part) || (l->token[0] && (l->is_descending ? order >= 0 : order <= 0)))
+    if (strncmp(n->name, l->prefix, strlen(l->prefix)) != 0 || !strstr(n->name, l->part) ||
+        (l->token[0] && (l->is_descending ? order >= 0 : order <= 0)))
         return 0;
-    cJSON_ArrayForEach(each, l->identifiers)
-        if (lii_slice_is(lii_logs_name_in(each->valuestring), n->name))
-            return 1;
+    cJSON_ArrayForEach(each, l->identifiers) if (lii_slice_is(lii_logs_name_in(each->valuestring), n->name)) return 1;
     return !l->identifiers;
 }
 
@@ -178,8 +179,9 @@ static void write_log_name(const log_listing *l, const log_name *n, lii_json_wri
 {
     li_engine *engine = l->all.engine;
     char arn[3 * LII_LOGS_NAME];
-    int len = snprintf(arn, sizeof arn, "arn:%s:logs:%s:%s:log-group:%s:%s%s", li_engine_get_partition(engine), li_engine_get_region(engine),
-                       li_engine_get_account(engine), l->all.group ? l->all.group : n->name, l->all.group ? "log-stream:" : "*",
+    int len = snprintf(arn, sizeof arn, "arn:%s:logs:%s:%s:log-group:%s:%s%s", li_engine_get_partition(engine),
+                       li_engine_get_region(engine), li_engine_get_account(engine),
+                       l->all.group ? l->all.group : n->name, l->all.group ? "log-stream:" : "*",
                        l->all.group ? n->name : "");
 
     lii_json_open(w, '{');
@@ -190,7 +192,7 @@ static void write_log_name(const log_listing *l, const log_name *n, lii_json_wri
         lii_json_member_u64(w, "firstEventTimestamp", n->first_ms);
         lii_json_member_u64(w, "lastEventTimestamp", n->last_ms);
         lii_json_member_u64(w, "lastIngestionTime", n->last_ms);
-        lii_json_member_u64(w, "storedBytes", 0);        /* AWS no longer reports it for a stream */
+        lii_json_member_u64(w, "storedBytes", 0); /* AWS no longer reports it for a stream */
     } else {
         lii_json_member_u64(w, "metricFilterCount", 0);
         lii_json_member_u64(w, "storedBytes", n->bytes);
@@ -257,11 +259,14 @@ static void list_log_names(const lii_aws_call *call, const cJSON *body, log_list
 
 void lii_logs_describe_groups(const lii_aws_call *call, const cJSON *body)
 {
-    log_listing l = { .prefix = lii_aws_text(body, "logGroupNamePrefix"), .part = lii_aws_text(body, "logGroupNamePattern"),
+    log_listing l = { .prefix = lii_aws_text(body, "logGroupNamePrefix"),
+                      .part = lii_aws_text(body, "logGroupNamePattern"),
                       .identifiers = lii_aws_member(body, "logGroupIdentifiers") };
     const char *kind = lii_aws_text(body, "logGroupClass");
 
-    if (lii_logs_check(call, body, "logGroupNamePrefix:s logGroupNamePattern:s logGroupIdentifiers:a logGroupClass:s nextToken:s") != 0)
+    if (lii_logs_check(
+            call, body,
+            "logGroupNamePrefix:s logGroupNamePattern:s logGroupIdentifiers:a logGroupClass:s nextToken:s") != 0)
         return;
     if (l.prefix[0] && l.part[0])
         lii_logs_refuse(call, "logGroupNamePrefix and logGroupNamePattern cannot be used together");
@@ -275,8 +280,11 @@ void lii_logs_describe_streams(const lii_aws_call *call, const cJSON *body)
 {
     const char *order = lii_aws_text(body, "orderBy");
     char group[LII_LOGS_NAME];
-    log_listing l = { .all.group = group, .prefix = lii_aws_text(body, "logStreamNamePrefix"), .part = "",
-                      .is_by_time = strcmp(order, "LastEventTime") == 0, .is_descending = cJSON_IsTrue(lii_aws_member(body, "descending")) };
+    log_listing l = { .all.group = group,
+                      .prefix = lii_aws_text(body, "logStreamNamePrefix"),
+                      .part = "",
+                      .is_by_time = strcmp(order, "LastEventTime") == 0,
+                      .is_descending = cJSON_IsTrue(lii_aws_member(body, "descending")) };
 
     if (lii_logs_check(call, body, "logStreamNamePrefix:s orderBy:s descending:b nextToken:s") != 0)
         return;

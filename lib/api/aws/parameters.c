@@ -58,12 +58,16 @@ cJSON *lii_aws_parameters(const lii_aws_call *call)
     } else if (given.len == 0) {
         body = cJSON_CreateObject();
     } else if (lii_json_check(given.ptr, given.len, DEPTH_MAX, NULL) == 0) {
-        body = lii_memmem(given.ptr, given.len, "\\u0000", 6) ? parse_with_nul(given) : cJSON_ParseWithLength(given.ptr, given.len);
+        body = lii_memmem(given.ptr, given.len, "\\u0000", 6) ? parse_with_nul(given)
+                                                              : cJSON_ParseWithLength(given.ptr, given.len);
     }
     if (cJSON_IsObject(body))
         return body;
     cJSON_Delete(body);
-    lii_aws_refuse(call, 400, call->protocol == LII_AWS_QUERY ? "MalformedQueryString" : "com.amazon.coral.service#SerializationException", "%s", why);
+    lii_aws_refuse(call, 400,
+                   call->protocol == LII_AWS_QUERY ? "MalformedQueryString"
+                                                   : "com.amazon.coral.service#SerializationException",
+                   "%s", why);
     return NULL;
 }
 
@@ -94,8 +98,8 @@ int lii_aws_integer(const cJSON *value, int64_t lowest, int64_t highest, int64_t
     if (!value)
         return 1;
     number = cJSON_IsString(value) ? strtod(value->valuestring, &end) : value->valuedouble;
-    if ((end ? *end || end == value->valuestring : !cJSON_IsNumber(value)) || !(number >= (double)lowest && number <= (double)highest) ||
-        number != (double)(int64_t)number)
+    if ((end ? *end || end == value->valuestring : !cJSON_IsNumber(value)) ||
+        !(number >= (double)lowest && number <= (double)highest) || number != (double)(int64_t)number)
         return 0;
     *out = (int64_t)number;
     return 1;
@@ -105,7 +109,9 @@ int lii_aws_boolean(const cJSON *value)
 {
     const char *text = cJSON_IsString(value) ? value->valuestring : "";
 
-    return cJSON_IsTrue(value) || strcasecmp(text, "true") == 0 ? 1 : cJSON_IsFalse(value) || strcasecmp(text, "false") == 0 ? 0 : -1;
+    return cJSON_IsTrue(value) || strcasecmp(text, "true") == 0     ? 1
+           : cJSON_IsFalse(value) || strcasecmp(text, "false") == 0 ? 0
+                                                                    : -1;
 }
 
 const char *lii_aws_shown(const cJSON *value, char room[LII_AWS_SHOWN])
@@ -121,7 +127,8 @@ const char *lii_aws_trace(const lii_aws_call *call, char trace[LII_AWS_TRACE])
 {
     li_slice header = call ? lii_request_header(call->request, "X-Amzn-Trace-Id") : lii_piece(NULL, 0);
 
-    snprintf(trace, LII_AWS_TRACE, "%.*s", header.len < LII_AWS_TRACE ? (int)header.len : 0, header.ptr ? header.ptr : "");
+    snprintf(trace, LII_AWS_TRACE, "%.*s", header.len < LII_AWS_TRACE ? (int)header.len : 0,
+             header.ptr ? header.ptr : "");
     return trace;
 }
 
@@ -161,7 +168,9 @@ static const char *check_attribute_name(const char *name)
         return "must have a name of 1 to 256 characters";
     if (strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.") < len)
         return "must have a name of only alphanumeric characters, hyphens, underscores and dots";
-    return name[0] == '.' || name[len - 1] == '.' || strstr(name, "..") ? "must not have a name that starts or ends with a dot, or has two in a row" : NULL;
+    return name[0] == '.' || name[len - 1] == '.' || strstr(name, "..")
+               ? "must not have a name that starts or ends with a dot, or has two in a row"
+               : NULL;
 }
 
 static int is_number(const char *text)
@@ -184,8 +193,9 @@ const char *lii_aws_check_attribute(const cJSON *attribute, size_t *size)
     if (kind < 0 || strlen(type) > ATTRIBUTE_NAME_MAX || lii_aws_bad_character(type) >= 0)
         return "has an invalid message attribute type, the set of supported type prefixes is Binary, Number, and String";
     if (len == 0)
-        return kind == 0 ? "must contain a non-empty value of type 'Binary'"
-               : kind == 1 ? "must contain a non-empty value of type 'Number'" : "must contain a non-empty value of type 'String'";
+        return kind == 0   ? "must contain a non-empty value of type 'Binary'"
+               : kind == 1 ? "must contain a non-empty value of type 'Number'"
+                           : "must contain a non-empty value of type 'String'";
     if (kind == 0 && (bytes = lii_alloc(&lii_malloc_allocator, len)) != NULL) {
         len = lii_base64_read(value, len, bytes);
         lii_free(&lii_malloc_allocator, bytes);
@@ -203,8 +213,7 @@ size_t lii_aws_message_size(const cJSON *message, const char *body)
     size_t size = strlen(lii_aws_text(message, body));
     const cJSON *attribute;
 
-    cJSON_ArrayForEach(attribute, lii_aws_map(message, "MessageAttributes"))
-        lii_aws_check_attribute(attribute, &size);
+    cJSON_ArrayForEach(attribute, lii_aws_map(message, "MessageAttributes")) lii_aws_check_attribute(attribute, &size);
     return size;
 }
 
@@ -216,19 +225,24 @@ li_status lii_aws_check_batch(const cJSON *entries, lii_aws_error *error)
     if (n == 0)
         return lii_aws_fail(error, "EmptyBatchRequest", "There should be at least one entry in the request.");
     if (n > LII_AWS_BATCH_MAX)
-        return lii_aws_fail(error, "TooManyEntriesInBatchRequest", "Maximum number of entries per request are 10. You have sent %d.", n);
-    cJSON_ArrayForEach(each, entries) {
+        return lii_aws_fail(error, "TooManyEntriesInBatchRequest",
+                            "Maximum number of entries per request are 10. You have sent %d.", n);
+    cJSON_ArrayForEach(each, entries)
+    {
         if (!lii_is_plain(lii_slice(lii_aws_text(each, "Id"), LI_Z), BATCH_ID_MAX))
-            return lii_aws_fail(error, "InvalidBatchEntryId",
-                                "A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.");
+            return lii_aws_fail(
+                error, "InvalidBatchEntryId",
+                "A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.");
         for (other = entries->child; other != each; other = other->next)
             if (strcmp(lii_aws_text(each, "Id"), lii_aws_text(other, "Id")) == 0)
-                return lii_aws_fail(error, "BatchEntryIdsNotDistinct", "Two or more batch entries in the request have the same Id.");
+                return lii_aws_fail(error, "BatchEntryIdsNotDistinct",
+                                    "Two or more batch entries in the request have the same Id.");
     }
     return LI_OK;
 }
 
-void lii_aws_write_failure(const lii_aws_call *call, const cJSON *entry, li_status status, const lii_aws_error *error, lii_json_writer *w)
+void lii_aws_write_failure(const lii_aws_call *call, const cJSON *entry, li_status status, const lii_aws_error *error,
+                           lii_json_writer *w)
 {
     int is_invalid = status == LI_E_VALIDATION;
 

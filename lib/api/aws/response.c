@@ -27,13 +27,15 @@ void lii_aws_refuse(const lii_aws_call *call, int32_t status, const char *code, 
     if (call->protocol == LII_AWS_QUERY && call->accepts_json) {
         lii_buf_addf(&request->out, "{\"Error\":{\"Code\":\"%s\",\"Message\":\"", code);
         lii_json_escape(&request->out, text, strlen(text));
-        lii_buf_addf(&request->out, "\",\"Type\":\"%s\"},\"RequestId\":\"" LII_AWS_REQUEST_ID "\"}", status < 500 ? "Sender" : "Receiver");
+        lii_buf_addf(&request->out, "\",\"Type\":\"%s\"},\"RequestId\":\"" LII_AWS_REQUEST_ID "\"}",
+                     status < 500 ? "Sender" : "Receiver");
         lii_reply_raw(request, status, "application/json", request->out.data, request->out.len);
         return;
     }
     if (call->protocol == LII_AWS_QUERY)
         lii_buf_add_z(&request->out, "<ErrorResponse>");
-    lii_buf_addf(&request->out, "<Error><Type>%s</Type><Code>%s</Code><Message>", status < 500 ? "Sender" : "Receiver", code);
+    lii_buf_addf(&request->out, "<Error><Type>%s</Type><Code>%s</Code><Message>", status < 500 ? "Sender" : "Receiver",
+                 code);
     lii_aws_xml(&request->out, text, strlen(text));
     lii_buf_add_z(&request->out, "</Message></Error>");
     if (call->protocol == LII_AWS_QUERY)
@@ -58,7 +60,9 @@ const char *lii_aws_unstored_code(const char *service, li_status status)
 
 const char *lii_aws_unstored_text(li_status status)
 {
-    return status == LI_E_FULL ? "The queue or stream is full. Retry later, or raise its limit; see lambdainvoke-limits(7)." : li_strerror(status);
+    return status == LI_E_FULL
+               ? "The queue or stream is full. Retry later, or raise its limit; see lambdainvoke-limits(7)."
+               : li_strerror(status);
 }
 
 void lii_aws_refuse_unstored(const lii_aws_call *call, li_status status)
@@ -78,7 +82,9 @@ void lii_aws_reply(const lii_aws_call *call)
         lii_aws_form_reply(call);
         return;
     }
-    lii_reply_raw(call->request, 200, strcmp(call->service, "sqs") == 0 ? "application/x-amz-json-1.0" : "application/x-amz-json-1.1", out->data, out->len);
+    lii_reply_raw(call->request, 200,
+                  strcmp(call->service, "sqs") == 0 ? "application/x-amz-json-1.0" : "application/x-amz-json-1.1",
+                  out->data, out->len);
 }
 
 void lii_aws_reply_document(const lii_aws_call *call, cJSON *document)
@@ -97,7 +103,9 @@ void lii_aws_reply_document(const lii_aws_call *call, cJSON *document)
 
 void lii_aws_record_send(const lii_aws_call *call, const char *trace, const char *arn, li_slice message)
 {
-    li_history_entry entry = { .size = sizeof entry, .kind = LI_HISTORY_SEND, .parent_trace = trace, .resource = arn, .text = message };
+    li_history_entry entry = {
+        .size = sizeof entry, .kind = LI_HISTORY_SEND, .parent_trace = trace, .resource = arn, .text = message
+    };
 
     if (!trace[0])
         return;

@@ -39,7 +39,7 @@ static void read_service(const lii_request *request, char *out, size_t size)
     else if (lii_request_query(request, "X-Amz-Credential", credential, sizeof credential) == 1)
         copy(out, size, scope_part(lii_slice(credential, strlen(credential)), 3));
     else if (lii_request_query(request, "AWSAccessKeyId", credential, sizeof credential) == 1)
-        copy(out, size, LII_S("s3"));    /* a URL with signature version 2, which boto3 still presigns by default */
+        copy(out, size, LII_S("s3")); /* a URL with signature version 2, which boto3 still presigns by default */
 }
 
 /* Action=SendMessage in a form. */
@@ -75,7 +75,8 @@ static int read_call(lii_request *request, lii_aws_call *call)
         copy(call->operation, sizeof call->operation, lii_slice(dot + 1, (size_t)(target.ptr + target.len - dot) - 1));
     } else if (call->has_form || read_action(request->query).ptr) {
         call->protocol = LII_AWS_QUERY;
-        copy(call->operation, sizeof call->operation, read_action(read_action(request->query).ptr ? request->query : request->given.body));
+        copy(call->operation, sizeof call->operation,
+             read_action(read_action(request->query).ptr ? request->query : request->given.body));
     }
     return call->service[0] && strcmp(call->service, "lambda") != 0;
 }
@@ -83,8 +84,8 @@ static int read_call(lii_request *request, lii_aws_call *call)
 /* name NULL: any operation of the service. */
 static const lii_aws_operation *find(const lii_aws_call *call, const char *name)
 {
-    static const lii_aws_operation *const tables[] = { lii_sqs_operations, lii_sns_operations, lii_events_operations, lii_kinesis_operations,
-                                                       lii_logs_operations };
+    static const lii_aws_operation *const tables[] = { lii_sqs_operations, lii_sns_operations, lii_events_operations,
+                                                       lii_kinesis_operations, lii_logs_operations };
     const lii_aws_operation *o;
     size_t i;
 
@@ -97,12 +98,14 @@ static const lii_aws_operation *find(const lii_aws_call *call, const char *name)
 
 static int use_of(const lii_aws_operation *operation)
 {
-    static const char changes[] = "CreateQueue DeleteQueue SetQueueAttributes TagQueue UntagQueue CreateTopic DeleteTopic SetTopicAttributes "
-                                  "Subscribe Unsubscribe SetSubscriptionAttributes";
+    static const char changes[] =
+        "CreateQueue DeleteQueue SetQueueAttributes TagQueue UntagQueue CreateTopic DeleteTopic SetTopicAttributes "
+        "Subscribe Unsubscribe SetSubscriptionAttributes";
 
     if (lii_word_place(changes, ' ', lii_slice(operation->name, LI_Z)) >= 0)
         return LII_LOCKS_SETTINGS;
-    return strncmp(operation->name, "Get", 3) == 0 || strncmp(operation->name, "List", 4) == 0 ? LII_READS_SETTINGS : LII_USES_NOTHING;
+    return strncmp(operation->name, "Get", 3) == 0 || strncmp(operation->name, "List", 4) == 0 ? LII_READS_SETTINGS
+                                                                                               : LII_USES_NOTHING;
 }
 
 static void run_operation(const lii_aws_operation *operation, const lii_aws_call *call)
@@ -145,10 +148,12 @@ static void run(lii_request *request)
         run_operation(operation, &call);
         return;
     }
-    lii_aws_refuse(&call, 501, "NotImplemented",
-                   "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start lambdainvoked with "
-                   "%s--endpoint %s=URL", call.service, call.operation[0] ? " " : "", call.operation,
-                   find(&call, NULL) && strcmp(call.service, "logs") != 0 ? "" : "--emulator URL or ", call.service);
+    lii_aws_refuse(
+        &call, 501, "NotImplemented",
+        "%s%s%s is not implemented by this server, and nothing was sent to AWS. To forward it, start lambdainvoked with "
+        "%s--endpoint %s=URL",
+        call.service, call.operation[0] ? " " : "", call.operation,
+        find(&call, NULL) && strcmp(call.service, "logs") != 0 ? "" : "--emulator URL or ", call.service);
 }
 
 const lii_route *lii_aws_route(lii_request *request)

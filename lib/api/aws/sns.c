@@ -9,7 +9,11 @@
 
 void lii_sns_refuse(const lii_aws_call *call, const lii_aws_error *error)
 {
-    lii_aws_refuse(call, strcmp(error->code, "NotFound") == 0 ? 404 : strstr(error->code, "LimitExceeded") ? 403 : 400, error->code, "%s", error->text);
+    lii_aws_refuse(call,
+                   strcmp(error->code, "NotFound") == 0   ? 404
+                   : strstr(error->code, "LimitExceeded") ? 403
+                                                          : 400,
+                   error->code, "%s", error->text);
 }
 
 void lii_sns_end(const lii_aws_call *call, li_status status, const lii_aws_error *error)
@@ -22,12 +26,14 @@ void lii_sns_end(const lii_aws_call *call, li_status status, const lii_aws_error
         lii_aws_reply_document(call, cJSON_CreateObject());
 }
 
-li_status lii_sns_find_topic(const lii_aws_call *call, const char *arn, li_local_topic_seen each, void *user, lii_aws_error *error)
+li_status lii_sns_find_topic(const lii_aws_call *call, const char *arn, li_local_topic_seen each, void *user,
+                             lii_aws_error *error)
 {
     li_status status;
 
     if (!lii_arn_is_of(arn, LI_Z, "sns"))
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: TopicArn Reason: \"%.200s\" is not the ARN of a topic", arn);
+        return lii_aws_fail(error, "InvalidParameter",
+                            "Invalid parameter: TopicArn Reason: \"%.200s\" is not the ARN of a topic", arn);
     status = li_local_topic_get(call->request->engine, arn, LI_Z, each, user);
     if (status == LI_E_NOT_FOUND && lii_request_refresh(call->request))
         status = li_local_topic_get(call->request->engine, arn, LI_Z, each, user);
@@ -46,9 +52,7 @@ static void copy_attributes(void *user, const char *arn, const li_local_topic_op
     cJSON *stored = cJSON_ParseWithLength(o->annotations.ptr, o->annotations.len), *map = user;
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, stored)
-        if (each->string)
-            lii_aws_set(map, each->string, cJSON_GetStringValue(each));
+    cJSON_ArrayForEach(each, stored) if (each->string) lii_aws_set(map, each->string, cJSON_GetStringValue(each));
     cJSON_Delete(stored);
     if (!is_fifo(arn))
         return;
@@ -57,7 +61,8 @@ static void copy_attributes(void *user, const char *arn, const li_local_topic_op
     lii_aws_set(map, "FifoThroughputScope", o->is_group_scoped ? "MessageGroup" : "Topic");
 }
 
-static li_status set_attribute(cJSON *map, const char *topic, const char *name, const cJSON *value, lii_aws_error *error)
+static li_status set_attribute(cJSON *map, const char *topic, const char *name, const cJSON *value,
+                               lii_aws_error *error)
 {
     const char *text = cJSON_IsString(value) ? value->valuestring : "";
     int choice = lii_aws_boolean(value), is_valid;
@@ -68,13 +73,17 @@ static li_status set_attribute(cJSON *map, const char *topic, const char *name, 
     } else if (strcmp(name, "FifoThroughputScope") == 0) {
         is_valid = is_fifo(topic) && lii_word_place("Topic MessageGroup", ' ', lii_slice(text, LI_Z)) >= 0;
     } else if (strcmp(name, "ArchivePolicy") == 0 || strcmp(name, "MaximumMessageSize") == 0) {
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Attributes Reason: %s is not supported by this server", name);
+        return lii_aws_fail(error, "InvalidParameter",
+                            "Invalid parameter: Attributes Reason: %s is not supported by this server", name);
     } else {
         is_valid = strstr(name, "Feedback") ||
-                   lii_word_place("DisplayName Policy DeliveryPolicy KmsMasterKeyId SignatureVersion TracingConfig", ' ', lii_slice(name, LI_Z)) >= 0;
+                   lii_word_place("DisplayName Policy DeliveryPolicy KmsMasterKeyId SignatureVersion TracingConfig",
+                                  ' ', lii_slice(name, LI_Z)) >= 0;
     }
     if (!is_valid)
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Attributes Reason: %.100s is unknown, or its value is not valid for this topic", name);
+        return lii_aws_fail(
+            error, "InvalidParameter",
+            "Invalid parameter: Attributes Reason: %.100s is unknown, or its value is not valid for this topic", name);
     lii_aws_set(map, name, text[0] ? text : NULL);
     return LI_OK;
 }
@@ -95,7 +104,9 @@ static li_status write_topic(li_engine *engine, const char *name, const cJSON *a
     cJSON_free(text);
     if (status == LI_E_FULL)
         return lii_aws_fail(error, "TopicLimitExceeded", "%s", err.text);
-    return status == LI_E_VALIDATION ? lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Topic Name: %s", err.text) : status;
+    return status == LI_E_VALIDATION
+               ? lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Topic Name: %s", err.text)
+               : status;
 }
 
 /* ---- operations */
@@ -103,18 +114,20 @@ static li_status write_topic(li_engine *engine, const char *name, const cJSON *a
 /* A topic that exists is returned if the request gives it no other attributes than it has. */
 static li_status create(li_engine *engine, const char *name, const cJSON *given, cJSON *map, lii_aws_error *error)
 {
-    int exists = !lii_looks_like_arn(name, LI_Z) && li_local_topic_get(engine, name, LI_Z, copy_attributes, map) == LI_OK;
+    int exists = !lii_looks_like_arn(name, LI_Z) &&
+                 li_local_topic_get(engine, name, LI_Z, copy_attributes, map) == LI_OK;
     cJSON *before = cJSON_Duplicate(map, 1);
     li_status status = LI_OK;
     const cJSON *each;
 
     if (is_fifo(name) && lii_aws_boolean(lii_aws_member(given, "FifoTopic")) != 1)
-        status = lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Topic Name: a name that ends in .fifo requires the attribute FifoTopic");
-    cJSON_ArrayForEach(each, given)
-        if (status == LI_OK)
-            status = set_attribute(map, name, each->string, each, error);
+        status =
+            lii_aws_fail(error, "InvalidParameter",
+                         "Invalid parameter: Topic Name: a name that ends in .fifo requires the attribute FifoTopic");
+    cJSON_ArrayForEach(each, given) if (status == LI_OK) status = set_attribute(map, name, each->string, each, error);
     if (status == LI_OK && exists && !cJSON_Compare(before, map, 1))
-        status = lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Attributes Reason: Topic already exists with different attributes");
+        status = lii_aws_fail(error, "InvalidParameter",
+                              "Invalid parameter: Attributes Reason: Topic already exists with different attributes");
     cJSON_Delete(before);
     return status == LI_OK ? write_topic(engine, name, map, error) : status;
 }
@@ -129,7 +142,8 @@ static void create_topic(const lii_aws_call *call, const cJSON *body)
 
     pthread_mutex_lock(&call->request->api->changing);
     status = lii_aws_text(body, "DataProtectionPolicy")[0]
-                 ? lii_aws_fail(&error, "InvalidParameter", "Invalid parameter: DataProtectionPolicy is not supported by this server")
+                 ? lii_aws_fail(&error, "InvalidParameter",
+                                "Invalid parameter: DataProtectionPolicy is not supported by this server")
                  : create(engine, name, lii_aws_map(body, "Attributes"), map, &error);
     pthread_mutex_unlock(&call->request->api->changing);
     cJSON_Delete(map);
@@ -137,8 +151,8 @@ static void create_topic(const lii_aws_call *call, const cJSON *body)
         lii_sns_end(call, status, &error);
         return;
     }
-    lii_buf_addf(&call->request->out, "{\"TopicArn\":\"arn:%s:sns:%s:%s:%s\"}", li_engine_get_partition(engine), li_engine_get_region(engine),
-                 li_engine_get_account(engine), name);
+    lii_buf_addf(&call->request->out, "{\"TopicArn\":\"arn:%s:sns:%s:%s:%s\"}", li_engine_get_partition(engine),
+                 li_engine_get_region(engine), li_engine_get_account(engine), name);
     lii_aws_reply(call);
 }
 
@@ -200,7 +214,8 @@ static void set_attributes(const lii_aws_call *call, const cJSON *body)
     pthread_mutex_lock(&call->request->api->changing);
     status = lii_sns_find_topic(call, arn, copy_attributes, map, &error);
     if (status == LI_OK)
-        status = set_attribute(map, arn, lii_aws_text(body, "AttributeName"), lii_aws_member(body, "AttributeValue"), &error);
+        status = set_attribute(map, arn, lii_aws_text(body, "AttributeName"), lii_aws_member(body, "AttributeValue"),
+                               &error);
     if (status == LI_OK)
         status = write_topic(call->request->engine, strrchr(arn, ':') + 1, map, &error);
     pthread_mutex_unlock(&call->request->api->changing);
@@ -241,19 +256,17 @@ static void list_topics(const lii_aws_call *call, const cJSON *body)
     lii_aws_reply_document(call, l.response);
 }
 
-const lii_aws_operation lii_sns_operations[] = {
-    { "sns", "Publish", lii_sns_publish },
-    { "sns", "PublishBatch", lii_sns_publish_batch },
-    { "sns", "CreateTopic", create_topic },
-    { "sns", "DeleteTopic", delete_topic },
-    { "sns", "ListTopics", list_topics },
-    { "sns", "GetTopicAttributes", get_attributes },
-    { "sns", "SetTopicAttributes", set_attributes },
-    { "sns", "Subscribe", lii_sns_subscribe },
-    { "sns", "Unsubscribe", lii_sns_unsubscribe },
-    { "sns", "ListSubscriptions", lii_sns_list_subscriptions },
-    { "sns", "ListSubscriptionsByTopic", lii_sns_list_subscriptions },
-    { "sns", "GetSubscriptionAttributes", lii_sns_get_subscription },
-    { "sns", "SetSubscriptionAttributes", lii_sns_set_subscription },
-    { NULL, NULL, NULL }
-};
+const lii_aws_operation lii_sns_operations[] = { { "sns", "Publish", lii_sns_publish },
+                                                 { "sns", "PublishBatch", lii_sns_publish_batch },
+                                                 { "sns", "CreateTopic", create_topic },
+                                                 { "sns", "DeleteTopic", delete_topic },
+                                                 { "sns", "ListTopics", list_topics },
+                                                 { "sns", "GetTopicAttributes", get_attributes },
+                                                 { "sns", "SetTopicAttributes", set_attributes },
+                                                 { "sns", "Subscribe", lii_sns_subscribe },
+                                                 { "sns", "Unsubscribe", lii_sns_unsubscribe },
+                                                 { "sns", "ListSubscriptions", lii_sns_list_subscriptions },
+                                                 { "sns", "ListSubscriptionsByTopic", lii_sns_list_subscriptions },
+                                                 { "sns", "GetSubscriptionAttributes", lii_sns_get_subscription },
+                                                 { "sns", "SetSubscriptionAttributes", lii_sns_set_subscription },
+                                                 { NULL, NULL, NULL } };

@@ -11,10 +11,10 @@ enum { MESSAGE_MAX = 262144, SUBJECT_MAX = 100 };
 
 typedef struct publishing {
     lii_aws_call call;
-    cJSON *entries;              /* a copy; Publish has one */
-    const cJSON *entry;          /* the one that is being published */
+    cJSON *entries;     /* a copy; Publish has one */
+    const cJSON *entry; /* the one that is being published */
     int is_batch, n_unstored;
-    li_status status;            /* of the last entry that failed */
+    li_status status; /* of the last entry that failed */
     lii_aws_error error;
     lii_json_writer successful, failed;
     lii_buf failures;
@@ -70,21 +70,31 @@ static li_status check(const cJSON *entry, lii_aws_error *error)
         return invalid(error, "Subject");
     for (i = 0; i < sizeof ids / sizeof ids[0]; i++)
         if (lii_aws_member(entry, ids[i]) && !lii_aws_is_fifo_id(lii_aws_text(entry, ids[i])))
-            return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: %s Reason: it must be 1 to 128 alphanumeric and punctuation characters", ids[i]);
-    cJSON_ArrayForEach(each, lii_aws_map(entry, "MessageAttributes"))
-        if ((why = lii_aws_check_attribute(each, &size)) != NULL)
-            return lii_aws_fail(error, "ParameterValueInvalid", "The message attribute '%.100s' %s.", each->string, why);
+            return lii_aws_fail(
+                error, "InvalidParameter",
+                "Invalid parameter: %s Reason: it must be 1 to 128 alphanumeric and punctuation characters", ids[i]);
+    cJSON_ArrayForEach(
+        each,
+        lii_aws_map(entry, "MessageAttributes")) if ((why = lii_aws_check_attribute(each, &size)) !=
+                                                     NULL) return lii_aws_fail(error, "ParameterValueInvalid",
+                                                                               "The message attribute '%.100s' %s.",
+                                                                               each->string, why);
     if (size > MESSAGE_MAX)
         return invalid(error, "Message too long");
-    return lii_aws_text(entry, "MessageStructure")[0] ? check_structure(message, lii_aws_text(entry, "MessageStructure"), error) : LI_OK;
+    return lii_aws_text(entry, "MessageStructure")[0]
+               ? check_structure(message, lii_aws_text(entry, "MessageStructure"), error)
+               : LI_OK;
 }
 
 /* ---- publishing */
 
 static void write_occurrence(const publishing *p, lii_json_writer *w)
 {
-    static const char *const names[][2] = { { "Message", "message" }, { "Subject", "subject" }, { "MessageStructure", "messageStructure" },
-                                            { "MessageGroupId", "messageGroupId" }, { "MessageDeduplicationId", "messageDeduplicationId" } };
+    static const char *const names[][2] = { { "Message", "message" },
+                                            { "Subject", "subject" },
+                                            { "MessageStructure", "messageStructure" },
+                                            { "MessageGroupId", "messageGroupId" },
+                                            { "MessageDeduplicationId", "messageDeduplicationId" } };
     const char *text;
     const cJSON *each;
     size_t i;
@@ -99,7 +109,8 @@ static void write_occurrence(const publishing *p, lii_json_writer *w)
             lii_json_member_string(w, names[i][1], text, LI_Z);
     lii_json_key(w, "messageAttributes");
     lii_json_open(w, '{');
-    cJSON_ArrayForEach(each, lii_aws_map(p->entry, "MessageAttributes")) {
+    cJSON_ArrayForEach(each, lii_aws_map(p->entry, "MessageAttributes"))
+    {
         text = lii_aws_text(each, "DataType");
         lii_json_key_text(w, each->string, strlen(each->string));
         lii_json_open(w, '{');
@@ -179,7 +190,8 @@ static li_status publish_entry(publishing *p)
     write_occurrence(p, &w);
     status = occurrence.status;
     if (status == LI_OK)
-        status = li_trigger_publish(p->call.request->engine, "sns", LI_Z, occurrence.data, occurrence.len, published, p, &err);
+        status = li_trigger_publish(p->call.request->engine, "sns", LI_Z, occurrence.data, occurrence.len, published, p,
+                                    &err);
     lii_buf_fini(&occurrence);
     return status == LI_OK || status == LI_E_NOMEM ? status : invalid(&p->error, err.text);
 }
@@ -231,7 +243,8 @@ void lii_sns_publish(const lii_aws_call *call, const cJSON *body)
     cJSON *entries;
 
     if (lii_aws_member(body, "PhoneNumber")) {
-        lii_aws_refuse(call, 400, "InvalidParameter", "Invalid parameter: PhoneNumber Reason: this server does not send SMS messages");
+        lii_aws_refuse(call, 400, "InvalidParameter",
+                       "Invalid parameter: PhoneNumber Reason: this server does not send SMS messages");
         return;
     }
     entries = cJSON_CreateArray();
@@ -247,10 +260,10 @@ void lii_sns_publish_batch(const lii_aws_call *call, const cJSON *body)
     li_status status = lii_aws_check_batch(entries, &error);
     size_t size = 0;
 
-    cJSON_ArrayForEach(each, entries)
-        size += lii_aws_message_size(each, "Message");
+    cJSON_ArrayForEach(each, entries) size += lii_aws_message_size(each, "Message");
     if (status == LI_OK && size > MESSAGE_MAX)
-        status = lii_aws_fail(&error, "BatchRequestTooLong", "The length of all the messages put together is more than the limit.");
+        status = lii_aws_fail(&error, "BatchRequestTooLong",
+                              "The length of all the messages put together is more than the limit.");
     if (status == LI_OK)
         begin(call, lii_aws_text(body, "TopicArn"), cJSON_Duplicate(entries, 1), 1);
     else

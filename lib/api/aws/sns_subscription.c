@@ -9,10 +9,10 @@
 #include "json/scan.h"
 
 typedef struct subscription {
-    char id[sizeof ((li_trigger_info *)0)->id];
+    char id[sizeof((li_trigger_info *)0)->id];
     char arn[LII_SNS_ARN_SIZE], endpoint[1100];
     const char *protocol;
-    cJSON *options;              /* NULL: there is no such subscription */
+    cJSON *options; /* NULL: there is no such subscription */
 } subscription;
 
 /* cJSON would round the numbers of a filter policy that is not a string. */
@@ -34,18 +34,19 @@ static void read_subscription(const li_engine *engine, const li_trigger_info *in
     snprintf(s->arn, sizeof s->arn, "%s:%s", info->source_arn, info->id);
     s->protocol = info->function[0] ? "lambda" : "sqs";
     if (!info->function[0] || lii_looks_like_arn(info->function, LI_Z))
-        snprintf(s->endpoint, sizeof s->endpoint, "%s", info->function[0] ? info->function : lii_aws_text(s->options, "targetArn"));
+        snprintf(s->endpoint, sizeof s->endpoint, "%s",
+                 info->function[0] ? info->function : lii_aws_text(s->options, "targetArn"));
     else
-        snprintf(s->endpoint, sizeof s->endpoint, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(engine), li_engine_get_region(engine),
-                 li_engine_get_account(engine), info->function);
+        snprintf(s->endpoint, sizeof s->endpoint, "arn:%s:lambda:%s:%s:function:%s", li_engine_get_partition(engine),
+                 li_engine_get_region(engine), li_engine_get_account(engine), info->function);
 }
 
 typedef struct search {
     const lii_aws_call *call;
-    const char *topic, *endpoint;        /* NULL: any */
+    const char *topic, *endpoint; /* NULL: any */
     subscription found;
-    cJSON *list;                         /* of a listing */
-    long skipped, n;                     /* a NextToken is the number of subscriptions on the pages before */
+    cJSON *list;     /* of a listing */
+    long skipped, n; /* a NextToken is the number of subscriptions on the pages before */
 } search;
 
 static void find_one(void *user, const li_trigger_info *info)
@@ -68,10 +69,14 @@ static li_status find(const lii_aws_call *call, const cJSON *body, subscription 
 
     *found = s.found;
     if (!lii_arn_is_of(arn, LI_Z, "sns"))
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: SubscriptionArn Reason: \"%.200s\" is not the ARN of a subscription", arn);
+        return lii_aws_fail(error, "InvalidParameter",
+                            "Invalid parameter: SubscriptionArn Reason: \"%.200s\" is not the ARN of a subscription",
+                            arn);
     li_trigger_get(call->request->engine, strrchr(arn, ':') + 1, LI_Z, find_one, &s, NULL);
     *found = s.found;
-    return found->options && strcmp(found->arn, arn) == 0 ? LI_OK : lii_aws_fail(error, "NotFound", "Subscription does not exist");
+    return found->options && strcmp(found->arn, arn) == 0
+               ? LI_OK
+               : lii_aws_fail(error, "NotFound", "Subscription does not exist");
 }
 
 /* ---- attributes */
@@ -84,7 +89,9 @@ static li_status set_attribute(cJSON *options, const char *name, const cJSON *va
 
     if (strcmp(name, "RawMessageDelivery") == 0) {
         if (lii_aws_boolean(value) < 0)
-            return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: RawMessageDelivery: Invalid value [%.100s]. Must be true or false.", text);
+            return lii_aws_fail(error, "InvalidParameter",
+                                "Invalid parameter: RawMessageDelivery: Invalid value [%.100s]. Must be true or false.",
+                                text);
         lii_aws_set(options, "rawMessageDelivery", NULL);
         if (lii_aws_boolean(value))
             cJSON_AddTrueToObject(options, "rawMessageDelivery");
@@ -97,15 +104,19 @@ static li_status set_attribute(cJSON *options, const char *name, const cJSON *va
         lii_aws_set(options, "deadLetterArn", text[0] ? lii_aws_text(policy, "deadLetterTargetArn") : NULL);
         cJSON_Delete(policy);
         if (text[0] && !lii_arn_is_of(lii_aws_text(options, "deadLetterArn"), LI_Z, "sqs"))
-            return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: RedrivePolicy: deadLetterTargetArn is an invalid arn");
+            return lii_aws_fail(error, "InvalidParameter",
+                                "Invalid parameter: RedrivePolicy: deadLetterTargetArn is an invalid arn");
     } else {
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: AttributeName Reason: %.100s is unknown, or not supported by this server", name);
+        return lii_aws_fail(
+            error, "InvalidParameter",
+            "Invalid parameter: AttributeName Reason: %.100s is unknown, or not supported by this server", name);
     }
     return LI_OK;
 }
 
 /* Add the trigger, or update it if function is NULL. */
-static li_status write_trigger(li_engine *engine, const char *id, const char *function, const cJSON *options, lii_aws_error *error)
+static li_status write_trigger(li_engine *engine, const char *id, const char *function, const cJSON *options,
+                               lii_aws_error *error)
 {
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
     char *text = cJSON_PrintUnformatted(options);
@@ -116,7 +127,9 @@ static li_status write_trigger(li_engine *engine, const char *id, const char *fu
     spec.id = li_z(id);
     spec.function = li_z(function);
     spec.options = li_z(text);
-    status = !text ? LI_E_NOMEM : function ? li_trigger_add(engine, &spec, NULL, &err) : li_trigger_update(engine, &spec, &err);
+    status = !text      ? LI_E_NOMEM
+             : function ? li_trigger_add(engine, &spec, NULL, &err)
+                        : li_trigger_update(engine, &spec, &err);
     cJSON_free(text);
     if (status == LI_E_FULL)
         return lii_aws_fail(error, "SubscriptionLimitExceeded", "%s", err.text);
@@ -136,14 +149,16 @@ static li_status read_options(const lii_aws_call *call, const cJSON *body, cJSON
     if (status != LI_OK)
         return status;
     if (strcmp(protocol, "sqs") != 0 && strcmp(protocol, "lambda") != 0)
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Protocol Reason: this server supports sqs and lambda, but not %.50s", protocol);
+        return lii_aws_fail(error, "InvalidParameter",
+                            "Invalid parameter: Protocol Reason: this server supports sqs and lambda, but not %.50s",
+                            protocol);
     if (!lii_arn_is_of(endpoint, LI_Z, protocol))
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: %s endpoint ARN", protocol[0] == 's' ? "SQS" : "Lambda");
+        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: %s endpoint ARN",
+                            protocol[0] == 's' ? "SQS" : "Lambda");
     lii_aws_set(options, "topic", lii_aws_text(body, "TopicArn"));
     lii_aws_set(options, "targetArn", protocol[0] == 's' ? endpoint : NULL);
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
-        if (status == LI_OK)
-            status = set_attribute(options, each->string, each, error);
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) if (status == LI_OK)
+        status = set_attribute(options, each->string, each, error);
     return status;
 }
 
@@ -154,9 +169,12 @@ static li_status subscribe(search *s, const cJSON *body, const cJSON *options, l
 
     li_trigger_each(engine, NULL, 0, find_one, s);
     if (!s->found.options)
-        return write_trigger(engine, lii_aws_new_id(s->call, s->found.id), lii_aws_member(options, "targetArn") ? "" : s->endpoint, options, error);
+        return write_trigger(engine, lii_aws_new_id(s->call, s->found.id),
+                             lii_aws_member(options, "targetArn") ? "" : s->endpoint, options, error);
     if (cJSON_GetArraySize(lii_aws_map(body, "Attributes")) > 0 && !cJSON_Compare(s->found.options, options, 1))
-        return lii_aws_fail(error, "InvalidParameter", "Invalid parameter: Attributes Reason: Subscription already exists with different attributes");
+        return lii_aws_fail(
+            error, "InvalidParameter",
+            "Invalid parameter: Attributes Reason: Subscription already exists with different attributes");
     return LI_OK;
 }
 
@@ -210,8 +228,8 @@ static void list_one(void *user, const li_trigger_info *info)
     search *s = user;
     cJSON *entry;
 
-    if (strcmp(info->kind, "sns") != 0 || (s->topic && strcmp(info->source_arn, s->topic) != 0) || ++s->n <= s->skipped ||
-        s->n - s->skipped > LII_SNS_PAGE)
+    if (strcmp(info->kind, "sns") != 0 || (s->topic && strcmp(info->source_arn, s->topic) != 0) ||
+        ++s->n <= s->skipped || s->n - s->skipped > LII_SNS_PAGE)
         return;
     read_subscription(s->call->request->engine, info, &s->found);
     entry = cJSON_CreateObject();
@@ -230,7 +248,8 @@ void lii_sns_list_subscriptions(const lii_aws_call *call, const cJSON *body)
     cJSON *response;
     char token[24];
 
-    if (status == LI_OK && lii_aws_text(body, "NextToken")[0] && !lii_aws_integer(lii_aws_member(body, "NextToken"), 0, INT32_MAX / 2, &skipped))
+    if (status == LI_OK && lii_aws_text(body, "NextToken")[0] &&
+        !lii_aws_integer(lii_aws_member(body, "NextToken"), 0, INT32_MAX / 2, &skipped))
         status = lii_aws_fail(&error, "InvalidParameter", "Invalid parameter: NextToken");
     if (status != LI_OK) {
         lii_sns_end(call, status, &error);
@@ -262,10 +281,13 @@ void lii_sns_get_subscription(const lii_aws_call *call, const cJSON *body)
     describe(call, &s, map);
     lii_aws_set(map, "ConfirmationWasAuthenticated", "true");
     lii_aws_set(map, "PendingConfirmation", "false");
-    lii_aws_set(map, "RawMessageDelivery", cJSON_IsTrue(lii_aws_member(s.options, "rawMessageDelivery")) ? "true" : "false");
+    lii_aws_set(map, "RawMessageDelivery",
+                cJSON_IsTrue(lii_aws_member(s.options, "rawMessageDelivery")) ? "true" : "false");
     if (lii_aws_member(s.options, "filterPolicy")) {
         lii_aws_set(map, "FilterPolicy", lii_aws_text(s.options, "filterPolicy"));
-        lii_aws_set(map, "FilterPolicyScope", lii_aws_member(s.options, "filterScope") ? lii_aws_text(s.options, "filterScope") : "MessageAttributes");
+        lii_aws_set(map, "FilterPolicyScope",
+                    lii_aws_member(s.options, "filterScope") ? lii_aws_text(s.options, "filterScope")
+                                                             : "MessageAttributes");
     }
     snprintf(policy, sizeof policy, "{\"deadLetterTargetArn\":\"%s\"}", lii_aws_text(s.options, "deadLetterArn"));
     lii_aws_set(map, "RedrivePolicy", lii_aws_member(s.options, "deadLetterArn") ? policy : NULL);
@@ -282,7 +304,8 @@ void lii_sns_set_subscription(const lii_aws_call *call, const cJSON *body)
     pthread_mutex_lock(&call->request->api->changing);
     status = find(call, body, &s, &error);
     if (status == LI_OK)
-        status = set_attribute(s.options, lii_aws_text(body, "AttributeName"), lii_aws_member(body, "AttributeValue"), &error);
+        status = set_attribute(s.options, lii_aws_text(body, "AttributeName"), lii_aws_member(body, "AttributeValue"),
+                               &error);
     if (status == LI_OK)
         status = write_trigger(call->request->engine, s.id, NULL, s.options, &error);
     pthread_mutex_unlock(&call->request->api->changing);

@@ -35,8 +35,10 @@ void lii_sqs_refuse(const lii_aws_call *call, const lii_aws_error *error)
     for (i = 0; i < sizeof errors / sizeof errors[0]; i++)
         if (strcmp(errors[i].name, error->code) == 0)
             e = errors[i];
-    lii_reply_header(call->request, "x-amzn-query-error", text, (size_t)snprintf(text, sizeof text, "%s;Sender", e.query_code));
-    snprintf(text, sizeof text, "%s#%s", e.type ? "com.amazon.coral.service" : "com.amazonaws.sqs", e.type ? e.type : e.name);
+    lii_reply_header(call->request, "x-amzn-query-error", text,
+                     (size_t)snprintf(text, sizeof text, "%s;Sender", e.query_code));
+    snprintf(text, sizeof text, "%s#%s", e.type ? "com.amazon.coral.service" : "com.amazonaws.sqs",
+             e.type ? e.type : e.name);
     lii_aws_refuse(call, e.status, call->protocol == LII_AWS_QUERY ? e.query_code : text, "%s", error->text);
 }
 
@@ -44,8 +46,8 @@ void lii_sqs_refuse(const lii_aws_call *call, const lii_aws_error *error)
 
 const char *lii_sqs_arn(const li_engine *engine, li_slice name, char arn[LII_SQS_ARN_SIZE])
 {
-    snprintf(arn, LII_SQS_ARN_SIZE, "arn:%s:sqs:%s:%s:%.*s", li_engine_get_partition(engine), li_engine_get_region(engine),
-             li_engine_get_account(engine), LII_TEXT_OF(name));
+    snprintf(arn, LII_SQS_ARN_SIZE, "arn:%s:sqs:%s:%s:%.*s", li_engine_get_partition(engine),
+             li_engine_get_region(engine), li_engine_get_account(engine), LII_TEXT_OF(name));
     return arn;
 }
 
@@ -71,13 +73,16 @@ li_local_queue *lii_sqs_queue(const lii_aws_call *call, const cJSON *body)
     size_t at;
 
     if (name.len == 0)
-        name = lii_piece(request->given.target.ptr, request->query.ptr ? (size_t)(request->query.ptr - 1 - request->given.target.ptr) : request->given.target.len);
+        name = lii_piece(request->given.target.ptr, request->query.ptr
+                                                        ? (size_t)(request->query.ptr - 1 - request->given.target.ptr)
+                                                        : request->given.target.len);
     name.len -= name.len > 0 && name.ptr[name.len - 1] == '/';
     for (at = name.len; at > 0 && name.ptr[at - 1] != '/' && name.ptr[at - 1] != ':'; at--)
         continue;
     name = lii_piece(name.ptr + at, name.len - at);
     if (li_local_queue_find(request->engine, name.ptr, name.len, &queue) == LI_OK ||
-        (lii_request_refresh(call->request) && li_local_queue_find(request->engine, name.ptr, name.len, &queue) == LI_OK))
+        (lii_request_refresh(call->request) &&
+         li_local_queue_find(request->engine, name.ptr, name.len, &queue) == LI_OK))
         return queue;
     if (name.len == 0)
         lii_aws_fail(&error, "MissingParameter", "The request must contain the parameter QueueUrl.");
@@ -93,7 +98,8 @@ void lii_sqs_write_url(const lii_aws_call *call, const char *name, lii_json_writ
     const lii_request *request = call->request;
     char url[500];
 
-    snprintf(url, sizeof url, "%s://%.*s/%s/%s", lii_request_scheme(request), LII_TEXT_OF(request->host), li_engine_get_account(request->engine), name);
+    snprintf(url, sizeof url, "%s://%.*s/%s/%s", lii_request_scheme(request), LII_TEXT_OF(request->host),
+             li_engine_get_account(request->engine), name);
     lii_json_string(w, url, LI_Z);
 }
 
@@ -129,7 +135,8 @@ static void run_each(const lii_aws_call *call, li_local_queue *queue, const cJSO
     int i = 0, n_unstored = 0;
 
     lii_reply_list(call->request, &w, "Successful");
-    cJSON_ArrayForEach(each, entries) {
+    cJSON_ArrayForEach(each, entries)
+    {
         size_t len = call->request->out.len;
         lii_json_writer before = w;
 
@@ -138,12 +145,12 @@ static void run_each(const lii_aws_call *call, li_local_queue *queue, const cJSO
         results[i] = action(call, queue, each, &w, &failures[i]);
         lii_json_close(&w, '}');
         n_unstored += results[i] != LI_OK && results[i] != LI_E_VALIDATION;
-        if (results[i++] != LI_OK) {             /* it is listed under Failed instead */
+        if (results[i++] != LI_OK) { /* it is listed under Failed instead */
             call->request->out.len = len;
             w = before;
         }
     }
-    if (n_unstored == i) {                       /* the SDKs retry a failed request, but not the failed entries of a successful one */
+    if (n_unstored == i) { /* the SDKs retry a failed request, but not the failed entries of a successful one */
         lii_aws_refuse_unstored(call, results[0]);
         return;
     }
@@ -172,7 +179,8 @@ void lii_sqs_run_batch(const lii_aws_call *call, const cJSON *body, lii_sqs_acti
 
 /* ---- queues */
 
-static li_status get_url(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w, lii_aws_error *error)
+static li_status get_url(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
+                         lii_aws_error *error)
 {
     (void)body, (void)error;
     lii_json_key(w, "QueueUrl");
@@ -180,13 +188,15 @@ static li_status get_url(const lii_aws_call *call, li_local_queue *queue, const 
     return LI_OK;
 }
 
-static li_status purge(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w, lii_aws_error *error)
+static li_status purge(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
+                       lii_aws_error *error)
 {
     (void)call, (void)body, (void)w, (void)error;
     return li_local_queue_clear(queue);
 }
 
-static li_status delete(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w, lii_aws_error *error)
+static li_status delete (const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
+                         lii_aws_error *error)
 {
     li_status status;
 
@@ -216,7 +226,7 @@ static void delete_queue(const lii_aws_call *call, const cJSON *body)
 typedef struct listing {
     const lii_aws_call *call;
     const char *prefix, *after;
-    const li_local_queue *dead_letter_queue;     /* NULL: all queues */
+    const li_local_queue *dead_letter_queue; /* NULL: all queues */
     lii_json_writer w;
     int64_t left;
     const char *last;
@@ -239,12 +249,16 @@ static void list_one(void *user, li_local_queue *queue, const char *name)
 
 static void list(const lii_aws_call *call, const cJSON *body, const li_local_queue *dead_letter_queue)
 {
-    listing l = { .call = call, .prefix = lii_aws_text(body, "QueueNamePrefix"), .after = lii_aws_text(body, "NextToken"),
-                  .dead_letter_queue = dead_letter_queue, .left = LIST_MAX };
+    listing l = { .call = call,
+                  .prefix = lii_aws_text(body, "QueueNamePrefix"),
+                  .after = lii_aws_text(body, "NextToken"),
+                  .dead_letter_queue = dead_letter_queue,
+                  .left = LIST_MAX };
     lii_aws_error error;
 
     if (!lii_aws_integer(lii_aws_member(body, "MaxResults"), 1, LIST_MAX, &l.left)) {
-        lii_aws_fail(&error, "InvalidParameterValue", "Value for parameter MaxResults is invalid. Reason: Must be between 1 and 1000, if provided.");
+        lii_aws_fail(&error, "InvalidParameterValue",
+                     "Value for parameter MaxResults is invalid. Reason: Must be between 1 and 1000, if provided.");
         lii_sqs_refuse(call, &error);
         return;
     }
@@ -254,7 +268,7 @@ static void list(const lii_aws_call *call, const cJSON *body, const li_local_que
     if (l.has_more)
         lii_json_member_string(&l.w, "NextToken", l.last, LI_Z);
     lii_json_close(&l.w, '}');
-    if (!l.last && !dead_letter_queue) {         /* as in SQS, an empty list is left out */
+    if (!l.last && !dead_letter_queue) { /* as in SQS, an empty list is left out */
         lii_buf_clear(&call->request->out);
         lii_buf_add_z(&call->request->out, "{}");
     }
@@ -274,27 +288,26 @@ static void list_sources(const lii_aws_call *call, const cJSON *body)
         list(call, body, queue);
 }
 
-const lii_aws_operation lii_sqs_operations[] = {
-    { "sqs", "SendMessage", lii_sqs_send },
-    { "sqs", "SendMessageBatch", lii_sqs_send_batch },
-    { "sqs", "ReceiveMessage", lii_sqs_receive },
-    { "sqs", "DeleteMessage", lii_sqs_delete },
-    { "sqs", "DeleteMessageBatch", lii_sqs_delete_batch },
-    { "sqs", "ChangeMessageVisibility", lii_sqs_change_visibility },
-    { "sqs", "ChangeMessageVisibilityBatch", lii_sqs_change_visibility_batch },
-    { "sqs", "CreateQueue", lii_sqs_create_queue },
-    { "sqs", "DeleteQueue", delete_queue },
-    { "sqs", "PurgeQueue", purge_queue },
-    { "sqs", "ListQueues", list_queues },
-    { "sqs", "ListDeadLetterSourceQueues", list_sources },
-    { "sqs", "GetQueueUrl", get_queue_url },
-    { "sqs", "GetQueueAttributes", lii_sqs_get_attributes },
-    { "sqs", "SetQueueAttributes", lii_sqs_update },
-    { "sqs", "TagQueue", lii_sqs_update },
-    { "sqs", "UntagQueue", lii_sqs_update },
-    { "sqs", "ListQueueTags", lii_sqs_list_tags },
-    { "sqs", "StartMessageMoveTask", lii_sqs_start_move },
-    { "sqs", "ListMessageMoveTasks", lii_sqs_list_moves },
-    { "sqs", "CancelMessageMoveTask", lii_sqs_cancel_move },
-    { NULL, NULL, NULL }
-};
+const lii_aws_operation lii_sqs_operations[] = { { "sqs", "SendMessage", lii_sqs_send },
+                                                 { "sqs", "SendMessageBatch", lii_sqs_send_batch },
+                                                 { "sqs", "ReceiveMessage", lii_sqs_receive },
+                                                 { "sqs", "DeleteMessage", lii_sqs_delete },
+                                                 { "sqs", "DeleteMessageBatch", lii_sqs_delete_batch },
+                                                 { "sqs", "ChangeMessageVisibility", lii_sqs_change_visibility },
+                                                 { "sqs", "ChangeMessageVisibilityBatch",
+                                                   lii_sqs_change_visibility_batch },
+                                                 { "sqs", "CreateQueue", lii_sqs_create_queue },
+                                                 { "sqs", "DeleteQueue", delete_queue },
+                                                 { "sqs", "PurgeQueue", purge_queue },
+                                                 { "sqs", "ListQueues", list_queues },
+                                                 { "sqs", "ListDeadLetterSourceQueues", list_sources },
+                                                 { "sqs", "GetQueueUrl", get_queue_url },
+                                                 { "sqs", "GetQueueAttributes", lii_sqs_get_attributes },
+                                                 { "sqs", "SetQueueAttributes", lii_sqs_update },
+                                                 { "sqs", "TagQueue", lii_sqs_update },
+                                                 { "sqs", "UntagQueue", lii_sqs_update },
+                                                 { "sqs", "ListQueueTags", lii_sqs_list_tags },
+                                                 { "sqs", "StartMessageMoveTask", lii_sqs_start_move },
+                                                 { "sqs", "ListMessageMoveTasks", lii_sqs_list_moves },
+                                                 { "sqs", "CancelMessageMoveTask", lii_sqs_cancel_move },
+                                                 { NULL, NULL, NULL } };

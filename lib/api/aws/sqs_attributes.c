@@ -10,7 +10,7 @@ enum { QUEUE_NAME_MAX = 80, RETENTION_S = 345600, RETENTION_MAX_S = 1209600, REC
 
 static const struct number {
     const char *name;
-    size_t option;               /* the offset of a uint64_t */
+    size_t option; /* the offset of a uint64_t */
     int64_t lowest, highest;
     uint64_t unit;
 } numbers[] = {
@@ -58,7 +58,8 @@ static void copy_options(void *user, const li_local_queue_options *options)
     s->options = *options;
     s->options.is_change = 1;
     snprintf(s->dead_letter_queue, sizeof s->dead_letter_queue, "%.*s", LII_TEXT_OF(options->dead_letter_queue));
-    s->notes = options->annotations.len > 0 ? cJSON_ParseWithLength(options->annotations.ptr, options->annotations.len) : NULL;
+    s->notes = options->annotations.len > 0 ? cJSON_ParseWithLength(options->annotations.ptr, options->annotations.len)
+                                            : NULL;
 }
 
 void lii_sqs_settings_read(li_local_queue *queue, lii_sqs_settings *s)
@@ -94,7 +95,7 @@ li_status lii_sqs_settings_write(li_engine *engine, lii_sqs_settings *s, lii_aws
 
 static void copy_dead_letter_queue(void *name, const li_local_queue_options *options)
 {
-    *(const char **)name = options->dead_letter_queue.ptr;       /* it lives as long as that queue */
+    *(const char **)name = options->dead_letter_queue.ptr; /* it lives as long as that queue */
 }
 
 int lii_sqs_is_source_of(li_local_queue *queue, const li_local_queue *dead_letter_queue)
@@ -117,11 +118,12 @@ static cJSON *attributes_of(const li_engine *engine, lii_sqs_settings *s)
 
     for (i = 0; i < N_NUMBERS; i++)
         set_number(map, numbers[i].name, *option_of(s, &numbers[i]) / numbers[i].unit);
-    if (o->retention_ms == 0)    /* it has no limit, which SQS cannot express */
+    if (o->retention_ms == 0) /* it has no limit, which SQS cannot express */
         set_number(map, "MessageRetentionPeriod", RETENTION_MAX_S);
     if (s->dead_letter_queue[0]) {
         snprintf(policy, sizeof policy, "{\"deadLetterTargetArn\":\"%s\",\"maxReceiveCount\":%llu}",
-                 lii_sqs_arn(engine, lii_slice(s->dead_letter_queue, LI_Z), arn), (unsigned long long)o->max_receive_count);
+                 lii_sqs_arn(engine, lii_slice(s->dead_letter_queue, LI_Z), arn),
+                 (unsigned long long)o->max_receive_count);
         lii_aws_set(map, "RedrivePolicy", policy);
     }
     if (o->is_fifo) {
@@ -140,16 +142,19 @@ static li_status set_redrive(li_engine *engine, lii_sqs_settings *s, const char 
     cJSON *policy = cJSON_Parse(text);
     const li_local_queue *dead = lii_sqs_queue_of_arn(engine, lii_aws_text(policy, "deadLetterTargetArn"));
     int64_t count = 10;
-    const char *why = !text[0]                                                                                  ? NULL
-                      : !cJSON_IsObject(policy)                                                                 ? "Redrive policy is not a valid JSON map."
-                      : !dead                                                                                   ? "Dead letter target does not exist."
-                      : !lii_aws_integer(lii_aws_member(policy, "maxReceiveCount"), 1, RECEIVES_MAX, &count)    ? "maxReceiveCount must be from 1 to 1000."
-                      : (uint32_t)li_local_queue_is_fifo(dead) != s->options.is_fifo ? "Dead-letter queue must be same type of queue as the source."
-                                                                                                                : NULL;
+    const char *why = !text[0]                  ? NULL
+                      : !cJSON_IsObject(policy) ? "Redrive policy is not a valid JSON map."
+                      : !dead                   ? "Dead letter target does not exist."
+                      : !lii_aws_integer(lii_aws_member(policy, "maxReceiveCount"), 1, RECEIVES_MAX, &count)
+                          ? "maxReceiveCount must be from 1 to 1000."
+                      : (uint32_t)li_local_queue_is_fifo(dead) != s->options.is_fifo
+                          ? "Dead-letter queue must be same type of queue as the source."
+                          : NULL;
 
     cJSON_Delete(policy);
     if (why)
-        return lii_aws_fail(error, "InvalidParameterValue", "Value %.200s for parameter RedrivePolicy is invalid. Reason: %s", text, why);
+        return lii_aws_fail(error, "InvalidParameterValue",
+                            "Value %.200s for parameter RedrivePolicy is invalid. Reason: %s", text, why);
     snprintf(s->dead_letter_queue, sizeof s->dead_letter_queue, "%s", dead ? li_local_queue_get_name(dead) : "");
     s->options.max_receive_count = dead ? (uint64_t)count : 0;
     return LI_OK;
@@ -196,7 +201,8 @@ static li_status set_attribute(li_engine *engine, lii_sqs_settings *s, const cJS
     } else {
         return lii_aws_fail(error, "InvalidAttributeName", "Unknown Attribute %.100s.", a->string);
     }
-    return is_valid ? LI_OK : lii_aws_fail(error, "InvalidAttributeValue", "Invalid value for the parameter %s.", a->string);
+    return is_valid ? LI_OK
+                    : lii_aws_fail(error, "InvalidAttributeValue", "Invalid value for the parameter %s.", a->string);
 }
 
 static li_status set_attributes(li_engine *engine, lii_sqs_settings *s, const cJSON *body, lii_aws_error *error)
@@ -204,9 +210,8 @@ static li_status set_attributes(li_engine *engine, lii_sqs_settings *s, const cJ
     li_status status = LI_OK;
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
-        if (status == LI_OK)
-            status = set_attribute(engine, s, each, error);
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) if (status == LI_OK)
+        status = set_attribute(engine, s, each, error);
     set_number(part_of(s->notes, "Attributes"), "LastModifiedTimestamp", li_engine_now_ms(engine) / 1000);
     return status;
 }
@@ -219,10 +224,12 @@ static li_status set_tags(li_engine *engine, lii_sqs_settings *s, const cJSON *b
     (void)engine;
     cJSON_ArrayForEach(each, lii_aws_member(body, "TagKeys"))
         cJSON_DeleteItemFromObjectCaseSensitive(tags, cJSON_GetStringValue(each));
-    cJSON_ArrayForEach(each, given) {
+    cJSON_ArrayForEach(each, given)
+    {
         lii_aws_set(tags, each->string, cJSON_IsString(each) ? each->valuestring : "");
         if (cJSON_GetArraySize(tags) > TAGS_MAX)
-            return lii_aws_fail(error, "InvalidParameterValue", "Too many tags added for queue %s.", s->options.name.ptr);
+            return lii_aws_fail(error, "InvalidParameterValue", "Too many tags added for queue %s.",
+                                s->options.name.ptr);
     }
     return LI_OK;
 }
@@ -230,7 +237,8 @@ static li_status set_tags(li_engine *engine, lii_sqs_settings *s, const cJSON *b
 /* ---- CreateQueue */
 
 /* A queue that exists is returned if the request gives it no other attributes than it has. */
-static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_settings *wanted, const cJSON *body, lii_aws_error *error)
+static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_settings *wanted, const cJSON *body,
+                         lii_aws_error *error)
 {
     cJSON *theirs = attributes_of(engine, wanted), *mine;
     li_status status = LI_OK;
@@ -239,9 +247,12 @@ static li_status compare(li_engine *engine, li_local_queue *queue, lii_sqs_setti
 
     lii_sqs_settings_read(queue, &s);
     mine = attributes_of(engine, &s);
-    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes"))
-        if (status == LI_OK && strcmp(lii_aws_text(mine, each->string), lii_aws_text(theirs, each->string)) != 0)
-            status = lii_aws_fail(error, "QueueNameExists", "A queue already exists with the same name and a different value for attribute %s", each->string);
+    cJSON_ArrayForEach(each, lii_aws_map(body, "Attributes")) if (status == LI_OK &&
+                                                                  strcmp(lii_aws_text(mine, each->string),
+                                                                         lii_aws_text(theirs, each->string)) != 0)
+        status = lii_aws_fail(error, "QueueNameExists",
+                              "A queue already exists with the same name and a different value for attribute %s",
+                              each->string);
     cJSON_Delete(mine);
     cJSON_Delete(theirs);
     cJSON_Delete(s.notes);
@@ -256,9 +267,12 @@ static li_status create(li_engine *engine, lii_sqs_settings *s, const cJSON *bod
     li_status status;
 
     s->options.is_fifo = lii_aws_boolean(lii_aws_member(lii_aws_map(body, "Attributes"), "FifoQueue")) == 1;
-    if (name.len > QUEUE_NAME_MAX || has_suffix != (int)s->options.is_fifo || !lii_is_plain(lii_piece(name.ptr, name.len - (has_suffix ? 5 : 0)), QUEUE_NAME_MAX))
-        return lii_aws_fail(error, "InvalidParameterValue", "%s only include alphanumeric characters, hyphens, or underscores%s 1 to 80 in length",
-                            s->options.is_fifo ? "The name of a FIFO queue can" : "Can", s->options.is_fifo ? ", must end with .fifo suffix and be" : ".");
+    if (name.len > QUEUE_NAME_MAX || has_suffix != (int)s->options.is_fifo ||
+        !lii_is_plain(lii_piece(name.ptr, name.len - (has_suffix ? 5 : 0)), QUEUE_NAME_MAX))
+        return lii_aws_fail(error, "InvalidParameterValue",
+                            "%s only include alphanumeric characters, hyphens, or underscores%s 1 to 80 in length",
+                            s->options.is_fifo ? "The name of a FIFO queue can" : "Can",
+                            s->options.is_fifo ? ", must end with .fifo suffix and be" : ".");
     s->options.is_strict = 1;
     s->options.retention_ms = RETENTION_S * UINT64_C(1000);
     set_number(part_of(s->notes, "Attributes"), "CreatedTimestamp", li_engine_now_ms(engine) / 1000);
@@ -300,7 +314,8 @@ void lii_sqs_create_queue(const lii_aws_call *call, const cJSON *body)
 
 /* ---- reading and changing */
 
-static li_status update(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w, lii_aws_error *error)
+static li_status update(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
+                        lii_aws_error *error)
 {
     li_engine *engine = call->request->engine;
     lii_sqs_settings s;
@@ -326,9 +341,11 @@ static void write_map(lii_json_writer *w, const cJSON *map, const cJSON *names)
 {
     const cJSON *each, *name;
 
-    cJSON_ArrayForEach(each, map) {
+    cJSON_ArrayForEach(each, map)
+    {
         for (name = names ? names->child : NULL; name; name = name->next)
-            if (cJSON_IsString(name) && (strcmp(name->valuestring, "All") == 0 || strcmp(name->valuestring, each->string) == 0))
+            if (cJSON_IsString(name) &&
+                (strcmp(name->valuestring, "All") == 0 || strcmp(name->valuestring, each->string) == 0))
                 break;
         if ((name || !names) && cJSON_IsString(each)) {
             lii_json_key_text(w, each->string, strlen(each->string));
@@ -337,9 +354,11 @@ static void write_map(lii_json_writer *w, const cJSON *map, const cJSON *names)
     }
 }
 
-static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w, lii_aws_error *error)
+static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
+                                lii_aws_error *error)
 {
-    uint64_t n_all = li_local_queue_count(queue), n_visible = li_local_queue_visible(queue), n_delayed = li_local_queue_delayed(queue);
+    uint64_t n_all = li_local_queue_count(queue), n_visible = li_local_queue_visible(queue),
+             n_delayed = li_local_queue_delayed(queue);
     const cJSON *names = lii_aws_member(body, "AttributeNames"), *name;
     cJSON *state = cJSON_CreateObject(), *map;
     char arn[LII_SQS_ARN_SIZE];
@@ -350,13 +369,16 @@ static li_status get_attributes(const lii_aws_call *call, li_local_queue *queue,
     map = attributes_of(call->request->engine, &s);
     lii_aws_set(state, "QueueArn", lii_sqs_arn(call->request->engine, s.options.name, arn));
     set_number(state, "ApproximateNumberOfMessages", n_visible);
-    set_number(state, "ApproximateNumberOfMessagesNotVisible", n_all > n_visible + n_delayed ? n_all - n_visible - n_delayed : 0);
+    set_number(state, "ApproximateNumberOfMessagesNotVisible",
+               n_all > n_visible + n_delayed ? n_all - n_visible - n_delayed : 0);
     set_number(state, "ApproximateNumberOfMessagesDelayed", n_delayed);
-    cJSON_ArrayForEach(name, names) {
+    cJSON_ArrayForEach(name, names)
+    {
         const char *text = cJSON_IsString(name) ? name->valuestring : "";
 
         if (!lii_aws_member(map, text) && !lii_aws_member(state, text) &&
-            lii_word_place("All RedrivePolicy CreatedTimestamp LastModifiedTimestamp " STORED, ' ', lii_slice(text, LI_Z)) < 0)
+            lii_word_place("All RedrivePolicy CreatedTimestamp LastModifiedTimestamp " STORED, ' ',
+                           lii_slice(text, LI_Z)) < 0)
             status = lii_aws_fail(error, "InvalidAttributeName", "Unknown Attribute %.100s.", text);
     }
     if (names) {
@@ -377,7 +399,8 @@ void lii_sqs_get_attributes(const lii_aws_call *call, const cJSON *body)
     lii_sqs_run_one(call, body, get_attributes);
 }
 
-static li_status list_tags(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w, lii_aws_error *error)
+static li_status list_tags(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
+                           lii_aws_error *error)
 {
     lii_sqs_settings s;
 

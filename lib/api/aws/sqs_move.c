@@ -9,7 +9,7 @@ enum { RATE_MAX = 500 };
 
 typedef struct task {
     li_local_queue *source;
-    int is_moving;               /* 0: the queues that use the source are only counted */
+    int is_moving; /* 0: the queues that use the source are only counted */
     size_t n_users;
     uint64_t n_moved;
     li_status status;
@@ -36,31 +36,41 @@ static li_local_queue *find(const lii_aws_call *call, const cJSON *body, const c
     lii_aws_error error;
 
     if (!queue) {
-        lii_aws_fail(&error, "ResourceNotFoundException", "The resource that you specified for the %s parameter doesn't exist.", name);
+        lii_aws_fail(&error, "ResourceNotFoundException",
+                     "The resource that you specified for the %s parameter doesn't exist.", name);
         lii_sqs_refuse(call, &error);
     }
     return queue;
 }
 
-static li_status check(const lii_aws_call *call, const cJSON *body, task *t, const li_local_queue *destination, lii_aws_error *error)
+static li_status check(const lii_aws_call *call, const cJSON *body, task *t, const li_local_queue *destination,
+                       lii_aws_error *error)
 {
     int64_t rate = 0;
 
     li_local_queue_list(call->request->engine, move_back, t);
     if (t->n_users == 0)
         return lii_aws_fail(error, "InvalidParameterValue", "Source queue must be configured as a Dead Letter Queue.");
-    if (destination && (destination == t->source || li_local_queue_is_fifo(destination) != li_local_queue_is_fifo(t->source)))
-        return lii_aws_fail(error, "InvalidParameterValue", "The destination must be another queue of the same type as the source queue.");
+    if (destination &&
+        (destination == t->source || li_local_queue_is_fifo(destination) != li_local_queue_is_fifo(t->source)))
+        return lii_aws_fail(error, "InvalidParameterValue",
+                            "The destination must be another queue of the same type as the source queue.");
     if (!lii_aws_integer(lii_aws_member(body, "MaxNumberOfMessagesPerSecond"), 1, RATE_MAX, &rate))
-        return lii_aws_fail(error, "InvalidParameterValue", "Value for parameter MaxNumberOfMessagesPerSecond is invalid. Reason: Must be between 1 and 500.");
+        return lii_aws_fail(
+            error, "InvalidParameterValue",
+            "Value for parameter MaxNumberOfMessagesPerSecond is invalid. Reason: Must be between 1 and 500.");
     if (rate > 0)
-        li_part_log(call->request->engine, LI_LOG_WARN, "StartMessageMoveTask: MaxNumberOfMessagesPerSecond is not applied; all messages are moved at once");
+        li_part_log(
+            call->request->engine, LI_LOG_WARN,
+            "StartMessageMoveTask: MaxNumberOfMessagesPerSecond is not applied; all messages are moved at once");
     return LI_OK;
 }
 
 static void remember(const lii_aws_call *call, const cJSON *body, const task *t, uint64_t n_to_move)
 {
-    const char *failure = t->status != LI_OK ? li_strerror(t->status) : t->n_moved < n_to_move ? "CouldNotDetermineMessageSource" : NULL;
+    const char *failure = t->status != LI_OK       ? li_strerror(t->status)
+                          : t->n_moved < n_to_move ? "CouldNotDetermineMessageSource"
+                                                   : NULL;
     lii_request *request = call->request;
     lii_aws_error error;
     lii_sqs_settings s;
@@ -134,6 +144,7 @@ void lii_sqs_cancel_move(const lii_aws_call *call, const cJSON *body)
     lii_aws_error error;
 
     (void)body;
-    lii_aws_fail(&error, "ResourceNotFoundException", "Task does not exist. A task is finished when StartMessageMoveTask returns.");
+    lii_aws_fail(&error, "ResourceNotFoundException",
+                 "Task does not exist. A task is finished when StartMessageMoveTask returns.");
     lii_sqs_refuse(call, &error);
 }

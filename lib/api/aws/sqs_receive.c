@@ -18,7 +18,8 @@ static int is_wanted(const cJSON *names, const char *name)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, names) {
+    cJSON_ArrayForEach(each, names)
+    {
         const char *text = cJSON_IsString(each) ? each->valuestring : "";
         size_t len = strlen(text);
 
@@ -157,17 +158,21 @@ static int would_wait_forever(const lii_request *request)
 {
     li_slice trace = lii_request_header(request, "X-Amzn-Trace-Id");
 
-    return li_clock_is_virtual(li_engine_get_clock(request->engine)) && trace.ptr && lii_memmem(trace.ptr, trace.len, "Lineage=", 8);
+    return li_clock_is_virtual(li_engine_get_clock(request->engine)) && trace.ptr &&
+           lii_memmem(trace.ptr, trace.len, "Lineage=", 8);
 }
 
-static li_status read_number(const cJSON *body, const char *name, int lowest, int highest, int64_t *value, lii_aws_error *error)
+static li_status read_number(const cJSON *body, const char *name, int lowest, int highest, int64_t *value,
+                             lii_aws_error *error)
 {
     char shown[LII_AWS_SHOWN];
 
     if (lii_aws_integer(lii_aws_member(body, name), lowest, highest, value))
         return LI_OK;
-    return lii_aws_fail(error, "InvalidParameterValue", lowest > 0 ? "Value %s for parameter %s is invalid. Reason: Must be between %d and %d, if provided."
-                                                                   : "Value %s for parameter %s is invalid. Reason: Must be >= %d and <= %d, if provided.",
+    return lii_aws_fail(error, "InvalidParameterValue",
+                        lowest > 0
+                            ? "Value %s for parameter %s is invalid. Reason: Must be between %d and %d, if provided."
+                            : "Value %s for parameter %s is invalid. Reason: Must be >= %d and <= %d, if provided.",
                         lii_aws_shown(lii_aws_member(body, name), shown), name, lowest, highest);
 }
 
@@ -202,7 +207,8 @@ void lii_sqs_receive(const lii_aws_call *call, const cJSON *body)
         r->system_names[0] = cJSON_Duplicate(lii_aws_member(body, "MessageSystemAttributeNames"), 1);
         r->system_names[1] = cJSON_Duplicate(lii_aws_member(body, "AttributeNames"), 1);
         r->names = cJSON_Duplicate(lii_aws_member(body, "MessageAttributeNames"), 1);
-        status = li_local_queue_poll(call->request->engine, queue, timeout_s < 0 ? UINT64_MAX : (uint64_t)timeout_s * 1000, (size_t)max,
+        status = li_local_queue_poll(call->request->engine, queue,
+                                     timeout_s < 0 ? UINT64_MAX : (uint64_t)timeout_s * 1000, (size_t)max,
                                      wait_s < 0 ? wait_ms : (uint64_t)wait_s * 1000, received, is_abandoned, r);
     }
     if (status == LI_OK)
@@ -210,7 +216,8 @@ void lii_sqs_receive(const lii_aws_call *call, const cJSON *body)
     if (r)
         receiving_free(r);
     if (status == LI_E_FULL)
-        lii_aws_refuse(call, 403, lii_aws_unstored_code("sqs", status), "Too many ReceiveMessage requests are waiting on this queue.");
+        lii_aws_refuse(call, 403, lii_aws_unstored_code("sqs", status),
+                       "Too many ReceiveMessage requests are waiting on this queue.");
     else
         lii_aws_refuse(call, 500, lii_aws_unstored_code("sqs", status), "%s", li_strerror(status));
 }
@@ -224,12 +231,14 @@ static li_status read_receipt(const cJSON *entry, li_id *receipt, lii_aws_error 
     if (!handle[0])
         return lii_aws_fail(error, "MissingParameter", "The request must contain the parameter ReceiptHandle.");
     if (li_id_parse(handle, LI_Z, receipt) != 0)
-        return lii_aws_fail(error, "ReceiptHandleIsInvalid", "The input receipt handle \"%.200s\" is not a valid receipt handle.", handle);
+        return lii_aws_fail(error, "ReceiptHandleIsInvalid",
+                            "The input receipt handle \"%.200s\" is not a valid receipt handle.", handle);
     return LI_OK;
 }
 
 /* As in SQS, an old receipt handle succeeds and may delete nothing. */
-static li_status delete(const lii_aws_call *call, li_local_queue *queue, const cJSON *entry, lii_json_writer *w, lii_aws_error *error)
+static li_status delete (const lii_aws_call *call, li_local_queue *queue, const cJSON *entry, lii_json_writer *w,
+                         lii_aws_error *error)
 {
     li_id receipt;
     li_status status = read_receipt(entry, &receipt, error);
@@ -240,23 +249,26 @@ static li_status delete(const lii_aws_call *call, li_local_queue *queue, const c
     return status == LI_E_NOT_FOUND ? LI_OK : status;
 }
 
-static li_status change_visibility(const lii_aws_call *call, li_local_queue *queue, const cJSON *entry, lii_json_writer *w, lii_aws_error *error)
+static li_status change_visibility(const lii_aws_call *call, li_local_queue *queue, const cJSON *entry,
+                                   lii_json_writer *w, lii_aws_error *error)
 {
     int64_t seconds = -1;
     li_status status;
     li_id receipt;
 
     (void)call, (void)w;
-    if (read_receipt(entry, &receipt, error) != LI_OK || read_number(entry, "VisibilityTimeout", 0, LII_SQS_VISIBILITY_MAX_S, &seconds, error) != LI_OK)
+    if (read_receipt(entry, &receipt, error) != LI_OK ||
+        read_number(entry, "VisibilityTimeout", 0, LII_SQS_VISIBILITY_MAX_S, &seconds, error) != LI_OK)
         return LI_E_VALIDATION;
     if (seconds < 0)
         return lii_aws_fail(error, "MissingParameter", "The request must contain the parameter VisibilityTimeout.");
     status = li_local_queue_change_visibility(queue, &receipt, (uint64_t)seconds * 1000);
     if (status != LI_E_NOT_FOUND)
         return status;
-    return lii_aws_fail(error, "InvalidParameterValue",
-                        "Value %s for parameter ReceiptHandle is invalid. Reason: Message does not exist or is not available for visibility timeout change.",
-                        lii_aws_text(entry, "ReceiptHandle"));
+    return lii_aws_fail(
+        error, "InvalidParameterValue",
+        "Value %s for parameter ReceiptHandle is invalid. Reason: Message does not exist or is not available for visibility timeout change.",
+        lii_aws_text(entry, "ReceiptHandle"));
 }
 
 void lii_sqs_delete(const lii_aws_call *call, const cJSON *body)

@@ -17,7 +17,8 @@ enum { LII_CODE_BODY = 70167211 };
 
 static const lii_member code_members[] = { LII_MODEL_PACKAGE_MEMBERS,
                                            { "ImageUri", LII_TEXT_MEMBER, 0, 0, 0, NULL, NULL },
-                                           { "SourceKMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL },
+                                           { "SourceKMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING,
+                                             NULL },
                                            LII_MEMBERS_END };
 
 static void get_code(lii_request *request)
@@ -47,14 +48,15 @@ static li_status find_code(const lii_request *request, li_slice known, char hash
 }
 
 /* Check and keep the code of a request, and say its hash and size in the attributes. */
-static li_status take_code(const lii_request *request, const cJSON *code, li_slice zip, cJSON *attributes, int is_dry, li_error *err)
+static li_status take_code(const lii_request *request, const cJSON *code, li_slice zip, cJSON *attributes, int is_dry,
+                           li_error *err)
 {
     li_status status;
     char hash[48], size[24];
     size_t len = zip.len;
 
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "ImageUri");
-    if (lii_body_text(code, "ImageUri").ptr) {           /* an image is known by its name alone */
+    if (lii_body_text(code, "ImageUri").ptr) { /* an image is known by its name alone */
         cJSON_DeleteItemFromObjectCaseSensitive(attributes, "PackageType");
         return cJSON_AddStringToObject(attributes, "PackageType", "Image") &&
                        cJSON_AddStringToObject(attributes, "ImageUri", lii_body_text(code, "ImageUri").ptr)
@@ -68,8 +70,9 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
         status = lii_code_keep(request, zip, is_dry, hash, err);
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSha256");
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSize");
-    if (status == LI_OK && (!cJSON_AddStringToObject(attributes, "CodeSha256", hash) ||
-                            (snprintf(size, sizeof size, "%zu", len), !cJSON_AddRawToObject(attributes, "CodeSize", size))))
+    if (status == LI_OK &&
+        (!cJSON_AddStringToObject(attributes, "CodeSha256", hash) ||
+         (snprintf(size, sizeof size, "%zu", len), !cJSON_AddRawToObject(attributes, "CodeSize", size))))
         status = LI_E_NOMEM;
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "TemplateCodeSha256");
     /* The other servers of a cluster run a template's code without --allow-code. Clients can neither see nor set this
@@ -82,9 +85,10 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
 
 /* What a function is after its change, or the version that the request wants published of it. The host gets the hash of
  * its code alone. */
-static li_status describe_changed(lii_request *request, li_slice name, const cJSON *body, const lii_draft *s, li_function_info *info, li_error *err)
+static li_status describe_changed(lii_request *request, li_slice name, const cJSON *body, const lii_draft *s,
+                                  li_function_info *info, li_error *err)
 {
-    li_slice hash = lii_body_text(s->attributes, "CodeSha256");          /* of an image there is none */
+    li_slice hash = lii_body_text(s->attributes, "CodeSha256"); /* of an image there is none */
     int is_numbered = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(body, "Publish"));
     li_version_spec version = LI_VERSION_SPEC_INIT;
     li_status status = LI_OK;
@@ -98,7 +102,9 @@ static li_status describe_changed(lii_request *request, li_slice name, const cJS
     if (is_numbered && !version.is_latest_published)
         return li_version_publish(request->engine, name.ptr, name.len, NULL, info, err);
     if (!(request->given.flags & LI_API_OF_HOST))
-        return version.is_latest_published ? LI_OK : li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, err);
+        return version.is_latest_published
+                   ? LI_OK
+                   : li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, err);
     lii_json_begin(&w, &request->out);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "CodeSha256", hash.ptr ? hash.ptr : "", LI_Z);
@@ -108,14 +114,16 @@ static li_status describe_changed(lii_request *request, li_slice name, const cJS
 
 /* AWS reports a version that a change has published as Pending. The ARN that CreateFunction returns is never
  * qualified. */
-static void reply_changed(lii_request *request, int32_t http, int how, li_status status, const li_function_info *info, const li_error *err)
+static void reply_changed(lii_request *request, int32_t http, int how, li_status status, const li_function_info *info,
+                          const li_error *err)
 {
     int is_version = strcmp(info->full_version, "$LATEST") != 0;
     lii_json_writer w;
 
     lii_json_begin(&w, &request->out);
-    if (status == LI_OK && request->out.len == 0)        /* a trial, and what the host gets, is written already */
-        lii_configuration_write(request->engine, &w, info, is_version && how != LII_CREATED ? info->full_version : "", is_version ? LII_CREATED : how);
+    if (status == LI_OK && request->out.len == 0) /* a trial, and what the host gets, is written already */
+        lii_configuration_write(request->engine, &w, info, is_version && how != LII_CREATED ? info->full_version : "",
+                                is_version ? LII_CREATED : how);
     lii_code_reply(request, http, status, err);
 }
 
@@ -146,7 +154,8 @@ static li_slice choose_binding(const lii_request *request, li_slice name, li_sli
 }
 
 /* A program that runs a package has to know how: C handlers do without (INV-610). */
-static li_status check_program(li_engine *engine, li_slice name, const cJSON *attributes, li_slice binding, li_error *err)
+static li_status check_program(li_engine *engine, li_slice name, const cJSON *attributes, li_slice binding,
+                               li_error *err)
 {
     li_function_info info = { .size = sizeof info };
 
@@ -170,14 +179,16 @@ static li_status check_new_name(li_engine *engine, li_slice name, li_error *err)
         return status;
     lii_name_parse(name.ptr, name.len, lii_slice(NULL, 0), &parsed, NULL);
     if (parsed.qualifier.len > 0)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_QUALIFIED_NAME, name.ptr, name.len, "the name of a new function must not have a qualifier");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_QUALIFIED_NAME, name.ptr, name.len,
+                        "the name of a new function must not have a qualifier");
     return LI_OK;
 }
 
 /* Another function, or a program that registers it, may be faster: the engine decides. */
 static li_status create(lii_request *request, cJSON *body, li_slice zip, li_function_info *info, li_error *err)
 {
-    cJSON *code = cJSON_GetObjectItemCaseSensitive(body, "Code"), *tags = cJSON_GetObjectItemCaseSensitive(body, "Tags");
+    cJSON *code = cJSON_GetObjectItemCaseSensitive(body, "Code"),
+          *tags = cJSON_GetObjectItemCaseSensitive(body, "Tags");
     li_slice name = lii_name_in(lii_body_text(body, "FunctionName").ptr), handler = lii_body_text(body, "Handler");
     li_engine *engine = request->engine;
     li_status status = lii_tags_check(tags, tags, err);
@@ -237,7 +248,8 @@ static void create_function(lii_request *request)
 /* ---- UpdateFunctionCode */
 
 static const lii_member code_architecture = { "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL };
-static const lii_member update_code_members[] = { { "Architectures", LII_LIST_MEMBER, 0, 1, 1, NULL, &code_architecture },
+static const lii_member update_code_members[] = { { "Architectures", LII_LIST_MEMBER, 0, 1, 1, NULL,
+                                                    &code_architecture },
                                                   { "DryRun", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
                                                   { "Publish", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
                                                   { "PublishTo", LII_WORD_MEMBER, 0, 0, 0, "LATEST_PUBLISHED", NULL },

@@ -15,7 +15,7 @@ typedef struct download {
     pthread_cond_t over;
     int is_over;
     li_status status;
-    lii_buf *data;               /* the object, or the description of an error */
+    lii_buf *data; /* the object, or the description of an error */
 } download;
 
 static void downloaded(void *user, li_status status, const char *text, size_t len)
@@ -46,19 +46,22 @@ static li_status get_object(const li_access_provider *provider, const char *name
     if (data->status != LI_OK)
         return lii_no_memory(err, "code");
     if (d.status != LI_OK)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z, "Error occurred while GetObject. %.*s", (int)data->len, data->len ? data->data : "");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z, "Error occurred while GetObject. %.*s",
+                        (int)data->len, data->len ? data->data : "");
     return LI_OK;
 }
 
 static li_status read_from_s3(li_engine *engine, const cJSON *code, lii_buf *data, li_error *err)
 {
     const li_access_provider *provider = li_access_provider_get(engine);
-    li_slice bucket = lii_body_text(code, "S3Bucket"), key = lii_body_text(code, "S3Key"), version = lii_body_text(code, "S3ObjectVersion");
+    li_slice bucket = lii_body_text(code, "S3Bucket"), key = lii_body_text(code, "S3Key"),
+             version = lii_body_text(code, "S3ObjectVersion");
     li_status status;
     lii_buf name;
 
     if (!bucket.ptr || !key.ptr)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z, "S3 Bucket and Key are required for uploading with S3 parameters.");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
+                        "S3 Bucket and Key are required for uploading with S3 parameters.");
     lii_buf_init(&name, &lii_malloc_allocator);
     lii_buf_addf(&name, "arn:%s:s3:::%s/", li_engine_get_partition(engine), bucket.ptr);
     lii_percent_encode(&name, key, LII_UNRESERVED "/");
@@ -71,9 +74,11 @@ static li_status read_from_s3(li_engine *engine, const cJSON *code, lii_buf *dat
     else if (provider && provider->has(provider->user, LI_ACCESS_S3_OBJECT, name.data))
         status = get_object(provider, name.data, data, err);
     else
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
-                          "No endpoint is configured for the S3 bucket %s. Start lambdainvoked with --emulator URL or --endpoint s3=URL, or send "
-                          "the code as ZipFile.", bucket.ptr);
+        status = lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
+            "No endpoint is configured for the S3 bucket %s. Start lambdainvoked with --emulator URL or --endpoint s3=URL, or send "
+            "the code as ZipFile.",
+            bucket.ptr);
     lii_buf_fini(&name);
     return status;
 }
@@ -88,7 +93,8 @@ li_status lii_upload_read(li_engine *engine, cJSON *code, lii_upload *source, li
     lii_buf_init(&source->download, &lii_malloc_allocator);
     source->zip = lii_slice(NULL, 0);
     if (is_in_s3 && (cJSON_IsString(zip) || lii_body_text(code, "ImageUri").ptr))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z, "Please do not provide other FunctionCode parameters when providing %s.",
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "code", LI_Z,
+                        "Please do not provide other FunctionCode parameters when providing %s.",
                         cJSON_IsString(zip) ? "a ZipFile" : "an ImageUri");
     if (is_in_s3) {
         status = read_from_s3(engine, code, &source->download, err);
@@ -101,7 +107,8 @@ li_status lii_upload_read(li_engine *engine, cJSON *code, lii_upload *source, li
     if (len == SIZE_MAX)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "zipFile", LI_Z, "ZipFile is not valid base64");
     if (len > UPLOAD_MAX)
-        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "zipFile", LI_Z, "Zipped size must be smaller than %d bytes", UPLOAD_MAX);
+        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "zipFile", LI_Z,
+                        "Zipped size must be smaller than %d bytes", UPLOAD_MAX);
     source->zip = lii_slice(zip->valuestring, len);
     return LI_OK;
 }

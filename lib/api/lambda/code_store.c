@@ -28,7 +28,8 @@ void lii_code_url(const lii_request *request, const char *hash, char *out, size_
     char name[LII_SHELF_NAME];
 
     lii_code_name(hash, name);
-    snprintf(out, size, "%s://%.*s/_lambdainvoke/code/%s", lii_request_scheme(request), LII_TEXT_OF(request->host), name);
+    snprintf(out, size, "%s://%.*s/_lambdainvoke/code/%s", lii_request_scheme(request), LII_TEXT_OF(request->host),
+             name);
 }
 
 static void write_image(void *user, const char *json, size_t len)
@@ -155,7 +156,7 @@ li_status lii_code_keep(const lii_request *request, li_slice zip, int is_dry, ch
 
     lii_package_hash(zip.ptr, zip.len, hash);
     lii_code_name(hash, name);
-    if (lii_shelf_has(&api->shelf, name, NULL))  /* it was checked when it came */
+    if (lii_shelf_has(&api->shelf, name, NULL)) /* it was checked when it came */
         return LI_OK;
     status = lii_package_check(zip.ptr, zip.len, err);
     /* A build without minizip can neither check nor unpack a package. It still accepts the host's own, so that
@@ -177,7 +178,8 @@ li_status lii_code_keep(const lii_request *request, li_slice zip, int is_dry, ch
 void lii_code_reply(lii_request *request, int32_t http, li_status status, const li_error *err)
 {
     if (status == LI_E_CORRUPT || status == LI_E_FULL || status == LI_E_NOTSUP)
-        lii_reply_error(request, 400, status == LI_E_FULL ? "CodeStorageExceededException" : "InvalidParameterValueException", "User",
+        lii_reply_error(request, 400,
+                        status == LI_E_FULL ? "CodeStorageExceededException" : "InvalidParameterValueException", "User",
                         "%s", err->text);
     else
         lii_reply_result(request, http, status, err);

@@ -22,27 +22,34 @@ static const lii_member vpc[] = { { "SubnetIds", LII_LIST_MEMBER, 0, 0, 16, NULL
                                   { "Ipv6AllowedForDualStack", LII_BOOL_MEMBER, 0, 0, 0, NULL, NULL },
                                   LII_MEMBERS_END };
 static const lii_member environment[] = { { "Variables", LII_MAP_MEMBER, 0, 0, 0, NULL, variable }, LII_MEMBERS_END };
-static const lii_member tracing[] = { { "Mode", LII_WORD_MEMBER, 0, 0, 0, "Active, PassThrough", NULL }, LII_MEMBERS_END };
-static const lii_member dead_letter[] = { { "TargetArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL }, LII_MEMBERS_END };
+static const lii_member tracing[] = { { "Mode", LII_WORD_MEMBER, 0, 0, 0, "Active, PassThrough", NULL },
+                                      LII_MEMBERS_END };
+static const lii_member dead_letter[] = { { "TargetArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL },
+                                          LII_MEMBERS_END };
 static const lii_member storage[] = { { "Size", LII_WHOLE_MEMBER, 1, 512, 32768, NULL, NULL }, LII_MEMBERS_END };
-static const lii_member snap_start[] = { { "ApplyOn", LII_WORD_MEMBER, 0, 0, 0, "PublishedVersions, None", NULL }, LII_MEMBERS_END };
+static const lii_member snap_start[] = { { "ApplyOn", LII_WORD_MEMBER, 0, 0, 0, "PublishedVersions, None", NULL },
+                                         LII_MEMBERS_END };
 static const lii_member image[] = { { "EntryPoint", LII_LIST_MEMBER, 0, 0, 1500, NULL, &any_text },
                                     { "Command", LII_LIST_MEMBER, 0, 0, 1500, NULL, &any_text },
                                     { "WorkingDirectory", LII_TEXT_MEMBER, 0, 0, 1000, NULL, NULL },
                                     LII_MEMBERS_END };
-static const lii_member s3_files[] = { { "DirectS3Read", LII_WORD_MEMBER, 0, 0, 0, "ENABLED, DISABLED, AUTO", NULL }, LII_MEMBERS_END };
+static const lii_member s3_files[] = { { "DirectS3Read", LII_WORD_MEMBER, 0, 0, 0, "ENABLED, DISABLED, AUTO", NULL },
+                                       LII_MEMBERS_END };
 static const lii_member file_system_members[] = { { "Arn", LII_TEXT_MEMBER, 1, 0, 256, NULL, NULL },
-                                                  { "LocalMountPath", LII_TEXT_MEMBER, 1, 0, 160, "/mnt/[a-zA-Z0-9-_.]+", NULL },
+                                                  { "LocalMountPath", LII_TEXT_MEMBER, 1, 0, 160,
+                                                    "/mnt/[a-zA-Z0-9-_.]+", NULL },
                                                   { "S3FilesConfig", LII_OBJECT_MEMBER, 0, 0, 0, NULL, s3_files },
                                                   LII_MEMBERS_END };
 static const lii_member file_system = { "", LII_OBJECT_MEMBER, 0, 0, 0, NULL, file_system_members };
 static const lii_member logging[] = { { "LogFormat", LII_WORD_MEMBER, 0, 0, 0, "JSON, Text", NULL },
-                                      { "ApplicationLogLevel", LII_WORD_MEMBER, 0, 0, 0, "TRACE, DEBUG, INFO, WARN, ERROR, FATAL", NULL },
+                                      { "ApplicationLogLevel", LII_WORD_MEMBER, 0, 0, 0,
+                                        "TRACE, DEBUG, INFO, WARN, ERROR, FATAL", NULL },
                                       { "SystemLogLevel", LII_WORD_MEMBER, 0, 0, 0, "DEBUG, INFO, WARN", NULL },
                                       { "LogGroup", LII_TEXT_MEMBER, 0, 1, 512, "[\\.\\-_/#A-Za-z0-9]+", NULL },
                                       LII_MEMBERS_END };
 
-static const lii_member runtime_config[] = { { "RuntimeArn", LII_TEXT_MEMBER, 0, 48, 2048, "arn:[a-z-]+:lambda:[a-z0-9-]+:\\d{12}:runtime/.+", NULL },
+static const lii_member runtime_config[] = { { "RuntimeArn", LII_TEXT_MEMBER, 0, 48, 2048,
+                                               "arn:[a-z-]+:lambda:[a-z0-9-]+:\\d{12}:runtime/.+", NULL },
                                              { "RuntimeAlias", LII_TEXT_MEMBER, 0, 1, 128, NULL, NULL },
                                              LII_MEMBERS_END };
 static const lii_member durable[] = { { "ExecutionTimeout", LII_WHOLE_MEMBER, 0, 1, 31622400, NULL, NULL },
@@ -50,10 +57,10 @@ static const lii_member durable[] = { { "ExecutionTimeout", LII_WHOLE_MEMBER, 0,
                                       { "KMSKeyArn", LII_TEXT_MEMBER, 0, 0, 10000, LII_MODEL_ARN_OR_NOTHING, NULL },
                                       LII_MEMBERS_END };
 
-enum { RETENTION_DAYS = 14 };            /* as the executions have it that say nothing else */
-enum { TIMEOUT, ROLE };                  /* rows that a request changes: the longest time is a limit, a new function needs a role */
+enum { RETENTION_DAYS = 14 }; /* as the executions have it that say nothing else */
+enum { TIMEOUT, ROLE }; /* rows that a request changes: the longest time is a limit, a new function needs a role */
 static const lii_member members[] = {
-    { "Timeout", LII_WHOLE_MEMBER, 0, 1, 0, NULL, NULL },       /* up to a limit of the engine */
+    { "Timeout", LII_WHOLE_MEMBER, 0, 1, 0, NULL, NULL }, /* up to a limit of the engine */
     { "Role", LII_TEXT_MEMBER, 0, 0, 10000, "arn:(aws[a-zA-Z-]*)?:iam::\\d{12}:role/?[a-zA-Z_0-9+=,.@\\-_/]+", NULL },
     { "Runtime", LII_TEXT_MEMBER, 0, 1, 256, NULL, NULL },
     { "Handler", LII_TEXT_MEMBER, 0, 0, 128, "[^\\s]+", NULL },
@@ -81,16 +88,27 @@ static const lii_member members[] = {
 };
 
 /* Variables that each function has from the service (INV-421), in order of their names. */
-static const char *const reserved[] = {
-    "AWS_ACCESS_KEY_ID", "AWS_DEFAULT_REGION", "AWS_EXECUTION_ENV", "AWS_LAMBDA_FUNCTION_MEMORY_SIZE", "AWS_LAMBDA_FUNCTION_NAME",
-    "AWS_LAMBDA_FUNCTION_VERSION", "AWS_LAMBDA_INITIALIZATION_TYPE", "AWS_LAMBDA_LOG_GROUP_NAME", "AWS_LAMBDA_LOG_STREAM_NAME",
-    "AWS_LAMBDA_RUNTIME_API", "AWS_REGION", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "LAMBDA_RUNTIME_DIR", "LAMBDA_TASK_ROOT"
-};
+static const char *const reserved[] = { "AWS_ACCESS_KEY_ID",
+                                        "AWS_DEFAULT_REGION",
+                                        "AWS_EXECUTION_ENV",
+                                        "AWS_LAMBDA_FUNCTION_MEMORY_SIZE",
+                                        "AWS_LAMBDA_FUNCTION_NAME",
+                                        "AWS_LAMBDA_FUNCTION_VERSION",
+                                        "AWS_LAMBDA_INITIALIZATION_TYPE",
+                                        "AWS_LAMBDA_LOG_GROUP_NAME",
+                                        "AWS_LAMBDA_LOG_STREAM_NAME",
+                                        "AWS_LAMBDA_RUNTIME_API",
+                                        "AWS_REGION",
+                                        "AWS_SECRET_ACCESS_KEY",
+                                        "AWS_SESSION_TOKEN",
+                                        "LAMBDA_RUNTIME_DIR",
+                                        "LAMBDA_TASK_ROOT" };
 
 /* 0, or -1 and answered. */
 static int check_variables(lii_request *request, const cJSON *variables)
 {
-    static const char unable[] = "Lambda was unable to configure your environment variables because the environment variables you have provided";
+    static const char unable[] =
+        "Lambda was unable to configure your environment variables because the environment variables you have provided";
     enum { MOST = 4096 };
     char names[sizeof reserved / sizeof reserved[0] * 34] = "", *text;
     size_t i, n = 0;
@@ -99,14 +117,17 @@ static int check_variables(lii_request *request, const cJSON *variables)
         if (cJSON_GetObjectItemCaseSensitive(variables, reserved[i]))
             n += (size_t)snprintf(names + n, sizeof names - n, "%s%s", n > 0 ? ", " : "", reserved[i]);
     if (n > 0) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s contains reserved keys that are currently not supported for "
-                        "modification. Reserved keys used in this request: %s", unable, names);
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "%s contains reserved keys that are currently not supported for "
+                        "modification. Reserved keys used in this request: %s",
+                        unable, names);
         return -1;
     }
     text = cJSON_PrintUnformatted(variables);
     n = text ? strlen(text) : 0;
     if (n > MOST)
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "%s exceeded the 4KB limit. String measured: %s", unable, text);
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "%s exceeded the 4KB limit. String measured: %s", unable, text);
     cJSON_free(text);
     return n > MOST ? -1 : 0;
 }
@@ -120,11 +141,14 @@ static int check_distinct_layers(lii_request *request, const cJSON *layers)
         for (other = one->next; other; other = other->next) {
             const char *arn = one->valuestring;
 
-            if (strncmp(arn, other->valuestring, strstr(arn, ":layer:") ? (size_t)(strrchr(arn, ':') + 1 - arn) : strlen(arn) + 1) != 0)
+            if (strncmp(arn, other->valuestring,
+                        strstr(arn, ":layer:") ? (size_t)(strrchr(arn, ':') + 1 - arn) : strlen(arn) + 1) != 0)
                 continue;
-            lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                            "Two different versions of the same layer are not allowed to be referenced in the same function. %s and %s are "
-                            "versions of the same layer.", arn, other->valuestring);
+            lii_reply_error(
+                request, 400, "InvalidParameterValueException", "User",
+                "Two different versions of the same layer are not allowed to be referenced in the same function. %s and %s are "
+                "versions of the same layer.",
+                arn, other->valuestring);
             return -1;
         }
     return 0;
@@ -132,7 +156,8 @@ static int check_distinct_layers(lii_request *request, const cJSON *layers)
 
 int lii_draft_check(lii_request *request, const cJSON *body, const lii_member *of_new)
 {
-    const cJSON *variables = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(body, "Environment"), "Variables");
+    const cJSON *variables =
+        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(body, "Environment"), "Variables");
     lii_member now[sizeof members / sizeof members[0]];
     li_slice runtime = lii_body_text(body, "Runtime");
     int64_t longest_ms = 0;
@@ -142,7 +167,8 @@ int lii_draft_check(lii_request *request, const cJSON *body, const lii_member *o
         li_config_get(request->engine, "limits.timeout_max_ms", &longest_ms);
     now[TIMEOUT].high = longest_ms / 1000;
     now[ROLE].is_required = of_new != NULL && !(request->given.flags & LI_API_OF_HOST);
-    if (lii_members_check(request, body, now, of_new) != 0 || (runtime.ptr && lii_model_check_runtime(request, runtime.ptr) != 0) ||
+    if (lii_members_check(request, body, now, of_new) != 0 ||
+        (runtime.ptr && lii_model_check_runtime(request, runtime.ptr) != 0) ||
         check_distinct_layers(request, cJSON_GetObjectItemCaseSensitive(body, "Layers")) != 0)
         return -1;
     return variables ? check_variables(request, variables) : 0;
@@ -196,14 +222,14 @@ static void read_engine_settings(const cJSON *body, const li_function_info *was,
     s->spec.description = lii_body_text(body, "Description");
     if (s->spec.description.ptr)
         s->mask |= LI_FUNCTION_SET_DESCRIPTION;
-    if (target.ptr) {                            /* without one, and with {}, it stays as it was (INV-238) */
+    if (target.ptr) { /* without one, and with {}, it stays as it was (INV-238) */
         s->spec.dead_letter_target = target;
         s->mask |= LI_FUNCTION_SET_DEAD_LETTER;
     }
     if (cJSON_IsObject(config))
         read_logging(config, was, cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(body, "CapacityProviderConfig")), s);
     if (cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(body, "DurableConfig")))
-        s->spec.flags |= LI_FUNCTION_DURABLE;    /* of a new function: an update does not change this flag */
+        s->spec.flags |= LI_FUNCTION_DURABLE; /* of a new function: an update does not change this flag */
 }
 
 /* ---- what is kept for the next read, in the form that answers have */
@@ -211,10 +237,25 @@ static void read_engine_settings(const cJSON *body, const li_function_info *was,
 /* Members that are not of a configuration, or that only we say. */
 int lii_configuration_is_ours(const char *name)
 {
-    static const char *const ours[] = { "FunctionName", "FunctionArn", "Description", "Timeout", "MemorySize", "LastModified", "Version",
-                                        "DeadLetterConfig", "RevisionId", "State", "StateReason", "StateReasonCode", "LastUpdateStatus",
-                                        "LastUpdateStatusReason", "LastUpdateStatusReasonCode", "LoggingConfig", "TemplateCodeSha256",
-                                        "RuntimeVersionConfig", "TenancyConfig" };
+    static const char *const ours[] = { "FunctionName",
+                                        "FunctionArn",
+                                        "Description",
+                                        "Timeout",
+                                        "MemorySize",
+                                        "LastModified",
+                                        "Version",
+                                        "DeadLetterConfig",
+                                        "RevisionId",
+                                        "State",
+                                        "StateReason",
+                                        "StateReasonCode",
+                                        "LastUpdateStatus",
+                                        "LastUpdateStatusReason",
+                                        "LastUpdateStatusReasonCode",
+                                        "LoggingConfig",
+                                        "TemplateCodeSha256",
+                                        "RuntimeVersionConfig",
+                                        "TenancyConfig" };
     size_t i = 0;
 
     while (i < sizeof ours / sizeof ours[0] && (ours[i][0] != name[0] || strcmp(ours[i], name) != 0))
@@ -222,7 +263,8 @@ int lii_configuration_is_ours(const char *name)
     return i < sizeof ours / sizeof ours[0];
 }
 
-static const char *const not_kept[] = { "Code", "Publish", "PublishTo", "Tags", "CodeSigningConfigArn", "CodeSha256", "CodeSize", "LogGroup" };
+static const char *const not_kept[] = { "Code",       "Publish",  "PublishTo", "Tags", "CodeSigningConfigArn",
+                                        "CodeSha256", "CodeSize", "LogGroup" };
 
 static int is_kept(const char *name)
 {
@@ -248,11 +290,12 @@ static cJSON *as_answered(const cJSON *item)
         {
             cJSON_AddItemToArray(kept, outer = cJSON_CreateObject());
             cJSON_AddStringToObject(outer, "Arn", one->valuestring);
-            cJSON_AddNumberToObject(outer, "CodeSize", -1);     /* lii_layers_check sets it */
+            cJSON_AddNumberToObject(outer, "CodeSize", -1); /* lii_layers_check sets it */
         }
         return kept;
     }
-    if (strcmp(item->string, "VpcConfig") != 0 && strcmp(item->string, "SnapStart") != 0 && strcmp(item->string, "ImageConfig") != 0)
+    if (strcmp(item->string, "VpcConfig") != 0 && strcmp(item->string, "SnapStart") != 0 &&
+        strcmp(item->string, "ImageConfig") != 0)
         return NULL;
     kept = cJSON_Duplicate(item, 1);
     if (item->string[0] == 'V')
@@ -269,7 +312,8 @@ static cJSON *as_answered(const cJSON *item)
 /* An empty list, object or string removes the setting. */
 static int is_nothing(const cJSON *item)
 {
-    return cJSON_IsString(item) ? item->valuestring[0] == '\0' : (cJSON_IsArray(item) || cJSON_IsObject(item)) && !item->child;
+    return cJSON_IsString(item) ? item->valuestring[0] == '\0'
+                                : (cJSON_IsArray(item) || cJSON_IsObject(item)) && !item->child;
 }
 
 static void keep(cJSON *attributes, cJSON *body)
@@ -290,7 +334,7 @@ static void keep(cJSON *attributes, cJSON *body)
         answered = as_answered(item);
         if (answered)
             cJSON_AddItemToObject(attributes, name, answered);
-        else                     /* the body's own, which has its name */
+        else /* the body's own, which has its name */
             cJSON_AddItemToArray(attributes, cJSON_DetachItemViaPointer(body, item));
     }
     if (group.ptr) {
@@ -311,11 +355,11 @@ static void complete(cJSON *config, const cJSON *was)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, was)
-        if (!has(config, one->string)) {
-            cJSON_DeleteItemFromObjectCaseSensitive(config, one->string);
-            cJSON_AddItemToObject(config, one->string, cJSON_Duplicate(one, 1));
-        }
+    cJSON_ArrayForEach(one, was) if (!has(config, one->string))
+    {
+        cJSON_DeleteItemFromObjectCaseSensitive(config, one->string);
+        cJSON_AddItemToObject(config, one->string, cJSON_Duplicate(one, 1));
+    }
     if (!has(config, "RetentionPeriodInDays")) {
         cJSON_DeleteItemFromObjectCaseSensitive(config, "RetentionPeriodInDays");
         cJSON_AddNumberToObject(config, "RetentionPeriodInDays", RETENTION_DAYS);
@@ -339,7 +383,8 @@ cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f)
 
 /* ---- all of it */
 
-li_status lii_draft_begin(const lii_request *request, cJSON *body, const li_function_info *was, lii_draft *s, li_error *err)
+li_status lii_draft_begin(const lii_request *request, cJSON *body, const li_function_info *was, lii_draft *s,
+                          li_error *err)
 {
     static const li_function_info nothing = { .size = sizeof nothing };
     cJSON *config = cJSON_GetObjectItemCaseSensitive(body, "DurableConfig");

@@ -15,7 +15,8 @@ li_slice lii_durable_arn(const lii_request *request, char out[LI_DURABLE_ARN_SIZ
 
     if (request->n_parts == 1)
         return request->parts[0];
-    n = snprintf(out, LI_DURABLE_ARN_SIZE, "%s/durable-execution/%s/%s", request->parts[0].ptr, request->parts[1].ptr, request->parts[2].ptr);
+    n = snprintf(out, LI_DURABLE_ARN_SIZE, "%s/durable-execution/%s/%s", request->parts[0].ptr, request->parts[1].ptr,
+                 request->parts[2].ptr);
     return lii_slice(out, n < LI_DURABLE_ARN_SIZE ? (size_t)n : 0);
 }
 
@@ -36,7 +37,8 @@ void lii_durable_refuse(lii_request *request, li_status status, const li_error *
 void lii_durable_refuse_arn(lii_request *request, li_slice arn, li_status status, const li_error *err)
 {
     if (status == LI_E_NOT_FOUND && !lii_pattern_fits(request->api, EXECUTION_ARN, arn.ptr))
-        lii_reply_validation(request, "durableExecutionArn", arn.ptr, "Member must satisfy regular expression pattern: " EXECUTION_ARN);
+        lii_reply_validation(request, "durableExecutionArn", arn.ptr,
+                             "Member must satisfy regular expression pattern: " EXECUTION_ARN);
     else
         lii_durable_refuse(request, status, err);
 }
@@ -112,9 +114,10 @@ static void checkpoint(lii_request *request)
         lii_reply_error(request, 400, "SerializationException", "User", "Updates must be a list");
         return;
     }
-    status = li_durable_checkpoint(request->engine, arn.ptr, arn.len, lii_body_text(body, "CheckpointToken"), lii_body_text(body, "ClientToken"),
-                                   updates.type == LII_JSON_ARRAY ? lii_slice(updates.ptr, updates.len) : lii_slice(NULL, 0), take_answer,
-                                   request, &err);
+    status = li_durable_checkpoint(
+        request->engine, arn.ptr, arn.len, lii_body_text(body, "CheckpointToken"), lii_body_text(body, "ClientToken"),
+        updates.type == LII_JSON_ARRAY ? lii_slice(updates.ptr, updates.len) : lii_slice(NULL, 0), take_answer, request,
+        &err);
     cJSON_Delete(body);
     if (status == LI_OK)
         lii_reply(request, 200);
@@ -134,7 +137,8 @@ static void get_state(lii_request *request)
         return;
     lii_request_query(request, "CheckpointToken", token, sizeof token);
     snprintf(marker, sizeof marker, "%ld", from);
-    status = li_durable_state(request->engine, arn.ptr, arn.len, lii_slice(token, LI_Z), lii_slice(marker, LI_Z), (size_t)max, take_answer, request, &err);
+    status = li_durable_state(request->engine, arn.ptr, arn.len, lii_slice(token, LI_Z), lii_slice(marker, LI_Z),
+                              (size_t)max, take_answer, request, &err);
     if (status == LI_OK)
         lii_reply(request, 200);
     else
@@ -153,7 +157,8 @@ static void answer(lii_request *request, int32_t what, li_slice data)
     int n;
 
     if (request->n_parts > 1) {
-        n = snprintf(whole, sizeof whole, "%s/%s%s%s", id.ptr, request->parts[1].ptr, request->n_parts > 2 ? "/" : "", request->n_parts > 2 ? request->parts[2].ptr : "");
+        n = snprintf(whole, sizeof whole, "%s/%s%s%s", id.ptr, request->parts[1].ptr, request->n_parts > 2 ? "/" : "",
+                     request->n_parts > 2 ? request->parts[2].ptr : "");
         id = lii_slice(whole, n < (int)sizeof whole ? (size_t)n : 0);
     }
     status = li_durable_answer(request->engine, id.ptr, id.len, what, data.ptr, data.len, &err);
@@ -348,7 +353,8 @@ static li_slice trace_of(lii_request *request, li_slice given, char out[48])
 
 int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
 {
-    li_slice name = request->parts[0], payload = request->given.body, wanted = lii_request_header(request, "X-Amz-Durable-Execution-Name");
+    li_slice name = request->parts[0], payload = request->given.body,
+             wanted = lii_request_header(request, "X-Amz-Durable-Execution-Name");
     li_durable_options o = LI_DURABLE_OPTIONS_INIT;
     li_function_info info = { .size = sizeof info };
     char arn[LI_DURABLE_ARN_SIZE], trace[48];
@@ -356,7 +362,8 @@ int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
     int32_t type = options->type;
     li_status status;
 
-    if (li_function_describe(request->engine, name.ptr, name.len, request->qualifier.ptr, request->qualifier.len, &info, NULL) != LI_OK)
+    if (li_function_describe(request->engine, name.ptr, name.len, request->qualifier.ptr, request->qualifier.len, &info,
+                             NULL) != LI_OK)
         return 0;
     if (!(info.flags & LI_FUNCTION_DURABLE)) {
         if (!wanted.ptr)
@@ -366,7 +373,8 @@ int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
         return 1;
     }
     if (!lii_request_qualifier(request)[0]) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "You cannot invoke a durable function using an unqualified ARN.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "You cannot invoke a durable function using an unqualified ARN.");
         return 1;
     }
     /* the engine refuses the latter */
@@ -380,7 +388,7 @@ int lii_durable_invoke(lii_request *request, const li_invoke_options *options)
         o.client_context = options->client_context;
         o.ended = ended;
         o.user = request;
-        o.patience_ms = 900000;          /* DUR-9 */
+        o.patience_ms = 900000; /* DUR-9 */
     }
     status = li_durable_start(request->engine, name.ptr, name.len, payload.ptr, payload.len, &o, arn, &err);
     if (status != LI_OK) {
@@ -409,10 +417,8 @@ const lii_route lii_durable_routes[] = {
     { "GET", EXECUTION, "GetDurableExecution", get_execution, LII_DOCUMENT, LII_OPEN },
     { "DELETE", EXECUTION, "DeleteDurableExecution", delete_execution, LII_DOCUMENT, LII_OPEN },
     { "POST", EXECUTION "/stop", "StopDurableExecution", stop, LII_DOCUMENT, LII_OPEN },
-    ANSWERS("{}")
-    ANSWERS("{}/{}")
-    ANSWERS("{}/{}/{}")
-    { "POST", RAW "/checkpoint", "CheckpointDurableExecution", checkpoint, CHECKPOINT_MOST, LII_OPEN },
+    ANSWERS("{}") ANSWERS("{}/{}") ANSWERS("{}/{}/{}"){ "POST", RAW "/checkpoint", "CheckpointDurableExecution",
+                                                        checkpoint, CHECKPOINT_MOST, LII_OPEN },
     { "GET", RAW "/state", "GetDurableExecutionState", get_state, LII_DOCUMENT, LII_OPEN },
     { "GET", RAW, "GetDurableExecution", get_execution, LII_DOCUMENT, LII_OPEN },
     { "POST", RAW "/stop", "StopDurableExecution", stop, LII_DOCUMENT, LII_OPEN },

@@ -12,7 +12,7 @@ li_slice lii_durable_arn(const lii_request *request, char out[LI_DURABLE_ARN_SIZ
 void lii_durable_refuse(lii_request *request, li_status status, const li_error *err);
 /* The same for an operation on one execution, whose ARN may be none at all. */
 void lii_durable_refuse_arn(lii_request *request, li_slice arn, li_status status, const li_error *err);
-void lii_write_time(lii_json_writer *w, const char *name, uint64_t ms);     /* seconds with a fraction; nothing for 0 */
+void lii_write_time(lii_json_writer *w, const char *name, uint64_t ms); /* seconds with a fraction; nothing for 0 */
 /* What answers say of each execution: names, function, status and times. */
 void lii_write_execution_names(lii_json_writer *w, const li_durable_info *info);
 /* A query parameter that is true or false: 0, or -1 when it is answered. */

@@ -7,11 +7,11 @@
 
 typedef struct history {
     lii_json_writer w;
-    li_slice id, name;                   /* of the execution: the end of its ARN */
-    lii_buf page;                        /* in reverse the events of a page are written once, and then put in their order */
+    li_slice id, name; /* of the execution: the end of its ARN */
+    lii_buf page;      /* in reverse the events of a page are written once, and then put in their order */
     size_t starts[1001];
-    uint32_t first, last;                /* numbers of the page */
-    uint32_t n;                          /* all of them */
+    uint32_t first, last; /* numbers of the page */
+    uint32_t n;           /* all of them */
     uint32_t n_written;
     int with_data;
 } history;
@@ -80,7 +80,8 @@ static void write_details(const history *h, lii_json_writer *w, const li_durable
         return;
     case LI_DURABLE_EXECUTION_PAUSED:
     case LI_DURABLE_EXECUTION_RESUMED:
-        lii_write_time(w, e->kind == LI_DURABLE_EXECUTION_PAUSED ? "PauseRequestTimestamp" : "ResumeRequestTimestamp", e->start_ms);
+        lii_write_time(w, e->kind == LI_DURABLE_EXECUTION_PAUSED ? "PauseRequestTimestamp" : "ResumeRequestTimestamp",
+                       e->start_ms);
         if (e->payload.ptr)
             write_data(h, w, "Reason", e->payload, 0);
         if (e->kind == LI_DURABLE_EXECUTION_PAUSED) {
@@ -235,8 +236,9 @@ static void get_history(lii_request *request)
     free(h);
 }
 
-const lii_route lii_durable_history_routes[] = {
-    { "GET", "/2025-12-01/durable-executions/{}/history", "GetDurableExecutionHistory", get_history, LII_DOCUMENT, LII_OPEN },
-    { "GET", "/2025-12-01/durable-executions/{}/durable-execution/{}/{}/history", "GetDurableExecutionHistory", get_history, LII_DOCUMENT, LII_OPEN },
-    LII_ROUTES_END
-};
+const lii_route lii_durable_history_routes[] = { { "GET", "/2025-12-01/durable-executions/{}/history",
+                                                   "GetDurableExecutionHistory", get_history, LII_DOCUMENT, LII_OPEN },
+                                                 { "GET",
+                                                   "/2025-12-01/durable-executions/{}/durable-execution/{}/{}/history",
+                                                   "GetDurableExecutionHistory", get_history, LII_DOCUMENT, LII_OPEN },
+                                                 LII_ROUTES_END };

@@ -7,10 +7,10 @@
 
 /* One of them may be wanted by id; else those that fit. */
 typedef struct jobs {
-    lii_page page;                       /* its writer alone, where one is wanted */
+    lii_page page; /* its writer alone, where one is wanted */
     char id[72], version[24], statuses[100];
-    int32_t is_dry;                      /* -1: either */
-    int n_written;                       /* of those that were wanted by id */
+    int32_t is_dry; /* -1: either */
+    int n_written;  /* of those that were wanted by id */
 } jobs;
 
 static void write_names(lii_json_writer *w, const li_durable_job *job)
@@ -69,10 +69,13 @@ static int read_statuses(lii_request *request, const cJSON *body, uint32_t *flag
     uint32_t state;
 
     *flags = 0;
-    cJSON_ArrayForEach(item, list) {
+    cJSON_ArrayForEach(item, list)
+    {
         const char *text = cJSON_IsString(item) ? item->valuestring : "";
 
-        state = strcmp(text, "RUNNING") == 0 ? LI_DURABLE_JOB_RUNNING : strcmp(text, "PAUSED") == 0 ? LI_DURABLE_JOB_PAUSED : 0;
+        state = strcmp(text, "RUNNING") == 0  ? LI_DURABLE_JOB_RUNNING
+                : strcmp(text, "PAUSED") == 0 ? LI_DURABLE_JOB_PAUSED
+                                              : 0;
         if (state == 0 || (*flags & state))
             break;
         *flags |= state;
@@ -104,7 +107,9 @@ static void stop_all(lii_request *request)
         job.flags |= LI_DURABLE_JOB_DRY_RUN;
     before = cJSON_GetObjectItemCaseSensitive(body, "StartedBefore");
     if (cJSON_IsNumber(before))
-        job.started_before_ms = before->valuedouble < 0.001 ? 1 : before->valuedouble > 1e13 ? UINT64_MAX : (uint64_t)(before->valuedouble * 1000);
+        job.started_before_ms = before->valuedouble < 0.001  ? 1
+                                : before->valuedouble > 1e13 ? UINT64_MAX
+                                                             : (uint64_t)(before->valuedouble * 1000);
     job.function = lii_slice(info.name, LI_Z);
     job.reason = lii_body_text(body, "StopReason");
     if (lii_request_qualifier(request)[0])
@@ -156,8 +161,10 @@ static void list_jobs(lii_request *request)
     memset(&l, 0, sizeof l);
     if (lii_query_bool(request, "DryRun", -1, &is_dry) != 0 || lii_request_function(request, &info) != 0)
         return;
-    if (lii_request_query(request, "JobType", type, sizeof type) != 0 && strcmp(type, "StopDurableExecutionsByFunction") != 0) {
-        lii_reply_validation(request, "jobType", type, "Member must satisfy enum value set: [StopDurableExecutionsByFunction]");
+    if (lii_request_query(request, "JobType", type, sizeof type) != 0 &&
+        strcmp(type, "StopDurableExecutionsByFunction") != 0) {
+        lii_reply_validation(request, "jobType", type,
+                             "Member must satisfy enum value set: [StopDurableExecutionsByFunction]");
         return;
     }
     l.is_dry = is_dry;
@@ -262,7 +269,8 @@ static void cancel_job(lii_request *request)
 #define JOBS "/2025-12-01/functions/{}/durable-execution-jobs"
 
 const lii_route lii_durable_job_routes[] = {
-    { "POST", "/2025-12-01/functions/{}/durable-executions/stop", "StopDurableExecutionsByFunction", stop_all, LII_DOCUMENT, LII_OPEN },
+    { "POST", "/2025-12-01/functions/{}/durable-executions/stop", "StopDurableExecutionsByFunction", stop_all,
+      LII_DOCUMENT, LII_OPEN },
     { "GET", JOBS, "ListDurableExecutionJobs", list_jobs, LII_DOCUMENT, LII_OPEN },
     { "GET", JOBS "/job", "GetDurableExecutionJob", get_job, LII_DOCUMENT, LII_OPEN },
     { "POST", JOBS "/cancel", "CancelDurableExecutionJob", cancel_job, LII_DOCUMENT, LII_OPEN },

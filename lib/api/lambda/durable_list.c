@@ -14,7 +14,8 @@ typedef struct list {
 
 static int is_wanted(const list *l, const li_durable_info *info)
 {
-    return (!l->version[0] || lii_slice_is(info->version, l->version)) && (!l->name[0] || lii_slice_is(info->name, l->name)) &&
+    return (!l->version[0] || lii_slice_is(info->version, l->version)) &&
+           (!l->name[0] || lii_slice_is(info->name, l->name)) &&
            (!l->statuses[0] || strstr(l->statuses, li_durable_status_name(info->status))) &&
            (int64_t)info->start_ms > l->started_after_ms && (int64_t)info->start_ms < l->started_before_ms;
 }
@@ -71,7 +72,8 @@ static int read_date(const char *text, int64_t *ms)
     char *end;
     int len = 0;
 
-    if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &d.year, &d.month, &d.day, &d.hour, &d.minute, &d.second, &len) == 6 &&
+    if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &d.year, &d.month, &d.day, &d.hour, &d.minute, &d.second, &len) ==
+            6 &&
         lii_date_seconds(&d, &seconds) == 0)
         rest = text + len;
     if (rest && *rest == '.') {
@@ -100,7 +102,7 @@ static int read_time(lii_request *request, const char *name, int64_t standard, i
         return 0;
     }
     if (found == 1 && (blank = strrchr(text, ' ')) != NULL)
-        *blank = '+';                    /* as it stood there, when its client did not escape it */
+        *blank = '+'; /* as it stood there, when its client did not escape it */
     if (found == 1 && read_date(text, ms) == 0)
         return 0;
     lii_reply_error(request, 400, "ValidationException", NULL,
@@ -112,7 +114,7 @@ static int read_time(lii_request *request, const char *name, int64_t standard, i
 static int check_statuses(lii_request *request, const char *statuses)
 {
     static const char known[] = " RUNNING SUCCEEDED FAILED TIMED_OUT STOPPED DELETING PAUSING PAUSED ";
-    char one[100 + 3];                   /* with a blank on each side */
+    char one[100 + 3]; /* with a blank on each side */
     size_t len;
 
     for (; *statuses; statuses += len + 1) {
@@ -120,7 +122,9 @@ static int check_statuses(lii_request *request, const char *statuses)
         snprintf(one, sizeof one, " %.*s ", (int)len, statuses);
         if (len == 0 || !strstr(known, one)) {
             one[len + 1] = '\0';
-            lii_reply_validation(request, "statuses", one + 1, "Member must satisfy enum value set: [RUNNING, SUCCEEDED, FAILED, TIMED_OUT, STOPPED, DELETING, PAUSING, PAUSED]");
+            lii_reply_validation(
+                request, "statuses", one + 1,
+                "Member must satisfy enum value set: [RUNNING, SUCCEEDED, FAILED, TIMED_OUT, STOPPED, DELETING, PAUSING, PAUSED]");
             return -1;
         }
         if (!statuses[len])
@@ -145,7 +149,8 @@ static void list_executions(lii_request *request)
         snprintf(l.version, sizeof l.version, "%s", info.full_version);
     lii_request_query(request, "DurableExecutionName", l.name, sizeof l.name);
     lii_query_all(request, "Statuses", l.statuses);
-    if (read_time(request, "StartedAfter", INT64_MIN, &l.started_after_ms) != 0 || read_time(request, "StartedBefore", INT64_MAX, &l.started_before_ms) != 0 ||
+    if (read_time(request, "StartedAfter", INT64_MIN, &l.started_after_ms) != 0 ||
+        read_time(request, "StartedBefore", INT64_MAX, &l.started_before_ms) != 0 ||
         check_statuses(request, l.statuses) != 0)
         return;
     status = li_durable_each(request->engine, info.name, LI_Z, is_reverse, list_one, &l, &err);
@@ -155,7 +160,7 @@ static void list_executions(lii_request *request)
         lii_reply(request, 200);
 }
 
-const lii_route lii_durable_list_routes[] = {
-    { "GET", "/2025-12-01/functions/{}/durable-executions", "ListDurableExecutionsByFunction", list_executions, LII_DOCUMENT, LII_OPEN },
-    LII_ROUTES_END
-};
+const lii_route lii_durable_list_routes[] = { { "GET", "/2025-12-01/functions/{}/durable-executions",
+                                                "ListDurableExecutionsByFunction", list_executions, LII_DOCUMENT,
+                                                LII_OPEN },
+                                              LII_ROUTES_END };

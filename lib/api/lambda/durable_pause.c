@@ -3,7 +3,8 @@
 
 #include "api/lambda/durable.h"
 
-typedef li_status (*change)(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options, li_error *err);
+typedef li_status (*change)(li_engine *engine, const char *arn, size_t arn_len, const li_durable_pause_options *options,
+                            li_error *err);
 
 static void ask(lii_request *request, const char *members, change make)
 {

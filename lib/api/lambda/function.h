@@ -11,27 +11,30 @@
 /* ---- configuration.c */
 
 enum {
-    LII_LISTED,    /* without its state */
+    LII_LISTED, /* without its state */
     LII_READ,
     /* the answers to a change say Pending or InProgress, whatever the next request gets (INV-613, INV-614) */
     LII_CREATED,
     LII_CHANGED
 };
 /* Write the configuration of a function, as every answer has it; its ARN ends in the qualifier, if that is not "". */
-void lii_configuration_write(li_engine *engine, lii_json_writer *w, const li_function_info *f, const char *qualifier, int how);
+void lii_configuration_write(li_engine *engine, lii_json_writer *w, const li_function_info *f, const char *qualifier,
+                             int how);
 /* The same, as it would be with other attributes. */
-void lii_configuration_write_with(li_engine *engine, lii_json_writer *w, const li_function_info *f, const char *attributes);
+void lii_configuration_write_with(li_engine *engine, lii_json_writer *w, const li_function_info *f,
+                                  const char *attributes);
 /* A function that is changed already is refused (INV-614), and so is a revision that is not its newest (INV-615). */
-li_status lii_configuration_may_change(li_engine *engine, const struct cJSON *body, const li_function_info *f, li_error *err);
+li_status lii_configuration_may_change(li_engine *engine, const struct cJSON *body, const li_function_info *f,
+                                       li_error *err);
 
 /* ---- draft.c */
 
 /* A function as a request wants it. The texts are in the body and in the attributes. */
 typedef struct lii_draft {
     li_function_spec spec;
-    uint32_t mask;                   /* LI_FUNCTION_SET_* */
+    uint32_t mask; /* LI_FUNCTION_SET_* */
     struct cJSON *attributes;
-    char *text;                      /* of the attributes, when they are whole */
+    char *text; /* of the attributes, when they are whole */
 } lii_draft;
 
 /* Check the members that CreateFunction and UpdateFunctionConfiguration have in common, and those that only a new one
@@ -39,7 +42,8 @@ typedef struct lii_draft {
 int lii_draft_check(lii_request *request, const struct cJSON *body, const lii_member *of_new);
 /* Take them over, on top of what the function was; was NULL: it is new. The body loses what is kept as it came, and has
  * to be there until the end, which is due. */
-li_status lii_draft_begin(const lii_request *request, struct cJSON *body, const li_function_info *was, lii_draft *draft, li_error *err);
+li_status lii_draft_begin(const lii_request *request, struct cJSON *body, const li_function_info *was, lii_draft *draft,
+                          li_error *err);
 /* attributes into the spec, once all are set */
 li_status lii_draft_close(const lii_request *request, lii_draft *draft, li_error *err);
 void lii_draft_end(lii_draft *draft);
@@ -53,13 +57,14 @@ struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
 extern const lii_member lii_tenancy_members[], lii_capacity_members[];
 /* Sets the draft's flags, and adds the defaults of Managed Instances to the draft and to the body. was is NULL for a
  * new function. */
-li_status lii_isolation_read(const lii_request *request, struct cJSON *body, const li_function_info *was, lii_draft *draft, li_error *err);
+li_status lii_isolation_read(const lii_request *request, struct cJSON *body, const li_function_info *was,
+                             lii_draft *draft, li_error *err);
 
 /* ---- code_source.c */
 
 typedef struct lii_upload {
-    li_slice zip;                    /* ptr NULL: the request names no package */
-    lii_buf download;                /* the caller finishes it, also after an error */
+    li_slice zip;     /* ptr NULL: the request names no package */
+    lii_buf download; /* the caller finishes it, also after an error */
 } lii_upload;
 /* code has ZipFile, which is decoded in place, or names an object in S3, for which this waits. */
 li_status lii_upload_read(li_engine *engine, struct cJSON *code, lii_upload *source, li_error *err);
@@ -81,22 +86,23 @@ void lii_code_reply(lii_request *request, int32_t http, li_status status, const 
 void lii_code_sweep(li_api *api);
 /* A change may have left code unused. It is removed now, or soon if there are many functions. Under the same lock. */
 void lii_code_released(li_api *api);
-void lii_code_fetched(li_api *api);                  /* a package was unpacked; without the lock */
+void lii_code_fetched(li_api *api); /* a package was unpacked; without the lock */
 
 /* ---- layer_index.c */
 
-void lii_code_mark(li_api *api, const char *hash);   /* somebody has it: for lii_code_sweep */
+void lii_code_mark(li_api *api, const char *hash); /* somebody has it: for lii_code_sweep */
 /* Takes li_api.changing, and reads what other servers have published. Returns -1 after it has sent an error. */
 int lii_layers_lock(lii_request *request);
-struct cJSON *lii_layer_version(const li_api *api, const char *name, const char *number);     /* NULL: it does not exist */
+struct cJSON *lii_layer_version(const li_api *api, const char *name, const char *number); /* NULL: it does not exist */
 /* Stores a version that was just added to li_api.layers or changed there, or with NULL that it was removed. */
-li_status lii_layers_save(li_api *api, const char *name, const char *number, const struct cJSON *version, int is_new, li_error *err);
-li_status lii_layers_refresh(li_api *api);           /* in a cluster: reads them from the database again */
+li_status lii_layers_save(li_api *api, const char *name, const char *number, const struct cJSON *version, int is_new,
+                          li_error *err);
+li_status lii_layers_refresh(li_api *api); /* in a cluster: reads them from the database again */
 /* The name in NAME or in the ARN of a layer or version. Returns the version's number, or "". */
 const char *lii_layer_name_in(const char *arn, char name[160]);
 void lii_layer_arn(li_engine *engine, const char *name, const char *version, char out[340]);
-li_status lii_layers_open(li_api *api);              /* those of an earlier life; LI_E_CORRUPT and others: nobody knows them */
-void lii_layers_mark(li_api *api);                   /* their code */
+li_status lii_layers_open(li_api *api); /* those of an earlier life; LI_E_CORRUPT and others: nobody knows them */
+void lii_layers_mark(li_api *api);      /* their code */
 /* Checks the layers in the attributes of a function, and sets their sizes. Under the lock of changes. */
 li_status lii_layers_check(const lii_request *request, struct cJSON *attributes, li_error *err);
 /* "" for an unknown layer. It takes li_api.changing */

@@ -16,15 +16,18 @@
 
 enum { CONCURRENCY_LIMIT = 1600, MANAGED_MEMORY_MB = 2048, ORDINARY_MEMORY_MB = 128 };
 
-const lii_member lii_tenancy_members[] = { { "TenantIsolationMode", LII_WORD_MEMBER, 1, 0, 0, "PER_TENANT", NULL }, LII_MEMBERS_END };
+const lii_member lii_tenancy_members[] = { { "TenantIsolationMode", LII_WORD_MEMBER, 1, 0, 0, "PER_TENANT", NULL },
+                                           LII_MEMBERS_END };
 
 static const lii_member instances_members[] = {
-    { "CapacityProviderArn", LII_TEXT_MEMBER, 1, 1, 140, "arn:aws[a-zA-Z-]*:lambda:" LII_MODEL_REGION ":\\d{12}:capacity-provider:[a-zA-Z0-9-_]+", NULL },
+    { "CapacityProviderArn", LII_TEXT_MEMBER, 1, 1, 140,
+      "arn:aws[a-zA-Z-]*:lambda:" LII_MODEL_REGION ":\\d{12}:capacity-provider:[a-zA-Z0-9-_]+", NULL },
     { MAX_CONCURRENCY, LII_WHOLE_MEMBER, 0, 1, CONCURRENCY_LIMIT, NULL, NULL },
     { GIB_PER_VCPU, LII_NUMBER_MEMBER, 0, 2, 8, NULL, NULL },
     LII_MEMBERS_END
 };
-const lii_member lii_capacity_members[] = { { INSTANCES_CONFIG, LII_OBJECT_MEMBER, 1, 0, 0, NULL, instances_members }, LII_MEMBERS_END };
+const lii_member lii_capacity_members[] = { { INSTANCES_CONFIG, LII_OBJECT_MEMBER, 1, 0, 0, NULL, instances_members },
+                                            LII_MEMBERS_END };
 
 /* The defaults that AWS documents for each runtime. */
 static int concurrency_per_vcpu(li_slice runtime)
@@ -75,14 +78,16 @@ static uint32_t flag_after(const lii_request *request, const cJSON *config, uint
     return cJSON_IsObject(config) ? flag : before & flag;
 }
 
-li_status lii_isolation_read(const lii_request *request, cJSON *body, const li_function_info *was, lii_draft *s, li_error *err)
+li_status lii_isolation_read(const lii_request *request, cJSON *body, const li_function_info *was, lii_draft *s,
+                             li_error *err)
 {
     cJSON *capacity = cJSON_GetObjectItemCaseSensitive(body, "CapacityProviderConfig");
     const cJSON *snap_start = cJSON_GetObjectItemCaseSensitive(body, "SnapStart");
     li_slice runtime = lii_body_text(lii_body_text(body, "Runtime").ptr ? body : s->attributes, "Runtime");
     uint32_t before = was ? was->flags & (LI_FUNCTION_PER_TENANT | LI_FUNCTION_MANAGED) : 0;
-    uint32_t after = flag_after(request, cJSON_GetObjectItemCaseSensitive(body, "TenancyConfig"), LI_FUNCTION_PER_TENANT, before) |
-                     flag_after(request, capacity, LI_FUNCTION_MANAGED, before);
+    uint32_t after =
+        flag_after(request, cJSON_GetObjectItemCaseSensitive(body, "TenancyConfig"), LI_FUNCTION_PER_TENANT, before) |
+        flag_after(request, capacity, LI_FUNCTION_MANAGED, before);
     int changes_compute = ((before ^ after) & LI_FUNCTION_MANAGED) != 0;
 
     if (was && after != before && !(request->given.flags & LI_API_OF_HOST))
@@ -90,7 +95,8 @@ li_status lii_isolation_read(const lii_request *request, cJSON *body, const li_f
                         changes_compute ? "CapacityProviderConfig isn't supported for Lambda Default functions."
                                         : "TenancyConfig can only be set when a function is created.");
     if (after != 0 && lii_slice_is(lii_body_text(snap_start, "ApplyOn"), "PublishedVersions"))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "SnapStart", LI_Z, "SnapStart is not supported for functions with %s.",
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "SnapStart", LI_Z,
+                        "SnapStart is not supported for functions with %s.",
                         after & LI_FUNCTION_MANAGED ? "a CapacityProviderConfig" : "tenant isolation");
     s->spec.flags |= after;
     s->mask |= LI_FUNCTION_SET_ISOLATION;
@@ -99,6 +105,7 @@ li_status lii_isolation_read(const lii_request *request, cJSON *body, const li_f
     if (!(after & LI_FUNCTION_MANAGED))
         cJSON_DeleteItemFromObjectCaseSensitive(s->attributes, "CapacityProviderConfig");
     else if (cJSON_IsObject(capacity))
-        add_capacity_defaults(capacity, runtime, was && !(s->mask & LI_FUNCTION_SET_MEMORY) ? was->memory_mb : s->spec.memory_mb);
+        add_capacity_defaults(capacity, runtime,
+                              was && !(s->mask & LI_FUNCTION_SET_MEMORY) ? was->memory_mb : s->spec.memory_mb);
     return LI_OK;
 }

@@ -48,7 +48,8 @@ static int32_t read_layer_row(void *user, li_slice key, li_slice value)
     else
         cJSON_SetNumberHelper(member(reader->last, "Next"), (double)number + 1);
     snprintf(text, sizeof text, "%lu", number);
-    is_added = reader->status == LI_OK && version->child && cJSON_AddItemToObject(member(reader->last, "Versions"), text, version);
+    is_added = reader->status == LI_OK && version->child &&
+               cJSON_AddItemToObject(member(reader->last, "Versions"), text, version);
     if (reader->status == LI_OK && version->child && !is_added)
         reader->status = LI_E_NOMEM;
     if (!is_added)
@@ -65,7 +66,8 @@ li_status lii_layers_refresh(li_api *api)
     if (!store->ops)
         return LI_OK;
     reader.all = cJSON_CreateObject();
-    status = reader.all ? store->ops->each(store->self, lii_slice(layer_table, LI_Z), read_layer_row, &reader) : LI_E_NOMEM;
+    status = reader.all ? store->ops->each(store->self, lii_slice(layer_table, LI_Z), read_layer_row, &reader)
+                        : LI_E_NOMEM;
     if (status != LI_OK || reader.status != LI_OK) {
         cJSON_Delete(reader.all);
         return status != LI_OK ? status : reader.status;
@@ -89,10 +91,13 @@ int lii_layers_lock(lii_request *request)
 }
 
 /* If another server has published this number first, the write fails with LI_E_CONFLICT. */
-static li_status save_layer_row(const li_store *store, const char *name, const char *number, const cJSON *version, int is_new, li_error *err)
+static li_status save_layer_row(const li_store *store, const char *name, const char *number, const cJSON *version,
+                                int is_new, li_error *err)
 {
     char key[200], *text = version ? cJSON_PrintUnformatted(version) : NULL;
-    li_store_change change = { lii_slice(layer_table, LI_Z), { key, 0 }, lii_slice(text ? text : "{}", LI_Z), 0, is_new ? LII_ROW_IS_NEW : 0 };
+    li_store_change change = {
+        lii_slice(layer_table, LI_Z), { key, 0 }, lii_slice(text ? text : "{}", LI_Z), 0, is_new ? LII_ROW_IS_NEW : 0
+    };
     li_status status;
 
     change.key.len = (size_t)snprintf(key, sizeof key, "%.160s:%010lu", name, strtoul(number, NULL, 10));
@@ -126,18 +131,21 @@ static li_status save_layer_file(li_api *api, li_error *err)
 {
     char *text = cJSON_PrintUnformatted(api->layers);
     size_t len = text ? strlen(text) : 0;
-    li_status status = !text              ? lii_no_memory(err, "layers")
-                       : len > DOCUMENT_MAX ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, file, LI_Z,
-                                       "the descriptions of the layer versions exceed their storage limit")
-                                          : lii_shelf_replace(&api->shelf, file, text, len, err);
+    li_status status = !text ? lii_no_memory(err, "layers")
+                       : len > DOCUMENT_MAX
+                           ? lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, file, LI_Z,
+                                      "the descriptions of the layer versions exceed their storage limit")
+                           : lii_shelf_replace(&api->shelf, file, text, len, err);
 
     cJSON_free(text);
     return status;
 }
 
-li_status lii_layers_save(li_api *api, const char *name, const char *number, const cJSON *version, int is_new, li_error *err)
+li_status lii_layers_save(li_api *api, const char *name, const char *number, const cJSON *version, int is_new,
+                          li_error *err)
 {
-    return api->shelf.shared.ops ? save_layer_row(&api->shelf.shared, name, number, version, is_new, err) : save_layer_file(api, err);
+    return api->shelf.shared.ops ? save_layer_row(&api->shelf.shared, name, number, version, is_new, err)
+                                 : save_layer_file(api, err);
 }
 
 void lii_code_mark(li_api *api, const char *hash)
@@ -153,9 +161,8 @@ void lii_layers_mark(li_api *api)
     const cJSON *layer, *version;
 
     lii_shelf_mark(&api->shelf, file);
-    cJSON_ArrayForEach(layer, api->layers)
-        cJSON_ArrayForEach(version, member(layer, "Versions"))
-            lii_code_mark(api, lii_body_text(version, "CodeSha256").ptr);
+    cJSON_ArrayForEach(layer, api->layers) cJSON_ArrayForEach(version, member(layer, "Versions"))
+        lii_code_mark(api, lii_body_text(version, "CodeSha256").ptr);
 }
 
 /* ---- names: NAME, the ARN of a layer, or that of a version, whose number stands behind a colon */
@@ -173,8 +180,8 @@ const char *lii_layer_name_in(const char *arn, char name[160])
 /* Before the colon of ":layer:". */
 void lii_layer_arn(li_engine *engine, const char *name, const char *version, char out[340])
 {
-    snprintf(out, 340, "arn:%s:lambda:%s:%s:layer:%s%s%s", li_engine_get_partition(engine), li_engine_get_region(engine),
-             li_engine_get_account(engine), name, version[0] ? ":" : "", version);
+    snprintf(out, 340, "arn:%s:lambda:%s:%s:layer:%s%s%s", li_engine_get_partition(engine),
+             li_engine_get_region(engine), li_engine_get_account(engine), name, version[0] ? ":" : "", version);
 }
 
 cJSON *lii_layer_version(const li_api *api, const char *name, const char *number)
@@ -214,10 +221,11 @@ static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t 
         cJSON_SetNumberHelper(size, cJSON_GetNumberValue(member(version, "CodeSize")));
     if (is_own && !version && size->valuedouble <= 0)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Layer version %.300s does not exist.", arn);
-    if (size->valuedouble < 0 && !(request->given.flags & LI_API_OF_HOST) && lii_arn_parse(arn, strlen(arn), &parts) == 0 && parts.region.len > 0 &&
-        !lii_slice_is(parts.region, region))
+    if (size->valuedouble < 0 && !(request->given.flags & LI_API_OF_HOST) &&
+        lii_arn_parse(arn, strlen(arn), &parts) == 0 && parts.region.len > 0 && !lii_slice_is(parts.region, region))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z,
-                        "Layers are not in the same region as the function. Layers are expected to be in region %s.", region);
+                        "Layers are not in the same region as the function. Layers are expected to be in region %s.",
+                        region);
     if (size->valuedouble < 0)
         cJSON_SetNumberHelper(size, 0);
     return LI_OK;
@@ -239,9 +247,10 @@ li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_err
     if (status == LI_OK && unzipped > 0 && hash)
         unzipped += lii_code_unzipped_size(request->api, hash);
     if (status == LI_OK && unzipped > LII_UNZIPPED_MAX)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z,
-                        "Function code combined with layers exceeds the maximum allowed size of %d bytes. The actual size is %llu bytes.",
-                        LII_UNZIPPED_MAX, (unsigned long long)unzipped);
+        return lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z,
+            "Function code combined with layers exceeds the maximum allowed size of %d bytes. The actual size is %llu bytes.",
+            LII_UNZIPPED_MAX, (unsigned long long)unzipped);
     return status;
 }
 

@@ -24,8 +24,8 @@ typedef struct layer_policy {
     const cJSON *body;
     char name[160], arn[340];
     cJSON *version;
-    cJSON *statements;           /* a copy, to be changed */
-    const char *revision;        /* "": there has never been a policy */
+    cJSON *statements;    /* a copy, to be changed */
+    const char *revision; /* "": there has never been a policy */
 } layer_policy;
 
 static li_status check_policy_revision(const layer_policy *p, li_error *err)
@@ -35,24 +35,25 @@ static li_status check_policy_revision(const layer_policy *p, li_error *err)
 
     if (found == 0 || (found == 1 && strcmp(given, p->revision) == 0))
         return LI_OK;
-    return lii_fail(err, LI_E_PRECONDITION, LI_DETAIL_NONE, p->arn, LI_Z,
-                    "The Revision Id provided does not match the latest Revision Id. Call the GetLayerPolicy API to retrieve the latest Revision Id");
+    return lii_fail(
+        err, LI_E_PRECONDITION, LI_DETAIL_NONE, p->arn, LI_Z,
+        "The Revision Id provided does not match the latest Revision Id. Call the GetLayerPolicy API to retrieve the latest Revision Id");
 }
 
 static cJSON *statement_named(const layer_policy *p, const char *id)
 {
     cJSON *statement;
 
-    cJSON_ArrayForEach(statement, p->statements)
-        if (lii_slice_is(lii_body_text(statement, "Sid"), id))
-            return statement;
+    cJSON_ArrayForEach(statement,
+                       p->statements) if (lii_slice_is(lii_body_text(statement, "Sid"), id)) return statement;
     return NULL;
 }
 
 /* Replaces the policy by p->statements, with a new revision. After an error, the policy is unchanged. */
 static li_status store_policy(layer_policy *p, li_error *err)
 {
-    cJSON *old = cJSON_DetachItemFromObjectCaseSensitive(p->version, "Policy"), *policy = cJSON_AddObjectToObject(p->version, "Policy");
+    cJSON *old = cJSON_DetachItemFromObjectCaseSensitive(p->version, "Policy"),
+          *policy = cJSON_AddObjectToObject(p->version, "Policy");
     li_api *api = p->request->api;
     char revision[LI_ID_TEXT_SIZE];
     li_status status;
@@ -62,7 +63,8 @@ static li_status store_policy(layer_policy *p, li_error *err)
     lii_random_id(&api->locked.random, &id);
     pthread_mutex_unlock(&api->locked.lock);
     li_id_format(&id, revision);
-    if (cJSON_AddStringToObject(policy, "RevisionId", revision) && cJSON_AddItemToObjectCS(policy, "Statement", cJSON_Duplicate(p->statements, 1)))
+    if (cJSON_AddStringToObject(policy, "RevisionId", revision) &&
+        cJSON_AddItemToObjectCS(policy, "Statement", cJSON_Duplicate(p->statements, 1)))
         status = lii_layers_save(api, p->name, p->version->string, p->version, 0, err);
     else
         status = lii_no_memory(err, "a policy");
@@ -96,17 +98,21 @@ static li_status write_document(const layer_policy *p, const char *name, const c
 
 static cJSON *new_statement(const layer_policy *p)
 {
-    const char *principal = lii_body_text(p->body, "Principal").ptr, *organization = lii_body_text(p->body, "OrganizationId").ptr;
+    const char *principal = lii_body_text(p->body, "Principal").ptr,
+               *organization = lii_body_text(p->body, "OrganizationId").ptr;
     char account[120], who[160] = "\"*\"", condition[120] = "", text[1000];
 
     snprintf(account, sizeof account, "arn:%s:iam::%.12s:root", li_engine_get_partition(p->request->engine), principal);
     if (principal[0] != '*')
         snprintf(who, sizeof who, "{\"AWS\":\"%.120s\"}", principal[0] == 'a' ? principal : account);
     if (organization)
-        snprintf(condition, sizeof condition, ",\"Condition\":{\"StringEquals\":{\"aws:PrincipalOrgID\":\"%s\"}}", organization);
+        snprintf(condition, sizeof condition, ",\"Condition\":{\"StringEquals\":{\"aws:PrincipalOrgID\":\"%s\"}}",
+                 organization);
     /* the patterns of these members allow no quotes */
-    snprintf(text, sizeof text, "{\"Sid\":\"%s\",\"Effect\":\"Allow\",\"Principal\":%s,\"Action\":\"lambda:GetLayerVersion\",\"Resource\":\"%s\"%s}",
-             lii_body_text(p->body, "StatementId").ptr, who, p->arn, condition);
+    snprintf(
+        text, sizeof text,
+        "{\"Sid\":\"%s\",\"Effect\":\"Allow\",\"Principal\":%s,\"Action\":\"lambda:GetLayerVersion\",\"Resource\":\"%s\"%s}",
+        lii_body_text(p->body, "StatementId").ptr, who, p->arn, condition);
     return cJSON_ParseWithLength(text, strlen(text));
 }
 
@@ -121,8 +127,10 @@ static li_status add_statement(layer_policy *p, li_error *err)
     if (status != LI_OK)
         return status;
     if (statement_named(p, id))
-        return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, id, LI_Z,
-                        "The statement id (%s) provided already exists. Please provide a new statement id, or remove the existing statement.", id);
+        return lii_fail(
+            err, LI_E_CONFLICT, LI_DETAIL_NONE, id, LI_Z,
+            "The statement id (%s) provided already exists. Please provide a new statement id, or remove the existing statement.",
+            id);
     statement = new_statement(p);
     text = cJSON_AddItemToArray(p->statements, statement) ? cJSON_PrintUnformatted(p->statements) : NULL;
     len = text ? strlen(text) : 0;
@@ -130,15 +138,16 @@ static li_status add_statement(layer_policy *p, li_error *err)
     if (len == 0)
         return lii_no_memory(err, "a policy");
     if (len > LAYER_POLICY_MAX)
-        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_POLICY_SIZE, id, LI_Z, "The final policy size (%zu) is bigger than the limit (%d).", len,
-                        LAYER_POLICY_MAX);
+        return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_POLICY_SIZE, id, LI_Z,
+                        "The final policy size (%zu) is bigger than the limit (%d).", len, LAYER_POLICY_MAX);
     status = store_policy(p, err);
     return status == LI_OK ? write_document(p, "Statement", statement, err) : status;
 }
 
 static li_status no_policy(const layer_policy *p, li_error *err)
 {
-    return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, p->arn, LI_Z, "No policy is associated with the given resource.");
+    return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, p->arn, LI_Z,
+                    "No policy is associated with the given resource.");
 }
 
 static li_status read_statements(layer_policy *p, li_error *err)
@@ -151,8 +160,9 @@ static li_status read_statements(layer_policy *p, li_error *err)
     document = cJSON_CreateObject();
     cJSON_AddStringToObject(document, "Version", "2012-10-17");
     cJSON_AddStringToObject(document, "Id", "default");
-    status = cJSON_AddItemReferenceToObject(document, "Statement", p->statements) ? write_document(p, "Policy", document, err)
-                                                                                  : lii_no_memory(err, "a policy");
+    status = cJSON_AddItemReferenceToObject(document, "Statement", p->statements)
+                 ? write_document(p, "Policy", document, err)
+                 : lii_no_memory(err, "a policy");
     cJSON_Delete(document);
     return status;
 }
@@ -167,12 +177,14 @@ static li_status remove_statement(layer_policy *p, li_error *err)
     if (check_policy_revision(p, err) != LI_OK)
         return LI_E_PRECONDITION;
     if (!statement)
-        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, id, LI_Z, "Statement %s is not found in resource policy.", id);
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, id, LI_Z, "Statement %s is not found in resource policy.",
+                        id);
     cJSON_Delete(cJSON_DetachItemViaPointer(p->statements, statement));
     return store_policy(p, err);
 }
 
-static void run_on_policy(lii_request *request, const cJSON *body, int32_t http, li_status (*run)(layer_policy *p, li_error *err))
+static void run_on_policy(lii_request *request, const cJSON *body, int32_t http,
+                          li_status (*run)(layer_policy *p, li_error *err))
 {
     layer_policy p = { .request = request, .body = body };
     li_error err = LI_ERROR_INIT;
@@ -186,7 +198,8 @@ static void run_on_policy(lii_request *request, const cJSON *body, int32_t http,
     p.version = lii_layer_version(request->api, p.name, request->parts[1].ptr);
     policy = cJSON_GetObjectItemCaseSensitive(p.version, "Policy");
     p.revision = policy ? lii_body_text(policy, "RevisionId").ptr : "";
-    p.statements = policy ? cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(policy, "Statement"), 1) : cJSON_CreateArray();
+    p.statements = policy ? cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(policy, "Statement"), 1)
+                          : cJSON_CreateArray();
     if (!p.version)
         status = lii_fail(&err, LI_E_NOT_FOUND, LI_DETAIL_NONE, p.arn, LI_Z, "Layer version %s does not exist.", p.arn);
     else
@@ -216,8 +229,11 @@ static void remove_layer_permission(lii_request *request)
 }
 
 const lii_route lii_layer_policy_routes[] = {
-    { "POST", "/2018-10-31/layers/{}/versions/{}/policy", "AddLayerVersionPermission", add_layer_permission, LII_DOCUMENT, LII_OPEN },
-    { "GET", "/2018-10-31/layers/{}/versions/{}/policy", "GetLayerVersionPolicy", get_layer_policy, LII_DOCUMENT, LII_OPEN },
-    { "DELETE", "/2018-10-31/layers/{}/versions/{}/policy/{}", "RemoveLayerVersionPermission", remove_layer_permission, LII_DOCUMENT, LII_OPEN },
+    { "POST", "/2018-10-31/layers/{}/versions/{}/policy", "AddLayerVersionPermission", add_layer_permission,
+      LII_DOCUMENT, LII_OPEN },
+    { "GET", "/2018-10-31/layers/{}/versions/{}/policy", "GetLayerVersionPolicy", get_layer_policy, LII_DOCUMENT,
+      LII_OPEN },
+    { "DELETE", "/2018-10-31/layers/{}/versions/{}/policy/{}", "RemoveLayerVersionPermission", remove_layer_permission,
+      LII_DOCUMENT, LII_OPEN },
     LII_ROUTES_END
 };

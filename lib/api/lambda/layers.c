@@ -16,7 +16,8 @@ static cJSON *member(const cJSON *object, const char *name)
 
 /* ---- writing */
 
-static void write_version(const lii_request *request, lii_json_writer *w, const char *name, const cJSON *version, int with_content)
+static void write_version(const lii_request *request, lii_json_writer *w, const char *name, const cJSON *version,
+                          int with_content)
 {
     char arn[340], url[400];
     const cJSON *item;
@@ -42,7 +43,8 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
     {
         char *text;
 
-        if (strncmp(item->string, "Code", 4) == 0 || strcmp(item->string, "Policy") == 0 || !(text = cJSON_PrintUnformatted(item)))
+        if (strncmp(item->string, "Code", 4) == 0 || strcmp(item->string, "Policy") == 0 ||
+            !(text = cJSON_PrintUnformatted(item)))
             continue;
         lii_json_key(w, item->string);
         lii_json_raw(w, text, strlen(text));
@@ -56,7 +58,9 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
 static const lii_member content[] = { LII_MODEL_PACKAGE_MEMBERS, LII_MEMBERS_END };
 static const lii_member architecture = { "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL };
 static const lii_member runtime = { "", LII_TEXT_MEMBER, 0, 1, 256, NULL, NULL };
-static const lii_member aws_runtime = { "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES, NULL };
+static const lii_member aws_runtime = {
+    "", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES, NULL
+};
 static const lii_member members[] = { { "Description", LII_TEXT_MEMBER, 0, 0, 256, NULL, NULL },
                                       { "Content", LII_OBJECT_MEMBER, 1, 0, 0, NULL, content },
                                       { "CompatibleArchitectures", LII_LIST_MEMBER, 0, 0, 2, NULL, &architecture },
@@ -78,7 +82,7 @@ static cJSON *new_version(cJSON *layers, const char *name)
     if (!next)
         return NULL;
     snprintf(number, sizeof number, "%d", next->valueint);
-    cJSON_SetNumberValue(next, next->valueint + 1);          /* a number is never given again */
+    cJSON_SetNumberValue(next, next->valueint + 1); /* a number is never given again */
     return cJSON_AddObjectToObject(member(layer, "Versions"), number);
 }
 
@@ -91,7 +95,8 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
     size_t i;
 
     if (!zip.ptr)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "content", LI_Z, "Please provide a source for layer content.");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "content", LI_Z,
+                        "Please provide a source for layer content.");
     status = lii_code_keep(request, zip, 0, hash, err);
     if (status != LI_OK)
         return status;
@@ -101,7 +106,8 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
             cJSON_AddItemToObject(version, members[i].name, cJSON_Duplicate(member(body, members[i].name), 1));
     lii_time_offset(li_engine_now_ms(request->engine), now);
     cJSON_AddStringToObject(version, "CreatedDate", now);
-    if (version && cJSON_AddNumberToObject(version, "CodeSize", (double)zip.len) && cJSON_AddStringToObject(version, "CodeSha256", hash) &&
+    if (version && cJSON_AddNumberToObject(version, "CodeSize", (double)zip.len) &&
+        cJSON_AddStringToObject(version, "CodeSha256", hash) &&
         cJSON_AddNumberToObject(version, "CodeUnzipped", (double)lii_code_unzipped_size(request->api, hash)))
         status = lii_layers_save(request->api, name, version->string, version, 1, err);
     else
@@ -121,9 +127,10 @@ static int check_layer_members(lii_request *request, const cJSON *body)
     lii_member runtimes[] = { { "CompatibleRuntimes", LII_LIST_MEMBER, 0, 0, 0, NULL, &runtime }, LII_MEMBERS_END };
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, member(body, "CompatibleRuntimes"))
-        if (cJSON_IsString(one) && !(request->given.flags & LI_API_OF_HOST) && !lii_model_is_runtime(request->api, one->valuestring))
-            runtimes[0].inner = &aws_runtime;
+    cJSON_ArrayForEach(
+        one, member(body, "CompatibleRuntimes")) if (cJSON_IsString(one) && !(request->given.flags & LI_API_OF_HOST) &&
+                                                     !lii_model_is_runtime(request->api, one->valuestring)) runtimes[0]
+        .inner = &aws_runtime;
     return lii_members_check(request, body, runtimes, members);
 }
 
@@ -158,7 +165,9 @@ static void publish_layer(lii_request *request)
 
 static int check_number(lii_request *request, const char *number)
 {
-    return number[0] && strtoll(number, NULL, 10) < 1 ? lii_reply_invalid(request, "Layer Version Cannot be less than 1") : 0;
+    return number[0] && strtoll(number, NULL, 10) < 1
+               ? lii_reply_invalid(request, "Layer Version Cannot be less than 1")
+               : 0;
 }
 
 static void reply_version(lii_request *request, const char *name, const char *number)
@@ -176,7 +185,8 @@ static void reply_version(lii_request *request, const char *name, const char *nu
     if (version)
         lii_reply(request, 200);
     else
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The resource you requested does not exist.");
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User",
+                        "The resource you requested does not exist.");
 }
 
 static void get_layer_version(lii_request *request)
@@ -210,7 +220,7 @@ static void delete_layer_version(lii_request *request)
 /* ---- lists, the newest version first */
 
 typedef struct layer_filter {
-    char runtime[260], architecture[16];         /* "": any */
+    char runtime[260], architecture[16]; /* "": any */
 } layer_filter;
 
 static int read_filter(lii_request *request, layer_filter *filter)
@@ -223,7 +233,8 @@ static int read_filter(lii_request *request, layer_filter *filter)
     if (found == 0 || (found == 1 && (!filter->runtime[0] || lii_model_is_runtime(request->api, filter->runtime))))
         return 0;
     lii_reply_validation(request, "compatibleRuntime", found == 1 ? filter->runtime : "",
-                         "Member must satisfy enum value set: [" LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES "]");
+                         "Member must satisfy enum value set: [" LII_MODEL_RUNTIMES ", " LII_MODEL_RETIRED_RUNTIMES
+                         "]");
     return -1;
 }
 
@@ -231,9 +242,7 @@ static int is_compatible(const cJSON *list, const char *wanted)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, list)
-        if (cJSON_IsString(one) && strcmp(one->valuestring, wanted) == 0)
-            return 1;
+    cJSON_ArrayForEach(one, list) if (cJSON_IsString(one) && strcmp(one->valuestring, wanted) == 0) return 1;
     return !wanted[0];
 }
 
@@ -241,7 +250,7 @@ static int is_compatible(const cJSON *list, const char *wanted)
 static const cJSON *before(const cJSON *versions, const cJSON *version, const layer_filter *filter)
 {
     while (versions && version != versions->child) {
-        version = version ? version->prev : versions->child->prev;       /* cJSON's first item knows the last */
+        version = version ? version->prev : versions->child->prev; /* cJSON's first item knows the last */
         if (is_compatible(member(version, "CompatibleRuntimes"), filter->runtime) &&
             is_compatible(member(version, "CompatibleArchitectures"), filter->architecture))
             return version;
@@ -260,7 +269,7 @@ static void list_layer_versions(lii_request *request)
     lii_layer_name_in(request->parts[0].ptr, name);
     if (read_filter(request, &filter) != 0 || lii_layers_lock(request) != 0)
         return;
-    pthread_mutex_unlock(&request->api->changing);       /* a reply must not be sent under it */
+    pthread_mutex_unlock(&request->api->changing); /* a reply must not be sent under it */
     if (lii_page_begin(request, &page, "LayerVersions", "layer-versions", 50) != 0)
         return;
     pthread_mutex_lock(&request->api->changing);
@@ -326,6 +335,7 @@ const lii_route lii_layers_routes[] = {
     { "POST", "/2018-10-31/layers/{}/versions", "PublishLayerVersion", publish_layer, 70167211, LII_OPEN },
     { "GET", "/2018-10-31/layers/{}/versions", "ListLayerVersions", list_layer_versions, LII_DOCUMENT, LII_OPEN },
     { "GET", "/2018-10-31/layers/{}/versions/{}", "GetLayerVersion", get_layer_version, LII_DOCUMENT, LII_OPEN },
-    { "DELETE", "/2018-10-31/layers/{}/versions/{}", "DeleteLayerVersion", delete_layer_version, LII_DOCUMENT, LII_OPEN },
+    { "DELETE", "/2018-10-31/layers/{}/versions/{}", "DeleteLayerVersion", delete_layer_version, LII_DOCUMENT,
+      LII_OPEN },
     LII_ROUTES_END
 };

@@ -38,8 +38,8 @@ static int is_function(const char *given, const char *wanted)
     lii_name a, b;
 
     return lii_name_parse(given, strlen(given), lii_slice(NULL, 0), &a, NULL) == LI_OK &&
-           lii_name_parse(wanted, strlen(wanted), lii_slice(NULL, 0), &b, NULL) == LI_OK && lii_slice_equal(a.function, b.function) &&
-           lii_slice_equal(a.qualifier, b.qualifier);
+           lii_name_parse(wanted, strlen(wanted), lii_slice(NULL, 0), &b, NULL) == LI_OK &&
+           lii_slice_equal(a.function, b.function) && lii_slice_equal(a.qualifier, b.qualifier);
 }
 
 /* A topic is told with the servers or the cluster that were asked for (ESM-11). */
@@ -49,33 +49,38 @@ static void reply_exists(lii_request *request, const li_mapping_info *there, con
     int len = (int)strcspn(source, "#");
 
     if (lii_is_queue_arn(li_z(source))) {
-        lii_reply_error(request, 409, "ResourceConflictException", "User",
-                        "An event source mapping with SQS arn (\" %.*s \") and function (\" %s \") already exists. Please update or delete the "
-                        "existing mapping with UUID %s", len, source, there->function, there->uuid);
+        lii_reply_error(
+            request, 409, "ResourceConflictException", "User",
+            "An event source mapping with SQS arn (\" %.*s \") and function (\" %s \") already exists. Please update or delete the "
+            "existing mapping with UUID %s",
+            len, source, there->function, there->uuid);
         return;
     }
     if (!inside || !strchr("MS", lii_source_kind(li_z(source)))) {
-        lii_reply_error(request, 409, "ResourceConflictException", "User",
-                        "The event source arn (\" %.*s \") and function (\" %s \") provided mapping already exists. Please update or delete the "
-                        "existing mapping with UUID %s", len, source, there->function, there->uuid);
+        lii_reply_error(
+            request, 409, "ResourceConflictException", "User",
+            "The event source arn (\" %.*s \") and function (\" %s \") provided mapping already exists. Please update or delete the "
+            "existing mapping with UUID %s",
+            len, source, there->function, there->uuid);
         return;
     }
     if (strncmp(source, "kafka://", 8) == 0) {
         source += 8;
         len -= 8;
     }
-    lii_reply_error(request, 409, "ResourceConflictException", "User",
-                    "An event source mapping with event source (\"%.*s\"), function (\"arn:%s:lambda:%s:%s:function:%s\"), topics (\"%s\") already "
-                    "exists. Please update or delete the existing mapping with UUID %s", len, source, li_engine_get_partition(request->engine),
-                    li_engine_get_region(request->engine), li_engine_get_account(request->engine), name ? name + 9 : there->function, inside + 1,
-                    there->uuid);
+    lii_reply_error(
+        request, 409, "ResourceConflictException", "User",
+        "An event source mapping with event source (\"%.*s\"), function (\"arn:%s:lambda:%s:%s:function:%s\"), topics (\"%s\") already "
+        "exists. Please update or delete the existing mapping with UUID %s",
+        len, source, li_engine_get_partition(request->engine), li_engine_get_region(request->engine),
+        li_engine_get_account(request->engine), name ? name + 9 : there->function, inside + 1, there->uuid);
 }
 
 /* Clusters without an ARN are the same when they share a server: for the same topic and function that is a conflict,
  * too. */
 typedef struct overlap {
     const char *source, *function;
-    li_mapping_info there;             /* uuid "": there is none */
+    li_mapping_info there; /* uuid "": there is none */
 } overlap;
 
 static int share_server(const char *one, const char *other)
@@ -96,8 +101,9 @@ static void see_overlap(void *user, const li_mapping_info *info)
     overlap *o = user;
     const char *topic = strchr(info->source_arn, '#');
 
-    if (!o->there.uuid[0] && topic && strncmp(info->source_arn, "kafka://", 8) == 0 && strcmp(topic, strchr(o->source, '#')) == 0 &&
-        is_function(info->function, o->function) && share_server(info->source_arn + 8, o->source + 8))
+    if (!o->there.uuid[0] && topic && strncmp(info->source_arn, "kafka://", 8) == 0 &&
+        strcmp(topic, strchr(o->source, '#')) == 0 && is_function(info->function, o->function) &&
+        share_server(info->source_arn + 8, o->source + 8))
         o->there = *info;
 }
 
@@ -121,7 +127,8 @@ static void reply_wrong(lii_request *request, li_status status, const li_error *
 {
     li_mapping_info there = { .size = sizeof there };
 
-    if (err->detail == LI_DETAIL_MAPPING_EXISTS && li_mapping_describe(request->engine, err->subject, LI_Z, &there) == LI_OK)
+    if (err->detail == LI_DETAIL_MAPPING_EXISTS &&
+        li_mapping_describe(request->engine, err->subject, LI_Z, &there) == LI_OK)
         reply_exists(request, &there, spec->source_arn.ptr);
     else if (err->detail == LI_DETAIL_MAPPING_NOT_FOUND)
         no_such_mapping(request);
@@ -168,11 +175,14 @@ static int runs_too_long(lii_request *request, const li_mapping_spec *s)
     char kind = lii_source_kind(s->source_arn);
     li_function_info info = { .size = sizeof info };
 
-    if (!kind || !strchr("AMS", kind) || li_function_describe(request->engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK ||
+    if (!kind || !strchr("AMS", kind) ||
+        li_function_describe(request->engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK ||
         info.timeout_ms <= TIMEOUT_MOST_MS)
         return 0;
-    lii_reply_invalid(request, "FUNCTION_CONFIG_NOT_VALID: the timeout of a function with an Amazon MQ or Kafka event source must be at "
-                      "most 840 seconds.");
+    lii_reply_invalid(
+        request,
+        "FUNCTION_CONFIG_NOT_VALID: the timeout of a function with an Amazon MQ or Kafka event source must be at "
+        "most 840 seconds.");
     return 1;
 }
 
@@ -201,8 +211,9 @@ static void create_mapping(lii_request *request)
         x.spec.is_disabled = x.enabled == 0;
         status = li_mapping_create(request->engine, &x.spec, &mapping, &err);
         if (status == LI_OK && cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(body, "Tags"))) {
-            status = lii_mapping_tag(request->engine, li_mapping_get_uuid(mapping), cJSON_GetObjectItemCaseSensitive(body, "Tags"), &err);
-            if (status != LI_OK)         /* so that a retry does not find a mapping without its tags */
+            status = lii_mapping_tag(request->engine, li_mapping_get_uuid(mapping),
+                                     cJSON_GetObjectItemCaseSensitive(body, "Tags"), &err);
+            if (status != LI_OK) /* so that a retry does not find a mapping without its tags */
                 li_mapping_remove(request->engine, li_mapping_get_uuid(mapping), LI_Z, NULL);
         }
         if (status != LI_OK)
@@ -220,7 +231,8 @@ static void get_mapping(lii_request *request)
 {
     const char *uuid = request->parts[0].ptr;
 
-    if (lii_mapping_write_deleted(request, uuid) || write_answer(request, uuid, lii_mapping_state(request->api, uuid)) == 0)
+    if (lii_mapping_write_deleted(request, uuid) ||
+        write_answer(request, uuid, lii_mapping_state(request->api, uuid)) == 0)
         lii_reply(request, 200);
 }
 
@@ -248,9 +260,8 @@ static int has_settings(const cJSON *body)
 {
     const cJSON *member;
 
-    cJSON_ArrayForEach(member, body)
-        if (strcmp(member->string, "Enabled") != 0 && strcmp(member->string, "UUID") != 0 && !cJSON_IsNull(member))
-            return 1;
+    cJSON_ArrayForEach(member, body) if (strcmp(member->string, "Enabled") != 0 &&
+                                         strcmp(member->string, "UUID") != 0 && !cJSON_IsNull(member)) return 1;
     return 0;
 }
 
@@ -280,16 +291,18 @@ static void update_mapping(lii_request *request)
     lii_properties_begin(&x);
     x.spec.replaces = li_z(uuid);
     if (lii_mapping_is_changing(request, uuid)) {
-        ;                                /* answered */
+        ; /* answered */
     } else if (li_mapping_describe(request->engine, uuid, LI_Z, &info) != LI_OK ||
-        li_mapping_settings(request->engine, uuid, LI_Z, lii_properties_take, &x) != LI_OK) {
+               li_mapping_settings(request->engine, uuid, LI_Z, lii_properties_take, &x) != LI_OK) {
         no_such_mapping(request);
     } else if (lii_properties_read(request, body, &x) == 0) {
         function = lii_body_text(body, "FunctionName");
         x.spec.function = function.ptr ? function : x.spec.function;
-        if (x.enabled != 0 && runs_too_long(request, &x.spec))      /* it can always be stopped */
+        if (x.enabled != 0 && runs_too_long(request, &x.spec)) /* it can always be stopped */
             goto done;
-        state = x.enabled < 0 || (x.enabled != 0) == (info.state[0] == 'E') ? "Updating" : x.enabled ? "Enabling" : "Disabling";
+        state = x.enabled < 0 || (x.enabled != 0) == (info.state[0] == 'E') ? "Updating"
+                : x.enabled                                                 ? "Enabling"
+                                                                            : "Disabling";
         status = change(request, body, &x, &err);
         if (status != LI_OK)
             reply_wrong(request, status, &err, &x.spec);
@@ -307,7 +320,7 @@ typedef struct listing {
     lii_request *request;
     lii_json_writer w;
     char source[600], function[300];
-    uint64_t behind, last;           /* the sequence of creation is the marker: one that was deleted since has its place, too */
+    uint64_t behind, last; /* the sequence of creation is the marker: one that was deleted since has its place, too */
     size_t n, max;
     int32_t has_more, reserved;
 } listing;
@@ -316,14 +329,18 @@ static void list_one(void *user, const li_mapping_info *info)
 {
     listing *l = user;
 
-    if (info->sequence <= l->behind || (l->source[0] && (strncmp(info->source_arn, l->source, strlen(l->source)) != 0 || !memchr("#", info->source_arn[strlen(l->source)], 2))) || (l->function[0] && !is_function(info->function, l->function)))
+    if (info->sequence <= l->behind ||
+        (l->source[0] && (strncmp(info->source_arn, l->source, strlen(l->source)) != 0 ||
+                          !memchr("#", info->source_arn[strlen(l->source)], 2))) ||
+        (l->function[0] && !is_function(info->function, l->function)))
         return;
     if (l->n == l->max) {
         l->has_more = 1;
         return;
     }
-    if (lii_properties_write(&l->w, l->request->engine, info->uuid, lii_mapping_state(l->request->api, info->uuid), 1) != LI_OK)
-        return;                          /* it was deleted meanwhile */
+    if (lii_properties_write(&l->w, l->request->engine, info->uuid, lii_mapping_state(l->request->api, info->uuid),
+                             1) != LI_OK)
+        return; /* it was deleted meanwhile */
     l->n++;
     l->last = info->sequence;
 }
@@ -364,10 +381,13 @@ static void list_mappings(lii_request *request)
 const lii_route lii_mapping_routes[] = {
     { "POST", "/2015-03-31/event-source-mappings", "CreateEventSourceMapping", create_mapping, LII_DOCUMENT, LII_OPEN },
     { "GET", "/2015-03-31/event-source-mappings", "ListEventSourceMappings", list_mappings, LII_DOCUMENT, LII_OPEN },
-    { "POST", "/2015-03-31/event-source-mappings/", "CreateEventSourceMapping", create_mapping, LII_DOCUMENT, LII_OPEN },
+    { "POST", "/2015-03-31/event-source-mappings/", "CreateEventSourceMapping", create_mapping, LII_DOCUMENT,
+      LII_OPEN },
     { "GET", "/2015-03-31/event-source-mappings/", "ListEventSourceMappings", list_mappings, LII_DOCUMENT, LII_OPEN },
     { "GET", "/2015-03-31/event-source-mappings/{}", "GetEventSourceMapping", get_mapping, LII_DOCUMENT, LII_OPEN },
-    { "PUT", "/2015-03-31/event-source-mappings/{}", "UpdateEventSourceMapping", update_mapping, LII_DOCUMENT, LII_OPEN },
-    { "DELETE", "/2015-03-31/event-source-mappings/{}", "DeleteEventSourceMapping", delete_mapping, LII_DOCUMENT, LII_OPEN },
+    { "PUT", "/2015-03-31/event-source-mappings/{}", "UpdateEventSourceMapping", update_mapping, LII_DOCUMENT,
+      LII_OPEN },
+    { "DELETE", "/2015-03-31/event-source-mappings/{}", "DeleteEventSourceMapping", delete_mapping, LII_DOCUMENT,
+      LII_OPEN },
     LII_ROUTES_END
 };

@@ -13,12 +13,12 @@
 typedef struct lii_properties {
     li_mapping_spec spec;
     lii_buf filters;
-    lii_buf settings;                /* of a mapping that is changed */
-    lii_buf name;                    /* of the source */
-    char *kept;                      /* what only the source reads; by cJSON */
+    lii_buf settings; /* of a mapping that is changed */
+    lii_buf name;     /* of the source */
+    char *kept;       /* what only the source reads; by cJSON */
     char function[264], source[520], on_failure[1100];
-    int64_t enabled;                 /* -1: not said */
-    int was_enabled;                 /* a mapping that is changed */
+    int64_t enabled; /* -1: not said */
+    int was_enabled; /* a mapping that is changed */
 } lii_properties;
 
 void lii_properties_begin(lii_properties *x);
@@ -34,11 +34,12 @@ void lii_properties_take(void *user, const char *settings, size_t len);
 
 /* The document of a mapping, or what a list shows of it. state NULL: the one that it has. LI_E_NOT_FOUND: there is
  * none. */
-li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char *uuid, const char *state, int is_listed);
+li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char *uuid, const char *state,
+                               int is_listed);
 
 /* ---- mapping_source.c */
-enum { LII_WINDOW_UNSET_MS = 500 };  /* the window of brokers and clusters that nobody has set (ESM-32) */
-char lii_source_kind(li_slice arn);  /* its letter; 0: unknown */
+enum { LII_WINDOW_UNSET_MS = 500 }; /* the window of brokers and clusters that nobody has set (ESM-32) */
+char lii_source_kind(li_slice arn); /* its letter; 0: unknown */
 /* Read what differs between sources, before the rest; a spec that replaces a mapping is an update. 0, or -1:
  * answered. */
 int lii_source_read(lii_request *request, const struct cJSON *body, lii_properties *x);
@@ -48,12 +49,13 @@ void lii_source_write(lii_json_writer *w, const li_mapping_info *mapping, lii_js
 int lii_form_check(lii_request *request, const struct cJSON *body);
 /* The value, or each element of the list, or its member key, is one of names, which NULL ends. shown: in the answer */
 int lii_form_name(lii_request *request, const struct cJSON *value, const char *shown, const char *const *names);
-int lii_form_names(lii_request *request, const struct cJSON *list, const char *key, const char *shown, const char *const *names);
-const char *lii_form_words(const li_error *err);      /* the text of an error about options, with the service's names */
+int lii_form_names(lii_request *request, const struct cJSON *list, const char *key, const char *shown,
+                   const char *const *names);
+const char *lii_form_words(const li_error *err); /* the text of an error about options, with the service's names */
 
 /* ---- mapping_schema.c */
-void lii_schema_change(const struct cJSON *body, struct cJSON *kept);     /* what an update says of the schema registry */
-int lii_schema_check(lii_request *request, const struct cJSON *kept, int is_enabled);      /* 0, or -1: answered */
+void lii_schema_change(const struct cJSON *body, struct cJSON *kept); /* what an update says of the schema registry */
+int lii_schema_check(lii_request *request, const struct cJSON *kept, int is_enabled); /* 0, or -1: answered */
 
 /* ---- mapping_tags.c */
 /* the UUID in the path; NULL: it names none, or it is answered */
@@ -61,7 +63,7 @@ const char *lii_mapping_of_arn(lii_request *request, int *is_answered);
 /* of one that is made. 0, or -1: answered */
 int lii_mapping_tags_check(lii_request *request, const struct cJSON *body);
 li_status lii_mapping_tag(li_engine *engine, const char *uuid, const struct cJSON *tags, li_error *err);
-void lii_mapping_tags_list(lii_request *request, const char *uuid);      /* these two answer */
+void lii_mapping_tags_list(lii_request *request, const char *uuid); /* these two answer */
 void lii_mapping_untag(lii_request *request, const char *uuid);
 
 /* ---- mapping_change.c */
@@ -69,9 +71,9 @@ typedef struct lii_mapping_change lii_mapping_change;
 /* An operation has changed a mapping, which is in this state for state.pending_ms. out has the document of one that was
  * deleted. */
 void lii_mapping_changed(lii_request *request, const char *uuid, const char *state);
-const char *lii_mapping_state(li_api *api, const char *uuid);             /* NULL: the one that it has */
-int lii_mapping_is_changing(lii_request *request, const char *uuid);      /* 1: answered */
-int lii_mapping_write_deleted(lii_request *request, const char *uuid);    /* 0: it is no longer there */
+const char *lii_mapping_state(li_api *api, const char *uuid);          /* NULL: the one that it has */
+int lii_mapping_is_changing(lii_request *request, const char *uuid);   /* 1: answered */
+int lii_mapping_write_deleted(lii_request *request, const char *uuid); /* 0: it is no longer there */
 void lii_mapping_changes_free(li_api *api);
 
 int lii_is_queue_arn(li_slice arn);

@@ -14,12 +14,12 @@ struct lii_mapping_change {
     const char *state;
     char uuid[40];
     size_t len;
-    char last[];                     /* of one that was deleted: its document */
+    char last[]; /* of one that was deleted: its document */
 };
 
 struct lii_mapping_changes {
-    lii_mapping_change *first, *last;    /* the oldest first */
-    lii_table by_uuid;                   /* the newest change of each mapping */
+    lii_mapping_change *first, *last; /* the oldest first */
+    lii_table by_uuid;                /* the newest change of each mapping */
 };
 
 static void forget_locked(struct lii_mapping_changes *all, uint64_t now_ms)
@@ -72,7 +72,7 @@ void lii_mapping_changed(lii_request *request, const char *uuid, const char *sta
     li_config_get(api->engine, "state.pending_ms", &takes_ms);
     c = takes_ms > 0 ? lii_alloc(&lii_malloc_allocator, sizeof *c + len) : NULL;
     if (!c)
-        return;                      /* without memory it is over at once */
+        return; /* without memory it is over at once */
     c->end_ms = li_engine_now_ms(api->engine) + (uint64_t)takes_ms;
     c->state = state;
     c->len = len;
@@ -100,7 +100,8 @@ int lii_mapping_is_changing(lii_request *request, const char *uuid)
 {
     if (!lii_mapping_state(request->api, uuid))
         return 0;
-    lii_reply_error(request, 400, "ResourceInUseException", "User", "Cannot update the event source mapping because it is in use.");
+    lii_reply_error(request, 400, "ResourceInUseException", "User",
+                    "Cannot update the event source mapping because it is in use.");
     return 1;
 }
 

@@ -6,20 +6,33 @@
 #include <cjson/cJSON.h>
 #include <stdio.h>
 
-static const char *const responses[] = { "ReportBatchItemFailures", NULL }, *const metrics[] = { "EventCount", "ErrorCount", "KafkaMetrics", NULL },
-                  *const levels[] = { "DEBUG", "INFO", "WARN", NULL },
-                  *const accesses[] = { "BASIC_AUTH", "VPC_SUBNET", "VPC_SECURITY_GROUP", "SASL_SCRAM_512_AUTH", "SASL_SCRAM_256_AUTH", "VIRTUAL_HOST",
-                                        "CLIENT_CERTIFICATE_TLS_AUTH", "SERVER_ROOT_CA_CERTIFICATE", "OAUTHBEARER_AUTH", "OAUTHBEARER_SCOPE",
-                                        "OAUTHBEARER_AUDIENCE", "OAUTHBEARER_LOGICAL_CLUSTER", "OAUTHBEARER_IDENTITY_POOL", "IAM_AUTH",
-                                        "IAM_OAUTHBEARER_AUTH", NULL };
+static const char *const responses[] = { "ReportBatchItemFailures", NULL },
+                         *const metrics[] = { "EventCount", "ErrorCount", "KafkaMetrics", NULL },
+                         *const levels[] = { "DEBUG", "INFO", "WARN", NULL },
+                         *const accesses[] = { "BASIC_AUTH",
+                                               "VPC_SUBNET",
+                                               "VPC_SECURITY_GROUP",
+                                               "SASL_SCRAM_512_AUTH",
+                                               "SASL_SCRAM_256_AUTH",
+                                               "VIRTUAL_HOST",
+                                               "CLIENT_CERTIFICATE_TLS_AUTH",
+                                               "SERVER_ROOT_CA_CERTIFICATE",
+                                               "OAUTHBEARER_AUTH",
+                                               "OAUTHBEARER_SCOPE",
+                                               "OAUTHBEARER_AUDIENCE",
+                                               "OAUTHBEARER_LOGICAL_CLUSTER",
+                                               "OAUTHBEARER_IDENTITY_POOL",
+                                               "IAM_AUTH",
+                                               "IAM_OAUTHBEARER_AUTH",
+                                               NULL };
 
 /* A member of the body, or of one of its objects. */
 static const struct form {
-    const char *outer, *name;         /* outer NULL: the body has it */
-    const char *key;                  /* of a list of objects: the member that has the name; NULL: the element is it */
-    const char *shown;                /* in errors of the service */
-    const char *const *names;         /* NULL: any */
-    int most;                         /* elements; 0: it is a text, -1: an object */
+    const char *outer, *name; /* outer NULL: the body has it */
+    const char *key;          /* of a list of objects: the member that has the name; NULL: the element is it */
+    const char *shown;        /* in errors of the service */
+    const char *const *names; /* NULL: any */
+    int most;                 /* elements; 0: it is a text, -1: an object */
 } forms[] = {
     { NULL, "FunctionResponseTypes", NULL, "functionResponseTypes", responses, 1 },
     { "FilterCriteria", "Filters", NULL, "filterCriteria.filters", NULL, 1000 },
@@ -40,39 +53,46 @@ int lii_form_name(lii_request *request, const cJSON *value, const char *shown, c
     for (i = 0; names[i]; i++) {
         if (text && strcmp(text, names[i]) == 0)
             return 0;
-        len += (size_t)snprintf(all + len, sizeof all - len, "%s%s", i > 0 ? ", " : "Member must satisfy enum value set: [", names[i]);
+        len += (size_t)snprintf(all + len, sizeof all - len, "%s%s",
+                                i > 0 ? ", " : "Member must satisfy enum value set: [", names[i]);
     }
     snprintf(all + len, sizeof all - len, "]");
     lii_reply_validation(request, shown, text, all);
     return -1;
 }
 
-int lii_form_names(lii_request *request, const cJSON *list, const char *key, const char *shown, const char *const *names)
+int lii_form_names(lii_request *request, const cJSON *list, const char *key, const char *shown,
+                   const char *const *names)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, list)
-        if (lii_form_name(request, key ? cJSON_GetObjectItemCaseSensitive(one, key) : one, shown, names) != 0)
-            return -1;
+    cJSON_ArrayForEach(one, list) if (lii_form_name(request, key ? cJSON_GetObjectItemCaseSensitive(one, key) : one,
+                                                    shown, names) != 0) return -1;
     return 0;
 }
 
 static int check(lii_request *request, const cJSON *body, const struct form *f)
 {
-    const cJSON *value = cJSON_GetObjectItemCaseSensitive(f->outer ? cJSON_GetObjectItemCaseSensitive(body, f->outer) : body, f->name);
+    const cJSON *value =
+        cJSON_GetObjectItemCaseSensitive(f->outer ? cJSON_GetObjectItemCaseSensitive(body, f->outer) : body, f->name);
     char text[80];
 
     if (!value || cJSON_IsNull(value))
         return 0;
     if (!(f->most > 0 ? cJSON_IsArray(value) : f->most < 0 ? cJSON_IsObject(value) : cJSON_IsString(value))) {
-        snprintf(text, sizeof text, "%s must be %s", f->name, f->most > 0 ? "a list" : f->most < 0 ? "an object" : "a string");
+        snprintf(text, sizeof text, "%s must be %s", f->name,
+                 f->most > 0   ? "a list"
+                 : f->most < 0 ? "an object"
+                               : "a string");
         return lii_reply_invalid(request, text);
     }
-    if (f->names && (f->most > 0 ? lii_form_names(request, value, f->key, f->shown, f->names) : lii_form_name(request, value, f->shown, f->names)) != 0)
+    if (f->names && (f->most > 0 ? lii_form_names(request, value, f->key, f->shown, f->names)
+                                 : lii_form_name(request, value, f->shown, f->names)) != 0)
         return -1;
     if (f->most <= 0 || cJSON_GetArraySize(value) <= f->most)
         return 0;
-    snprintf(text, sizeof text, "the length of %s must be at most %d, but is %d", f->name, f->most, cJSON_GetArraySize(value));
+    snprintf(text, sizeof text, "the length of %s must be at most %d, but is %d", f->name, f->most,
+             cJSON_GetArraySize(value));
     return lii_reply_invalid(request, text);
 }
 
@@ -84,15 +104,18 @@ static int begins_with(const char *text, const char *start)
 /* An empty text takes away what the mapping had (ESM-34). */
 static int check_arns(lii_request *request, const cJSON *body)
 {
-    const cJSON *on_failure = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(body, "DestinationConfig"), "OnFailure");
+    const cJSON *on_failure =
+        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(body, "DestinationConfig"), "OnFailure");
     const char *target = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(on_failure, "Destination"));
     const char *key = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(body, "KMSKeyArn"));
 
     if (target && target[0] && !begins_with(target, "arn:") && !begins_with(target, "kafka://"))
-        return lii_reply_invalid(request,
-                                 "The Destination of OnFailure must be the ARN of a standard queue, a topic or a bucket, or "
-                                 "kafka://TOPIC.");
-    return key && key[0] && !begins_with(key, "arn:") ? lii_reply_invalid(request, "KMSKeyArn must be the ARN of a KMS key.") : 0;
+        return lii_reply_invalid(
+            request, "The Destination of OnFailure must be the ARN of a standard queue, a topic or a bucket, or "
+                     "kafka://TOPIC.");
+    return key && key[0] && !begins_with(key, "arn:")
+               ? lii_reply_invalid(request, "KMSKeyArn must be the ARN of a KMS key.")
+               : 0;
 }
 
 int lii_form_check(lii_request *request, const cJSON *body)
@@ -115,15 +138,17 @@ const char *lii_form_words(const li_error *err)
         { "max_age_ms", "MaximumRecordAgeInSeconds must be -1, or between 60 and 604800." },
         { "position_ms", "StartingPositionTimestamp must be in the past, and requires StartingPosition AT_TIMESTAMP." },
         { "batch_size", "For a FIFO queue without ProvisionedPollerConfig, BatchSize must be between 1 and 10 and "
-          "MaximumBatchingWindowInSeconds must not be set." },
-        { "tumbling_ms", "TumblingWindowInSeconds cannot be combined with FilterCriteria or with a ParallelizationFactor above 1." },
+                        "MaximumBatchingWindowInSeconds must not be set." },
+        { "tumbling_ms",
+          "TumblingWindowInSeconds cannot be combined with FilterCriteria or with a ParallelizationFactor above 1." },
         { "on_failure",
           "The OnFailure Destination must be a standard queue, a topic or a bucket, not a FIFO queue, a function or an event bus." },
     };
     size_t i;
 
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++)
-        if (err->detail == LI_DETAIL_MAPPING_OPTIONS && strcmp(err->subject, rows[i].member) == 0 && begins_with(err->text, rows[i].member))
+        if (err->detail == LI_DETAIL_MAPPING_OPTIONS && strcmp(err->subject, rows[i].member) == 0 &&
+            begins_with(err->text, rows[i].member))
             return rows[i].text;
     return err->text;
 }

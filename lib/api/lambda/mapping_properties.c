@@ -34,8 +34,9 @@ static void write_function(lii_json_writer *w, const li_engine *engine, const ch
     lii_name_parse(given, strlen(given), lii_slice(NULL, 0), &name, NULL);
     if (name.is_arn && lii_slice_is(name.qualifier, "$LATEST"))
         name.qualifier.len = 0;
-    snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%.*s%s%.*s", li_engine_get_partition(engine), li_engine_get_region(engine),
-             li_engine_get_account(engine), LII_TEXT_OF(name.function), name.qualifier.len > 0 ? ":" : "", LII_TEXT_OF(name.qualifier));
+    snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%.*s%s%.*s", li_engine_get_partition(engine),
+             li_engine_get_region(engine), li_engine_get_account(engine), LII_TEXT_OF(name.function),
+             name.qualifier.len > 0 ? ":" : "", LII_TEXT_OF(name.qualifier));
     lii_json_member_string(w, "FunctionArn", arn, LI_Z);
 }
 
@@ -87,7 +88,8 @@ static void write_on_failure(lii_json_writer *w, lii_json_value on_failure)
 static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value result, int has_all)
 {
     static const char *const positions[] = { "", "LATEST", "TRIM_HORIZON", "AT_TIMESTAMP" };
-    int64_t position = number_of(more, "position"), attempts = number_of(more, "max_attempts"), age_ms = number_of(more, "max_age_ms");
+    int64_t position = number_of(more, "position"), attempts = number_of(more, "max_attempts"),
+            age_ms = number_of(more, "max_age_ms");
     lii_json_value on_failure = lii_json_get(more, "on_failure", LI_Z);
     int is_halving = number_of(more, "is_halving") != 0;
     char text[40];
@@ -126,7 +128,8 @@ static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value
  * reasons alone. */
 static int has_reason(const li_mapping_info *m)
 {
-    static const char codes[] = "ESM_CONFIG_NOT_VALID EVENT_SOURCE_AUTHN_ERROR EVENT_SOURCE_AUTHZ_ERROR FUNCTION_CONFIG_NOT_VALID";
+    static const char codes[] =
+        "ESM_CONFIG_NOT_VALID EVENT_SOURCE_AUTHN_ERROR EVENT_SOURCE_AUTHZ_ERROR FUNCTION_CONFIG_NOT_VALID";
 
     return strcmp(m->reason, "USER_INITIATED") != 0 && (strcmp(m->state, "Disabled") == 0 || strstr(codes, m->reason));
 }
@@ -144,14 +147,16 @@ static lii_json_value properties_of(lii_json_value all)
 {
     lii_json_value properties = lii_json_get(all, "properties", LI_Z);
 
-    return properties.type == LII_JSON_OBJECT ? properties : lii_json_get(lii_json_get(all, "more", LI_Z), "properties", LI_Z);
+    return properties.type == LII_JSON_OBJECT ? properties
+                                              : lii_json_get(lii_json_get(all, "more", LI_Z), "properties", LI_Z);
 }
 
 static void write_mapping(void *user, const char *settings, size_t len)
 {
     const writing *x = user;
     const li_mapping_info *m = x->info;
-    lii_json_value all = lii_json_root(settings, len), more = lii_json_get(all, "more", LI_Z), filters = lii_json_get(all, "filters", LI_Z);
+    lii_json_value all = lii_json_root(settings, len), more = lii_json_get(all, "more", LI_Z),
+                   filters = lii_json_get(all, "filters", LI_Z);
     int is_stream = more.type == LII_JSON_OBJECT && !lii_is_queue_arn(li_z(m->source_arn));
     char kind = lii_source_kind(li_z(m->source_arn));
     int has_all = kind && strchr("QKD", kind) != NULL;
@@ -168,17 +173,23 @@ static void write_mapping(void *user, const char *settings, size_t len)
              li_engine_get_region(x->engine), li_engine_get_account(x->engine), m->uuid);
     lii_json_member_string(w, "EventSourceMappingArn", text, LI_Z);
     write_function(w, x->engine, m->function);
-    snprintf(text, sizeof text, "%llu.%03u", (unsigned long long)(m->changed_ms / 1000), (unsigned)(m->changed_ms % 1000));
+    snprintf(text, sizeof text, "%llu.%03u", (unsigned long long)(m->changed_ms / 1000),
+             (unsigned)(m->changed_ms % 1000));
     lii_json_key(w, "LastModified");
     lii_json_raw(w, text, strlen(text));
     lii_json_member_string(w, "State", x->state ? x->state : m->state, LI_Z);
-    lii_json_member_string(w, "StateTransitionReason", has_reason(m) ? m->reason : strchr("KD", kind) ? "User action" : "USER_INITIATED", LI_Z);
+    lii_json_member_string(w, "StateTransitionReason",
+                           has_reason(m)        ? m->reason
+                           : strchr("KD", kind) ? "User action"
+                                                : "USER_INITIATED",
+                           LI_Z);
     if (has_all || m->response_types) {
         lii_json_key(w, "FunctionResponseTypes");
         lii_json_raw(w, m->response_types ? "[\"ReportBatchItemFailures\"]" : "[]", m->response_types ? 27 : 2);
     }
-    if (filters.type == LII_JSON_ARRAY && !(x->is_listed && lii_json_get(properties_of(all), "KMSKeyArn", LI_Z).type == LII_JSON_STRING))
-        write_filters(w, filters);      /* lists do not show those that are encrypted (ESM-35) */
+    if (filters.type == LII_JSON_ARRAY &&
+        !(x->is_listed && lii_json_get(properties_of(all), "KMSKeyArn", LI_Z).type == LII_JSON_STRING))
+        write_filters(w, filters); /* lists do not show those that are encrypted (ESM-35) */
     if (m->max_concurrency) {
         lii_json_key(w, "ScalingConfig");
         lii_json_open(w, '{');
@@ -195,7 +206,8 @@ static void write_mapping(void *user, const char *settings, size_t len)
     lii_json_close(w, '}');
 }
 
-li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char *uuid, const char *state, int is_listed)
+li_status lii_properties_write(lii_json_writer *w, li_engine *engine, const char *uuid, const char *state,
+                               int is_listed)
 {
     li_mapping_info info = { .size = sizeof info };
     writing x = { w, engine, &info, state, is_listed };
@@ -217,7 +229,8 @@ static int read_filters(lii_request *request, const cJSON *body, lii_properties 
     lii_buf_clear(&x->filters);
     lii_json_begin(&w, &x->filters);
     lii_json_open(&w, '[');
-    cJSON_ArrayForEach(filter, cJSON_GetObjectItemCaseSensitive(criteria, "Filters")) {
+    cJSON_ArrayForEach(filter, cJSON_GetObjectItemCaseSensitive(criteria, "Filters"))
+    {
         const char *pattern = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(filter, "Pattern"));
 
         if (!pattern)
@@ -249,14 +262,17 @@ static int read_position(lii_request *request, const cJSON *body, li_mapping_spe
         s->position_ms = time->valuedouble < SECONDS_MOST ? (uint64_t)(time->valuedouble * 1000) : UINT64_MAX;
     if (!position)
         return 0;
-    s->position = strcmp(position, "LATEST") == 0 ? LI_POSITION_LATEST
+    s->position = strcmp(position, "LATEST") == 0         ? LI_POSITION_LATEST
                   : strcmp(position, "TRIM_HORIZON") == 0 ? LI_POSITION_TRIM_HORIZON
-                  : strcmp(position, "AT_TIMESTAMP") == 0 ? LI_POSITION_TIME : 0;
+                  : strcmp(position, "AT_TIMESTAMP") == 0 ? LI_POSITION_TIME
+                                                          : 0;
     if (s->position == LI_POSITION_TIME && s->position_ms == 0 && lii_source_kind(s->source_arn) != 'D')
-        return lii_reply_invalid(request, "When the starting position is 'AT_TIMESTAMP', a starting position timestamp must be provided.");
+        return lii_reply_invalid(
+            request, "When the starting position is 'AT_TIMESTAMP', a starting position timestamp must be provided.");
     if (s->position != 0)
         return 0;
-    lii_reply_validation(request, "startingPosition", position, "Member must satisfy enum value set: [LATEST, AT_TIMESTAMP, TRIM_HORIZON]");
+    lii_reply_validation(request, "startingPosition", position,
+                         "Member must satisfy enum value set: [LATEST, AT_TIMESTAMP, TRIM_HORIZON]");
     return -1;
 }
 
@@ -267,8 +283,10 @@ static int read_destination(lii_request *request, const cJSON *body, lii_propert
 
     if (!cJSON_IsObject(config))
         return 0;
-    if (cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(config, "OnSuccess"), "Destination")))
-        return lii_reply_invalid(request, "Unsupported DestinationConfig parameter for given event source mapping type.");
+    if (cJSON_GetStringValue(
+            cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(config, "OnSuccess"), "Destination")))
+        return lii_reply_invalid(request,
+                                 "Unsupported DestinationConfig parameter for given event source mapping type.");
     on_failure = cJSON_GetObjectItemCaseSensitive(config, "OnFailure");
     destination = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(on_failure, "Destination"));
     x->spec.on_failure = destination && destination[0] ? li_z(destination) : lii_slice(NULL, 0);
@@ -315,7 +333,8 @@ static int read_bool(const cJSON *body, const char *key, int otherwise)
 static int check_scaling(lii_request *request, const li_mapping_spec *s)
 {
     if (s->max_concurrency == 0 || s->properties.len == 0 ||
-        lii_json_get(lii_json_root(s->properties.ptr, s->properties.len), "ProvisionedPollerConfig", LI_Z).type != LII_JSON_OBJECT)
+        lii_json_get(lii_json_root(s->properties.ptr, s->properties.len), "ProvisionedPollerConfig", LI_Z).type !=
+            LII_JSON_OBJECT)
         return 0;
     return lii_reply_invalid(request, "ScalingConfig and ProvisionedPollerConfig cannot both be set.");
 }
@@ -329,12 +348,16 @@ int lii_properties_read(lii_request *request, const cJSON *body, lii_properties 
     x->spec.is_halving = read_bool(body, "BisectBatchOnFunctionError", x->spec.is_halving);
     x->spec.filtering = li_pattern_filter_ops();
     read_types(body, &x->spec);
-    if (lii_form_check(request, body) != 0 || lii_body_number(request, body, "TumblingWindowInSeconds", 0, 900, &tumbling) < 0)
+    if (lii_form_check(request, body) != 0 ||
+        lii_body_number(request, body, "TumblingWindowInSeconds", 0, 900, &tumbling) < 0)
         return -1;
     if (cJSON_IsNumber(cJSON_GetObjectItemCaseSensitive(body, "TumblingWindowInSeconds")))
         x->spec.tumbling_ms = (uint64_t)tumbling * 1000;
-    return read_destination(request, body, x) != 0 || lii_source_read(request, body, x) != 0 || read_numbers(request, body, &x->spec) != 0 || read_filters(request, body, x) != 0 ||
-           read_position(request, body, &x->spec) != 0 || check_scaling(request, &x->spec) != 0 ? -1 : 0;
+    return read_destination(request, body, x) != 0 || lii_source_read(request, body, x) != 0 ||
+                   read_numbers(request, body, &x->spec) != 0 || read_filters(request, body, x) != 0 ||
+                   read_position(request, body, &x->spec) != 0 || check_scaling(request, &x->spec) != 0
+               ? -1
+               : 0;
 }
 
 /* ---- what a mapping has */
@@ -353,7 +376,8 @@ void lii_properties_take(void *user, const char *data, size_t len)
     filters = lii_json_get(all, "filters", LI_Z);
     on_failure = lii_json_get(more, "on_failure", LI_Z);
     s->source_arn = lii_slice(x->source, lii_json_text(lii_json_get(all, "source", LI_Z), x->source, sizeof x->source));
-    s->function = lii_slice(x->function, lii_json_text(lii_json_get(all, "function", LI_Z), x->function, sizeof x->function));
+    s->function =
+        lii_slice(x->function, lii_json_text(lii_json_get(all, "function", LI_Z), x->function, sizeof x->function));
     s->window_ms = (uint64_t)number_of(all, "window_ms");
     s->batch_size = (uint32_t)number_of(all, "batch_size");
     s->max_concurrency = (uint32_t)number_of(all, "max_concurrency");

@@ -11,7 +11,7 @@
 /* Letters of kinds: Q SQS, K Kinesis, D DynamoDB, A MQ, M MSK, S Kafka managed by its user, B DocumentDB. */
 static const struct {
     const char *name, *kinds;
-    int is_kept;                     /* for the source alone: as it was given, in li_mapping_spec.properties */
+    int is_kept; /* for the source alone: as it was given, in li_mapping_spec.properties */
     /* no update changes it. 1: nor has it, and it is ignored there; 2: it has to fit the source there, too */
     int is_fixed;
 } members[] = {
@@ -43,7 +43,8 @@ char lii_source_kind(li_slice arn)
     static const struct {
         const char *service;
         char kind;
-    } services[] = { { ":sqs:", 'Q' }, { ":kinesis:", 'K' }, { ":dynamodb:", 'D' }, { ":mq:", 'A' }, { ":kafka:", 'M' }, { ":rds:", 'B' } };
+    } services[] = { { ":sqs:", 'Q' }, { ":kinesis:", 'K' }, { ":dynamodb:", 'D' },
+                     { ":mq:", 'A' },  { ":kafka:", 'M' },   { ":rds:", 'B' } };
     size_t i;
 
     if (!arn.ptr)
@@ -59,7 +60,8 @@ char lii_source_kind(li_slice arn)
 /* Nothing is asked for by it: tools write what a mapping has by default, too. */
 static int is_neutral(const cJSON *value)
 {
-    return !value || cJSON_IsNull(value) || cJSON_IsFalse(value) || ((cJSON_IsObject(value) || cJSON_IsArray(value)) && !value->child) ||
+    return !value || cJSON_IsNull(value) || cJSON_IsFalse(value) ||
+           ((cJSON_IsObject(value) || cJSON_IsArray(value)) && !value->child) ||
            (cJSON_IsString(value) && !value->valuestring[0]);
 }
 
@@ -78,14 +80,16 @@ static int check_members(lii_request *request, const cJSON *body, char kind, int
     for (i = 0; kind && i < sizeof members / sizeof members[0]; i++) {
         const cJSON *value = cJSON_GetObjectItemCaseSensitive(body, members[i].name);
 
-        if (strchr(members[i].kinds, kind) || (is_update && members[i].is_fixed == 1) || is_neutral(value) || is_no_window(value))
+        if (strchr(members[i].kinds, kind) || (is_update && members[i].is_fixed == 1) || is_neutral(value) ||
+            is_no_window(value))
             continue;
         if (kind == 'B')
             snprintf(text, sizeof text, "Invalid parameters: %c%s", members[i].name[0] | 0x20, members[i].name + 1);
         else if (kind == 'Q' && strcmp(members[i].name, "StartingPosition") == 0)
             snprintf(text, sizeof text, "StartingPosition is not valid for SQS event sources.");
         else
-            snprintf(text, sizeof text, "Unsupported %s parameter for given event source mapping type.", members[i].name);
+            snprintf(text, sizeof text, "Unsupported %s parameter for given event source mapping type.",
+                     members[i].name);
         return lii_reply_invalid(request, text);
     }
     return 0;
@@ -109,12 +113,14 @@ static int check_access(lii_request *request, const cJSON *body, char kind, int 
         return 0;
     if (cJSON_GetArraySize(list) == 0)
         return lii_reply_invalid(request, "Required 'sourceAccessConfigurations' parameter is missing.");
-    cJSON_ArrayForEach(each, list) {
+    cJSON_ArrayForEach(each, list)
+    {
         const char *type = lii_body_text(each, "Type").ptr;
 
         if (lii_check_length(request, "sourceAccessConfigurations.uRI", lii_body_text(each, "URI"), 200) != 0)
             return -1;
-        if (kind == 'S' || strcmp(type, "BASIC_AUTH") == 0 || (kind == 'A' && !is_update && strcmp(type, "VIRTUAL_HOST") == 0))
+        if (kind == 'S' || strcmp(type, "BASIC_AUTH") == 0 ||
+            (kind == 'A' && !is_update && strcmp(type, "VIRTUAL_HOST") == 0))
             continue;
         snprintf(text, sizeof text, "Invalid parameters: %s", type);
         return lii_reply_invalid(request, text);
@@ -125,14 +131,17 @@ static int check_access(lii_request *request, const cJSON *body, char kind, int 
 static int add_servers(lii_request *request, const cJSON *body, lii_buf *name)
 {
     const cJSON *self = cJSON_GetObjectItemCaseSensitive(body, "SelfManagedEventSource"), *server;
-    const cJSON *servers = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(self, "Endpoints"), "KAFKA_BOOTSTRAP_SERVERS");
+    const cJSON *servers = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(self, "Endpoints"),
+                                                            "KAFKA_BOOTSTRAP_SERVERS");
 
     if (cJSON_GetArraySize(servers) == 0)
-        return lii_reply_invalid(request, "SelfManagedEventSource must have Endpoints with KAFKA_BOOTSTRAP_SERVERS, a list of HOST:PORT.");
+        return lii_reply_invalid(
+            request, "SelfManagedEventSource must have Endpoints with KAFKA_BOOTSTRAP_SERVERS, a list of HOST:PORT.");
     if (check_access(request, body, 'S', 0) != 0)
         return -1;
     lii_buf_add_z(name, "kafka://");
-    cJSON_ArrayForEach(server, servers) {
+    cJSON_ArrayForEach(server, servers)
+    {
         if (!cJSON_IsString(server))
             return lii_reply_invalid(request, "KAFKA_BOOTSTRAP_SERVERS must be a list of HOST:PORT.");
         lii_buf_addf(name, "%s%s", server == servers->child ? "" : ",", server->valuestring);
@@ -160,11 +169,18 @@ static int name_source(lii_request *request, const cJSON *body, lii_properties *
     else
         inside = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(database, "DatabaseName"));
     if (!inside && (kind == 'S' || !strstr(x->spec.source_arn.ptr, ":topic/")))
-        return lii_reply_invalid(request, kind == 'A' ? "Queues must have exactly one queue." : kind != 'B' ?
-                                 "Topics must have exactly one topic."
-                                          : database ? "Invalid parameters: databaseName" : "Invalid parameters: documentDBEventSourceConfig, databaseName");
-    if (inside && lii_check_length(request, kind == 'A' ? "queues" : kind == 'B' ? "databaseName" : "topics", li_z(inside),
-                                   kind == 'A' ? 255 : kind == 'B' ? 63 : 249) != 0)
+        return lii_reply_invalid(request, kind == 'A'   ? "Queues must have exactly one queue."
+                                          : kind != 'B' ? "Topics must have exactly one topic."
+                                          : database ? "Invalid parameters: databaseName"
+                                                     : "Invalid parameters: documentDBEventSourceConfig, databaseName");
+    if (inside && lii_check_length(request,
+                                   kind == 'A'   ? "queues"
+                                   : kind == 'B' ? "databaseName"
+                                                 : "topics",
+                                   li_z(inside),
+                                   kind == 'A'   ? 255
+                                   : kind == 'B' ? 63
+                                                 : 249) != 0)
         return -1;
     if (inside)
         lii_buf_addf(&x->name, "#%s%s%s", inside, collection ? "." : "", collection ? collection : "");
@@ -214,14 +230,18 @@ static int change_document(lii_request *request, const cJSON *body, cJSON *kept)
  * alone (ESM-243). */
 static int check_metrics(lii_request *request, const cJSON *kept, char kind)
 {
-    int is_kafka = kind == 'M' || kind == 'S', has_pollers = cJSON_GetObjectItemCaseSensitive(kept, "ProvisionedPollerConfig") != NULL;
+    int is_kafka = kind == 'M' || kind == 'S',
+        has_pollers = cJSON_GetObjectItemCaseSensitive(kept, "ProvisionedPollerConfig") != NULL;
     const cJSON *metric;
 
-    cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig"), "Metrics"))
-        if (cJSON_IsString(metric) && (strcmp(metric->valuestring, "EventCount") == 0 ? is_kafka && !has_pollers : !is_kafka))
-            return lii_reply_invalid(request, is_kafka ?
-                                     "For this type of event source, the EventCount metric requires ProvisionedPollerConfig."
-                                                       : "For this type of event source, MetricsConfig supports only EventCount.");
+    cJSON_ArrayForEach(metric, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept, "MetricsConfig"), "Metrics")) if (
+        cJSON_IsString(metric) &&
+        (strcmp(metric->valuestring, "EventCount") == 0
+             ? is_kafka && !has_pollers
+             : !is_kafka)) return lii_reply_invalid(request,
+                                                    is_kafka
+                                                        ? "For this type of event source, the EventCount metric requires ProvisionedPollerConfig."
+                                                        : "For this type of event source, MetricsConfig supports only EventCount.");
     return 0;
 }
 
@@ -234,12 +254,15 @@ static int check_destination(lii_request *request, const li_mapping_spec *s, cha
     if (!target)
         return 0;
     if (strchr("QAB", kind))
-        return lii_reply_invalid(request, "Unsupported DestinationConfig parameter for given event source mapping type.");
+        return lii_reply_invalid(request,
+                                 "Unsupported DestinationConfig parameter for given event source mapping type.");
     if (strncmp(target, "kafka://", 8) != 0)
         return 0;
     if (kind != 'M' && kind != 'S')
         return lii_reply_invalid(request, "A Kafka topic can only be the Destination of a Kafka event source.");
-    return topic && strcmp(target + 8, topic + 1) == 0 ? lii_reply_invalid(request, "The Destination must not be the source topic.") : 0;
+    return topic && strcmp(target + 8, topic + 1) == 0
+               ? lii_reply_invalid(request, "The Destination must not be the source topic.")
+               : 0;
 }
 
 /* An update names only what it changes of the access to a broker. */
@@ -247,7 +270,8 @@ static void keep_virtual_host(cJSON *now, const cJSON *before)
 {
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, before) {
+    cJSON_ArrayForEach(each, before)
+    {
         const char *type = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(each, "Type"));
 
         if (now && type && strcmp(type, "VIRTUAL_HOST") == 0)
@@ -258,7 +282,8 @@ static void keep_virtual_host(cJSON *now, const cJSON *before)
 /* Those of the mapping, and over them those of the body. */
 static int keep_members(lii_request *request, const cJSON *body, lii_properties *x, int is_update)
 {
-    cJSON *kept = x->spec.properties.len > 0 ? cJSON_ParseWithLength(x->spec.properties.ptr, x->spec.properties.len) : cJSON_CreateObject();
+    cJSON *kept = x->spec.properties.len > 0 ? cJSON_ParseWithLength(x->spec.properties.ptr, x->spec.properties.len)
+                                             : cJSON_CreateObject();
     size_t i;
 
     if (is_update && change_document(request, body, kept) != 0) {
@@ -305,12 +330,14 @@ int lii_source_read(lii_request *request, const cJSON *body, lii_properties *x)
     if (!is_update && name_source(request, body, x) != 0)
         return -1;
     kind = lii_source_kind(x->spec.source_arn);
-    if (lii_check_length(request, "consumerGroupId", lii_body_text(kafka ? kafka : managed, "ConsumerGroupId"), 200) != 0 ||
+    if (lii_check_length(request, "consumerGroupId", lii_body_text(kafka ? kafka : managed, "ConsumerGroupId"), 200) !=
+            0 ||
         check_members(request, body, kind, is_update) != 0 || check_pollers(request, body, kind == 'Q') != 0 ||
         (kind && check_destination(request, &x->spec, kind) != 0))
         return -1;
     if (mode && strcmp(mode, "Stream") != 0)
-        return lii_reply_invalid(request, "ConsumptionMode Queue is not supported, because it requires Kafka share groups.");
+        return lii_reply_invalid(request,
+                                 "ConsumptionMode Queue is not supported, because it requires Kafka share groups.");
     if ((kind == 'A' || kind == 'B') && check_access(request, body, kind, is_update) != 0)
         return -1;
     if (!is_update && strchr("AMSB", kind))
@@ -351,7 +378,8 @@ void lii_source_write(lii_json_writer *w, const li_mapping_info *mapping, lii_js
     if (kind != 'S')
         lii_json_member_string(w, "EventSourceArn", name, inside ? (size_t)(inside - name) : LI_Z);
     while (properties.type == LII_JSON_OBJECT && lii_json_next(properties, &at, &key, &value)) {
-        if (lii_json_text_is(key, "AmazonManagedKafkaEventSourceConfig", LI_Z) || lii_json_text_is(key, "SelfManagedKafkaEventSourceConfig", LI_Z))
+        if (lii_json_text_is(key, "AmazonManagedKafkaEventSourceConfig", LI_Z) ||
+            lii_json_text_is(key, "SelfManagedKafkaEventSourceConfig", LI_Z))
             continue;
         lii_json_key_text(w, key.ptr + 1, key.len - 2);
         lii_json_raw(w, value.ptr, value.len);

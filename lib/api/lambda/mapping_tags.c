@@ -54,7 +54,8 @@ li_status lii_mapping_tag(li_engine *engine, const char *uuid, const cJSON *give
     const cJSON *one;
     li_status status;
 
-    cJSON_ArrayForEach(one, given) {
+    cJSON_ArrayForEach(one, given)
+    {
         cJSON_DeleteItemFromObjectCaseSensitive(tags, one->string);
         cJSON_AddItemToObject(tags, one->string, cJSON_Duplicate(one, 1));
     }

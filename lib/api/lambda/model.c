@@ -22,20 +22,27 @@ enum { IN_QUERY = -1, PARAMETERS_MAX = 8 };
 
 /* Of the rows that fit a request and have the same name, the first one applies. */
 static const struct parameter {
-    const char *operations;      /* their names, or a part of their routes' path */
-    int part;                    /* of the path, or IN_QUERY */
+    const char *operations; /* their names, or a part of their routes' path */
+    int part;               /* of the path, or IN_QUERY */
     lii_member member;
 } parameters[] = {
     { QUALIFIED_OPERATIONS, IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, LII_MODEL_QUALIFIER, NULL } },
     { URL_OPERATIONS, IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, "((?!^\\d+$)^[0-9a-zA-Z-_]+$)", NULL } },
-    { SCALING_OPERATIONS, IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, "(\\$LATEST\\.PUBLISHED|[0-9]+)", NULL } },
+    { SCALING_OPERATIONS,
+      IN_QUERY,
+      { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, "(\\$LATEST\\.PUBLISHED|[0-9]+)", NULL } },
     { "/provisioned-concurrency", IN_QUERY, { "Qualifier", LII_TEXT_MEMBER, 0, 1, 128, "(|[a-zA-Z0-9$_-]+)", NULL } },
-    { QUALIFIED_OPERATIONS " ListVersionsByFunction ListFunctionEventInvokeConfigs GetFunctionCodeSigningConfig PutFunctionCodeSigningConfig "
-                           "DeleteFunctionCodeSigningConfig", 0,
+    { QUALIFIED_OPERATIONS
+      " ListVersionsByFunction ListFunctionEventInvokeConfigs GetFunctionCodeSigningConfig PutFunctionCodeSigningConfig "
+      "DeleteFunctionCodeSigningConfig",
+      0,
       { "FunctionName", LII_TEXT_MEMBER, 0, 1, 256, LII_MODEL_NAMESPACED, NULL } },
-    { SCALING_OPERATIONS " GetFunctionRecursionConfig PutFunctionRecursionConfig", 0,
+    { SCALING_OPERATIONS " GetFunctionRecursionConfig PutFunctionRecursionConfig",
+      0,
       { "FunctionName", LII_TEXT_MEMBER, 0, 1, 140, LII_MODEL_BEFORE_NAME "([a-zA-Z0-9-_]+)", NULL } },
-    { URL_OPERATIONS " ListFunctionUrlConfigs", 0, { "FunctionName", LII_TEXT_MEMBER, 0, 1, 140, LII_MODEL_URL_FUNCTION, NULL } },
+    { URL_OPERATIONS " ListFunctionUrlConfigs",
+      0,
+      { "FunctionName", LII_TEXT_MEMBER, 0, 1, 140, LII_MODEL_URL_FUNCTION, NULL } },
     { "/functions/{}", 0, { "FunctionName", LII_TEXT_MEMBER, 0, 1, 140, LII_MODEL_FUNCTION, NULL } },
     { "RemovePermission", 1, { "StatementId", LII_TEXT_MEMBER, 0, 1, 100, "([a-zA-Z0-9-_.]+)", NULL } },
     { "ListFunctions", IN_QUERY, { "MasterRegion", LII_TEXT_MEMBER, 0, 1, 50, "ALL|" LII_MODEL_REGION, NULL } },
@@ -45,7 +52,9 @@ static const struct parameter {
     { "/layers/{}", 0, { "LayerName", LII_TEXT_MEMBER, 0, 1, 2048, LAYER_NAME, NULL } },
     { "RemoveLayerVersionPermission", 2, { "StatementId", LII_TEXT_MEMBER, 0, 1, 100, "([a-zA-Z0-9-_]+)", NULL } },
     { "ListLayers", IN_QUERY, { "Arn", LII_TEXT_MEMBER, 0, 1, 2048, LII_MODEL_LAYER_VERSION, NULL } },
-    { "ListLayers ListLayerVersions", IN_QUERY, { "CompatibleArchitecture", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL } },
+    { "ListLayers ListLayerVersions",
+      IN_QUERY,
+      { "CompatibleArchitecture", LII_WORD_MEMBER, 0, 0, 0, LII_MODEL_ARCHITECTURES, NULL } },
     { "/tags/{}", 0, { "Resource", LII_TEXT_MEMBER, 0, 1, 10000, TAGGABLE, NULL } },
     { "/resource-policy/{}", 0, { "ResourceArn", LII_TEXT_MEMBER, 0, 0, 512, WITH_POLICY, NULL } },
     { "DeleteResourcePolicy", IN_QUERY, { "RevisionId", LII_TEXT_MEMBER, 0, 36, 36, LII_MODEL_UUID, NULL } },
@@ -69,14 +78,15 @@ int lii_model_check_parameters(lii_request *request, const lii_route *route)
     if (route->path[1] != '2' || strncmp(route->operation, "Invoke", 6) == 0 || strstr(route->operation, "Durable"))
         return 0;
     given = cJSON_CreateObject();
-    for (p = parameters; given && p < parameters + sizeof parameters / sizeof parameters[0] && n < PARAMETERS_MAX; p++) {
+    for (p = parameters; given && p < parameters + sizeof parameters / sizeof parameters[0] && n < PARAMETERS_MAX;
+         p++) {
         int found = 1;
 
         if (!is_parameter_of(p, route) || cJSON_GetObjectItemCaseSensitive(given, p->member.name))
             continue;
         if (p->part == IN_QUERY && (found = lii_request_query(request, p->member.name, text, sizeof text)) < 0)
             memcpy(text, "(invalid)", sizeof "(invalid)");
-        if (found == 0 || (p->part == IN_QUERY && !text[0]))     /* some SDKs send an empty value for one that is not set */
+        if (found == 0 || (p->part == IN_QUERY && !text[0])) /* some SDKs send an empty value for one that is not set */
             continue;
         cJSON_AddStringToObject(given, p->member.name, p->part == IN_QUERY ? text : request->parts[p->part].ptr);
         members[n++] = p->member;
@@ -115,15 +125,18 @@ int lii_model_check_runtime(lii_request *request, const char *name)
     const li_logger *logger = li_engine_get_logger(request->engine);
 
     if (is_listed(LII_MODEL_RETIRED_RUNTIMES, name))
-        lii_log(logger, LI_LOG_WARN, "AWS has retired the runtime %s, and would refuse to create or update a function with it", name);
+        lii_log(logger, LI_LOG_WARN,
+                "AWS has retired the runtime %s, and would refuse to create or update a function with it", name);
     if (lii_model_is_runtime(request->api, name) || strncmp(name, "arn:", 4) == 0)
         return 0;
     if (request->given.flags & LI_API_OF_HOST) {
         lii_log(logger, LI_LOG_WARN, "The runtime %s is not among AWS's runtimes that this version knows", name);
         return 0;
     }
-    lii_reply_error(request, 400, "InvalidParameterValueException", "User",
-                    "Value %s at 'runtime' failed to satisfy constraint: Member must satisfy enum value set: [" LII_MODEL_RUNTIMES "] or be a valid ARN",
-                    name);
+    lii_reply_error(
+        request, 400, "InvalidParameterValueException", "User",
+        "Value %s at 'runtime' failed to satisfy constraint: Member must satisfy enum value set: [" LII_MODEL_RUNTIMES
+        "] or be a valid ARN",
+        name);
     return -1;
 }

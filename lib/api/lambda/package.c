@@ -70,8 +70,8 @@ static int end_source(voidpf user, voidpf stream)
 static li_status bad(li_error *err, const char *name, const char *why)
 {
     return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_NONE, name, LI_Z,
-                    "Could not unzip uploaded file. Please check your file, then try to upload again. (%.200s%s%s)", name,
-                    name[0] ? ": " : "", why);
+                    "Could not unzip uploaded file. Please check your file, then try to upload again. (%.200s%s%s)",
+                    name, name[0] ? ": " : "", why);
 }
 
 /* ---- names */
@@ -146,7 +146,8 @@ static int leads_out(const char *path, const char *target)
     for (; strncmp(target, "../", 3) == 0 || strcmp(target, "..") == 0; target += target[2] == '/' ? 3 : 2)
         if (depth-- == 0)
             return 1;
-    return target[0] == '/' || strstr(target, "/../") || (strlen(target) > 2 && strcmp(target + strlen(target) - 3, "/..") == 0);
+    return target[0] == '/' || strstr(target, "/../") ||
+           (strlen(target) > 2 && strcmp(target + strlen(target) - 3, "/..") == 0);
 }
 
 /* ---- files */
@@ -166,12 +167,14 @@ static mode_t mode_of(const unz_file_info64 *info, const char *name)
 
 static const char *why_not(int failed)
 {
-    return failed == EEXIST || failed == ENOTDIR || failed == EISDIR ? "a file and a folder have the same name" : strerror(failed);
+    return failed == EEXIST || failed == ENOTDIR || failed == EISDIR ? "a file and a folder have the same name"
+                                                                     : strerror(failed);
 }
 
 /* Unpack a file. Its checksum is looked at when as many bytes have come as its head promises (size): whether they do is
  * seen here. */
-static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_t size, const lii_package_sink *sink, uint64_t *total)
+static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_t size, const lii_package_sink *sink,
+                             uint64_t *total)
 {
     char piece[PIECE];
     uint64_t at = 0;
@@ -179,7 +182,8 @@ static const char *read_file(unzFile zip, const char *path, mode_t mode, uint64_
 
     if (n != UNZ_OK)
         return "the entry is damaged or uses an unsupported compression method";
-    while (!failed && (n = unzReadCurrentFile(zip, piece, sizeof piece - 1)) >= 0 && (n > 0 || at == 0) && *total <= UNZIPPED_MAX) {
+    while (!failed && (n = unzReadCurrentFile(zip, piece, sizeof piece - 1)) >= 0 && (n > 0 || at == 0) &&
+           *total <= UNZIPPED_MAX) {
         piece[n] = '\0';
         if (S_ISLNK(mode) && (at > 0 || n == 0 || n >= NAME || strlen(piece) != (size_t)n || leads_out(path, piece)))
             return "the symbolic link points outside the archive";
@@ -217,7 +221,8 @@ static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *
         if (why)
             return bad(err, name, why);
         if (total > UNZIPPED_MAX)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, name, LI_Z, "Unzipped size must be smaller than %d bytes", UNZIPPED_MAX);
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, name, LI_Z,
+                            "Unzipped size must be smaller than %d bytes", UNZIPPED_MAX);
     }
     why = find_file_as_folder(seen);
     if (why)
@@ -228,7 +233,8 @@ static li_status read_files(unzFile zip, listing *seen, const lii_package_sink *
 li_status lii_package_read(const char *data, size_t len, const lii_package_sink *sink, li_error *err)
 {
     source s = { data, len, 0 };
-    zlib_filefunc64_def functions = { open_source, read_source, NULL, tell_source, seek_source, end_source, end_source, &s };
+    zlib_filefunc64_def functions = { open_source, read_source, NULL,       tell_source,
+                                      seek_source, end_source,  end_source, &s };
     listing seen;
     li_status status;
     unzFile zip;
@@ -248,7 +254,8 @@ li_status lii_package_read(const char *data, size_t len, const lii_package_sink 
 uint64_t lii_package_unzipped_size(const char *data, size_t len)
 {
     source s = { data, len, 0 };
-    zlib_filefunc64_def functions = { open_source, read_source, NULL, tell_source, seek_source, end_source, end_source, &s };
+    zlib_filefunc64_def functions = { open_source, read_source, NULL,       tell_source,
+                                      seek_source, end_source,  end_source, &s };
     unzFile zip = unzOpen2_64(NULL, &functions);
     unz_file_info64 info;
     uint64_t total = 0;
@@ -278,8 +285,9 @@ static void hash_package(const char *zip, size_t len, uint8_t hash[LII_SHA256_SI
 li_status lii_package_read(const char *zip, size_t len, const lii_package_sink *sink, li_error *err)
 {
     (void)zip, (void)len, (void)sink;
-    return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, "zipFile", LI_Z,
-                    "This server does not accept code uploads: liblambdainvoke-api was built without minizip or nettle");
+    return lii_fail(
+        err, LI_E_NOTSUP, LI_DETAIL_NONE, "zipFile", LI_Z,
+        "This server does not accept code uploads: liblambdainvoke-api was built without minizip or nettle");
 }
 
 uint64_t lii_package_unzipped_size(const char *zip, size_t len)

@@ -23,7 +23,8 @@ static void write_resource_policy(void *user, const char *json, size_t len, cons
 static int check_resource(lii_request *request)
 {
     if (!strstr(request->parts[0].ptr, ":function:"))
-        lii_reply_error(request, 404, "ResourceNotFoundException", "User", "The resource you requested does not exist.");
+        lii_reply_error(request, 404, "ResourceNotFoundException", "User",
+                        "The resource you requested does not exist.");
     else if (strcmp(lii_request_qualifier(request), "$LATEST") == 0)
         lii_reply_invalid(request, "We currently do not support adding policies for $LATEST.");
     else
@@ -34,9 +35,10 @@ static int check_resource(lii_request *request)
 static void reply_policy(lii_request *request, int32_t http, li_status status, li_error *err)
 {
     if (status == LI_E_PRECONDITION)
-        lii_reply_error(request, 412, "PreconditionFailedException", "User",
-                        "The Revision Id provided does not match the latest Revision Id. Call the GetResourcePolicy API to retrieve the latest "
-                        "Revision Id");
+        lii_reply_error(
+            request, 412, "PreconditionFailedException", "User",
+            "The Revision Id provided does not match the latest Revision Id. Call the GetResourcePolicy API to retrieve the latest "
+            "Revision Id");
     else
         lii_reply_qualified(request, http, status, err);
 }
@@ -53,8 +55,8 @@ static void put_resource_policy(lii_request *request)
     if (lii_members_check(request, body, policy_members, NULL) == 0) {
         policy = lii_body_text(body, "Policy");
         revision = lii_body_text(body, "RevisionId");
-        status = li_permission_put(request->engine, arn.ptr, arn.len, policy.ptr, policy.len, revision.ptr, revision.len, write_resource_policy,
-                                   &request->out, &err);
+        status = li_permission_put(request->engine, arn.ptr, arn.len, policy.ptr, policy.len, revision.ptr,
+                                   revision.len, write_resource_policy, &request->out, &err);
         reply_policy(request, 200, status, &err);
     }
     cJSON_Delete(body);
@@ -66,7 +68,10 @@ static void get_resource_policy(lii_request *request)
     li_error err = LI_ERROR_INIT;
 
     if (check_resource(request) == 0)
-        reply_policy(request, 200, li_permission_get(request->engine, arn.ptr, arn.len, NULL, 0, write_resource_policy, &request->out, &err), &err);
+        reply_policy(
+            request, 200,
+            li_permission_get(request->engine, arn.ptr, arn.len, NULL, 0, write_resource_policy, &request->out, &err),
+            &err);
 }
 
 static void delete_resource_policy(lii_request *request)
@@ -77,13 +82,16 @@ static void delete_resource_policy(lii_request *request)
 
     lii_request_query(request, "RevisionId", revision, sizeof revision);
     if (check_resource(request) == 0)
-        reply_policy(request, 204, li_permission_put(request->engine, arn.ptr, arn.len, NULL, 0, revision[0] ? revision : NULL, LI_Z, NULL, NULL, &err),
+        reply_policy(request, 204,
+                     li_permission_put(request->engine, arn.ptr, arn.len, NULL, 0, revision[0] ? revision : NULL, LI_Z,
+                                       NULL, NULL, &err),
                      &err);
 }
 
 const lii_route lii_resource_policy_routes[] = {
     { "PUT", "/2026-07-09/resource-policy/{}", "PutResourcePolicy", put_resource_policy, LII_DOCUMENT, LII_OPEN },
     { "GET", "/2026-07-09/resource-policy/{}", "GetResourcePolicy", get_resource_policy, LII_DOCUMENT, LII_OPEN },
-    { "DELETE", "/2026-07-09/resource-policy/{}", "DeleteResourcePolicy", delete_resource_policy, LII_DOCUMENT, LII_OPEN },
+    { "DELETE", "/2026-07-09/resource-policy/{}", "DeleteResourcePolicy", delete_resource_policy, LII_DOCUMENT,
+      LII_OPEN },
     LII_ROUTES_END
 };

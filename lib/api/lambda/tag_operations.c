@@ -14,10 +14,12 @@ static int read_resource(lii_request *request, li_function_info *info)
     /* model.c has checked the ARN; the other kinds of resources do not exist here */
     if (!strstr(arn.ptr, ":function:")) {
         if (strstr(arn.ptr, ":layer:"))
-            lii_reply_error(request, 501, "NotImplementedException", "Service", "Layers cannot be tagged on this server: %.*s", LII_TEXT_OF(arn));
+            lii_reply_error(request, 501, "NotImplementedException", "Service",
+                            "Layers cannot be tagged on this server: %.*s", LII_TEXT_OF(arn));
         else
             lii_reply_error(request, 404, "ResourceNotFoundException", "User", "%s not found: %.*s",
-                            strstr(arn.ptr, ":capacity-provider:") ? "Capacity provider" : "Resource", LII_TEXT_OF(arn));
+                            strstr(arn.ptr, ":capacity-provider:") ? "Capacity provider" : "Resource",
+                            LII_TEXT_OF(arn));
         return -1;
     }
     if (lii_request_qualifier(request)[0]) {
@@ -73,7 +75,8 @@ static void tag_resource(lii_request *request)
         return;
     }
     if (!tags->child) {
-        lii_reply_error(request, 400, "InvalidParameterValueException", "User", "An error occurred and the request cannot be processed.");
+        lii_reply_error(request, 400, "InvalidParameterValueException", "User",
+                        "An error occurred and the request cannot be processed.");
     } else {
         pthread_mutex_lock(&request->api->changing);
         status = uuid ? lii_mapping_tag(request->engine, uuid, tags, &err)

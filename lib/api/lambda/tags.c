@@ -10,7 +10,8 @@
 enum { TAGS_MAX = 50 };
 
 static const char tag_pattern[] = "([\\p{L}\\p{Z}\\p{N}_.:/=+\\-@]*)";
-const lii_member lii_tag_members[] = { { "", LII_TEXT_MEMBER, 0, 1, 128, tag_pattern, NULL }, { "", LII_TEXT_MEMBER, 0, 0, 256, tag_pattern, NULL } };
+const lii_member lii_tag_members[] = { { "", LII_TEXT_MEMBER, 0, 1, 128, tag_pattern, NULL },
+                                       { "", LII_TEXT_MEMBER, 0, 0, 256, tag_pattern, NULL } };
 
 /* ---- annotations */
 
@@ -53,12 +54,12 @@ li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)
 {
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, given)
-        if (strncasecmp(one->string, "aws:", 4) == 0)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z, "aws: prefixed tag key names are not allowed for external use.");
-    return cJSON_GetArraySize(tags) <= TAGS_MAX
-               ? LI_OK
-               : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z, "Number of tags exceeds resource tag limit.");
+    cJSON_ArrayForEach(one, given) if (strncasecmp(one->string, "aws:", 4) == 0) return lii_fail(
+        err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z,
+        "aws: prefixed tag key names are not allowed for external use.");
+    return cJSON_GetArraySize(tags) <= TAGS_MAX ? LI_OK
+                                                : lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "tags", LI_Z,
+                                                           "Number of tags exceeds resource tag limit.");
 }
 
 li_status lii_tags_set(li_engine *engine, li_slice function, const cJSON *given, li_error *err)

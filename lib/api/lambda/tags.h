@@ -4,7 +4,7 @@
 
 #include "api/members.h"
 
-extern const lii_member lii_tag_members[];      /* of a map: key and value */
+extern const lii_member lii_tag_members[]; /* of a map: key and value */
 /* Whether a function may have so many, and those that are given; NULL: none are. */
 li_status lii_tags_check(const struct cJSON *tags, const struct cJSON *given, li_error *err);
 /* The member Tags of annotations, which is added if it is missing. */

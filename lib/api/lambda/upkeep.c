@@ -15,7 +15,7 @@ static void get_code_signing(lii_request *request)
         return;
     lii_json_begin(&w, &request->out);
     lii_json_open(&w, '{');
-    lii_json_member_string(&w, "CodeSigningConfigArn", "", 0);       /* there are none that it could have */
+    lii_json_member_string(&w, "CodeSigningConfigArn", "", 0); /* there are none that it could have */
     lii_json_member_string(&w, "FunctionName", info.name, LI_Z);
     lii_json_close(&w, '}');
     lii_reply(request, 200);
@@ -51,8 +51,9 @@ static void get_management(lii_request *request)
     if (lii_request_function(request, &info) != 0)
         return;
     all = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), NULL);
-    reply_management(request, &info, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(all, management),
-                                                                      lii_request_qualifier(request)));
+    reply_management(request, &info,
+                     cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(all, management),
+                                                      lii_request_qualifier(request)));
     cJSON_Delete(all);
 }
 
@@ -60,7 +61,8 @@ static const lii_member management_members[] = {
     { "UpdateRuntimeOn", LII_WORD_MEMBER, 1, 0, 0, "Auto, Manual, FunctionUpdate", NULL },
     { "RuntimeVersionArn", LII_TEXT_MEMBER, 0, 26, 2048,
       "((arn:(aws[a-zA-Z-]*):lambda:" LII_MODEL_REGION "::runtime:.+)|(arn:(aws[a-zA-Z-]*):lambda:" LII_MODEL_REGION
-      ":\\d{12}:runtime/[A-Za-z0-9_.-]{1,128}/version/[A-Za-z0-9_.-]{1,128}))", NULL },
+      ":\\d{12}:runtime/[A-Za-z0-9_.-]{1,128}/version/[A-Za-z0-9_.-]{1,128}))",
+      NULL },
     LII_MEMBERS_END
 };
 
@@ -111,10 +113,12 @@ static void get_scaling(lii_request *request)
     lii_reply(request, 200);
 }
 
-const lii_route lii_upkeep_routes[] = {
-    { "GET", "/2020-06-30/functions/{}/code-signing-config", "GetFunctionCodeSigningConfig", get_code_signing, LII_DOCUMENT, LII_OPEN },
-    { "GET", "/2021-07-20/functions/{}/runtime-management-config", "GetRuntimeManagementConfig", get_management, LII_DOCUMENT, LII_OPEN },
-    { "PUT", "/2021-07-20/functions/{}/runtime-management-config", "PutRuntimeManagementConfig", put_management, LII_DOCUMENT, LII_OPEN },
-    { "GET", "/2025-11-30/functions/{}/function-scaling-config", "GetFunctionScalingConfig", get_scaling, LII_DOCUMENT, LII_OPEN },
-    LII_ROUTES_END
-};
+const lii_route lii_upkeep_routes[] = { { "GET", "/2020-06-30/functions/{}/code-signing-config",
+                                          "GetFunctionCodeSigningConfig", get_code_signing, LII_DOCUMENT, LII_OPEN },
+                                        { "GET", "/2021-07-20/functions/{}/runtime-management-config",
+                                          "GetRuntimeManagementConfig", get_management, LII_DOCUMENT, LII_OPEN },
+                                        { "PUT", "/2021-07-20/functions/{}/runtime-management-config",
+                                          "PutRuntimeManagementConfig", put_management, LII_DOCUMENT, LII_OPEN },
+                                        { "GET", "/2025-11-30/functions/{}/function-scaling-config",
+                                          "GetFunctionScalingConfig", get_scaling, LII_DOCUMENT, LII_OPEN },
+                                        LII_ROUTES_END };

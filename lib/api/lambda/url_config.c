@@ -24,11 +24,13 @@ static const lii_member cors[] = { { "AllowCredentials", LII_BOOL_MEMBER, 0, 0, 
                                    LII_MEMBERS_END };
 static const lii_member update_members[] = { { "AuthType", LII_WORD_MEMBER, 0, 0, 0, "NONE, AWS_IAM", NULL },
                                              { "Cors", LII_OBJECT_MEMBER, 0, 0, 0, NULL, cors },
-                                             { "InvokeMode", LII_WORD_MEMBER, 0, 0, 0, "BUFFERED, RESPONSE_STREAM", NULL },
+                                             { "InvokeMode", LII_WORD_MEMBER, 0, 0, 0, "BUFFERED, RESPONSE_STREAM",
+                                               NULL },
                                              LII_MEMBERS_END };
 static const lii_member create_members[] = { { "AuthType", LII_WORD_MEMBER, 1, 0, 0, "NONE, AWS_IAM", NULL },
                                              { "Cors", LII_OBJECT_MEMBER, 0, 0, 0, NULL, cors },
-                                             { "InvokeMode", LII_WORD_MEMBER, 0, 0, 0, "BUFFERED, RESPONSE_STREAM", NULL },
+                                             { "InvokeMode", LII_WORD_MEMBER, 0, 0, 0, "BUFFERED, RESPONSE_STREAM",
+                                               NULL },
                                              LII_MEMBERS_END };
 
 /* ---- writing */
@@ -46,12 +48,14 @@ static void write_url(const lii_request *request, lii_json_writer *w, const cJSO
 {
     char url[400];
 
-    snprintf(url, sizeof url, "%s://%.*s/_aws/lambda-url/%s/", lii_request_scheme(request), LII_TEXT_OF(request->host), lii_body_text(config, "Id").ptr);
+    snprintf(url, sizeof url, "%s://%.*s/_aws/lambda-url/%s/", lii_request_scheme(request), LII_TEXT_OF(request->host),
+             lii_body_text(config, "Id").ptr);
     lii_json_member_string(w, "FunctionUrl", url, LI_Z);
 }
 
 /* has_mode 0: InvokeMode is left out, as in the response to a CreateFunctionUrlConfig without it. */
-static void write_config(const lii_request *request, lii_json_writer *w, const li_function_info *f, const cJSON *config, int has_mode, int is_new)
+static void write_config(const lii_request *request, lii_json_writer *w, const li_function_info *f, const cJSON *config,
+                         int has_mode, int is_new)
 {
     const cJSON *allowed = cJSON_GetObjectItemCaseSensitive(config, "Cors");
     char *text = allowed ? cJSON_PrintUnformatted(allowed) : NULL;
@@ -99,13 +103,15 @@ static int read_function(lii_request *request, li_function_info *info, char qual
         return -1;
     }
     info->size = sizeof *info;
-    status = li_function_describe(request->engine, request->parts[0].ptr, request->parts[0].len, request->qualifier.ptr, request->qualifier.len, info, &err);
+    status = li_function_describe(request->engine, request->parts[0].ptr, request->parts[0].len, request->qualifier.ptr,
+                                  request->qualifier.len, info, &err);
     is_missing = status == LI_E_NOT_FOUND && err.detail == LI_DETAIL_FUNCTION_NOT_FOUND;
     if (status == LI_OK && (info->flags & LI_FUNCTION_PER_TENANT) && strncmp(request->operation, "Create", 6) == 0) {
         lii_reply_invalid(request, "Function URLs are not supported for functions with tenant isolation.");
         return -1;
     }
-    if (status == LI_OK || (is_missing && needs_config && li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, NULL) == LI_OK))
+    if (status == LI_OK || (is_missing && needs_config &&
+                            li_function_describe(request->engine, name.ptr, name.len, NULL, 0, info, NULL) == LI_OK))
         return 0;
     if (is_missing && !needs_config)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "Function does not exist");
@@ -136,7 +142,7 @@ static void take_members(cJSON *config, const cJSON *body, const char *now)
         if (!item || cJSON_IsNull(item))
             continue;
         cJSON_DeleteItemFromObjectCaseSensitive(config, names[i]);
-        if (!cJSON_IsObject(item) || item->child)            /* {} ends what was allowed */
+        if (!cJSON_IsObject(item) || item->child) /* {} ends what was allowed */
             cJSON_AddItemToObject(config, names[i], cJSON_Duplicate(item, 1));
     }
     cJSON_DeleteItemFromObjectCaseSensitive(config, "LastModifiedTime");
@@ -160,8 +166,8 @@ static void make_id(li_api *api, char id[LII_URL_ID + 1])
 }
 
 /* The config that a request changes, or makes; NULL: err says why not. */
-static cJSON *config_to_change(lii_request *request, cJSON *annotations, const li_function_info *f, const char *qualifier, const char *now,
-                               int is_new, li_error *err)
+static cJSON *config_to_change(lii_request *request, cJSON *annotations, const li_function_info *f,
+                               const char *qualifier, const char *now, int is_new, li_error *err)
 {
     cJSON *urls = urls_in(annotations), *config = cJSON_GetObjectItemCaseSensitive(urls, qualifier);
     char id[LII_URL_ID + 1];
@@ -169,9 +175,11 @@ static cJSON *config_to_change(lii_request *request, cJSON *annotations, const l
     if (!is_new && !config)
         lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, qualifier, LI_Z, "The resource you requested does not exist.");
     if (is_new && config) {
-        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, qualifier, LI_Z,
-                 "Failed to create function url config for [functionArn = %s%s%s]. Error message:  FunctionUrlConfig exists for this Lambda "
-                 "function", f->arn, qualifier[0] ? ":" : "", qualifier);
+        lii_fail(
+            err, LI_E_CONFLICT, LI_DETAIL_NONE, qualifier, LI_Z,
+            "Failed to create function url config for [functionArn = %s%s%s]. Error message:  FunctionUrlConfig exists for this Lambda "
+            "function",
+            f->arn, qualifier[0] ? ":" : "", qualifier);
         return NULL;
     }
     if (!is_new)
@@ -179,14 +187,16 @@ static cJSON *config_to_change(lii_request *request, cJSON *annotations, const l
     make_id(request->api, id);
     config = cJSON_AddObjectToObject(urls, qualifier);
     cJSON_AddStringToObject(config, "Id", id);
-    if (!cJSON_AddStringToObject(config, "CreationTime", now) || lii_url_index_add(request->api, id, f->name) != LI_OK) {
+    if (!cJSON_AddStringToObject(config, "CreationTime", now) ||
+        lii_url_index_add(request->api, id, f->name) != LI_OK) {
         lii_no_memory(err, "a function URL");
         return NULL;
     }
     return config;
 }
 
-static li_status change(lii_request *request, const li_function_info *f, const char *qualifier, const cJSON *body, int is_new, li_error *err)
+static li_status change(lii_request *request, const li_function_info *f, const char *qualifier, const cJSON *body,
+                        int is_new, li_error *err)
 {
     cJSON *annotations = lii_annotations_get(request->engine, lii_slice(f->name, LI_Z), err), *config;
     char now[LII_TIME_SIZE];
@@ -195,7 +205,7 @@ static li_status change(lii_request *request, const li_function_info *f, const c
     if (!annotations)
         return err->status;
     lii_time_ms(li_engine_now_ms(request->engine), now);
-    snprintf(now + strlen(now) - 1, 5, "000Z");              /* microseconds */
+    snprintf(now + strlen(now) - 1, 5, "000Z"); /* microseconds */
     config = config_to_change(request, annotations, f, qualifier, now, is_new, err);
     if (!config) {
         cJSON_Delete(annotations);
@@ -296,12 +306,12 @@ static void list_urls(lii_request *request)
     char qualifier[136];
     lii_page page;
 
-    if (read_function(request, &info, qualifier) != 0 || lii_page_begin(request, &page, "FunctionUrlConfigs", "urls", 50) != 0)
+    if (read_function(request, &info, qualifier) != 0 ||
+        lii_page_begin(request, &page, "FunctionUrlConfigs", "urls", 50) != 0)
         return;
     annotations = lii_annotations_get(request->engine, lii_slice(info.name, LI_Z), NULL);
-    cJSON_ArrayForEach(config, urls_in(annotations))
-        if (lii_page_takes(&page, config->string))
-            write_config(request, &page.w, &info, config, 1, 0);
+    cJSON_ArrayForEach(config, urls_in(annotations)) if (lii_page_takes(&page, config->string))
+        write_config(request, &page.w, &info, config, 1, 0);
     cJSON_Delete(annotations);
     if (lii_page_end(request, &page) == 0)
         lii_reply(request, 200);

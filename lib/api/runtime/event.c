@@ -3,10 +3,13 @@
 
 #include <lambdainvoke/durable.h>
 
-static const char *const names[LII_EVENT_HEADERS] = {
-    "Content-Type", "Lambda-Runtime-Aws-Request-Id", "Lambda-Runtime-Deadline-Ms", "Lambda-Runtime-Invoked-Function-Arn",
-    "Lambda-Runtime-Trace-Id", "Lambda-Runtime-Client-Context", "Lambda-Runtime-Aws-Tenant-Id"
-};
+static const char *const names[LII_EVENT_HEADERS] = { "Content-Type",
+                                                      "Lambda-Runtime-Aws-Request-Id",
+                                                      "Lambda-Runtime-Deadline-Ms",
+                                                      "Lambda-Runtime-Invoked-Function-Arn",
+                                                      "Lambda-Runtime-Trace-Id",
+                                                      "Lambda-Runtime-Client-Context",
+                                                      "Lambda-Runtime-Aws-Tenant-Id" };
 
 /* A value of each name, in their order, "" where there is none. */
 static void add(lii_buf *texts, const char *value, size_t len)

@@ -17,7 +17,8 @@ li_status li_extension_options_init(li_extension_options *options, size_t size)
 
 lii_extensions *lii_extensions_get_locked(li_runtime *runtime)
 {
-    if (!runtime->extensions && (runtime->extensions = lii_calloc(&lii_malloc_allocator, 1, sizeof *runtime->extensions)) != NULL)
+    if (!runtime->extensions &&
+        (runtime->extensions = lii_calloc(&lii_malloc_allocator, 1, sizeof *runtime->extensions)) != NULL)
         strcpy(runtime->extensions->version, "$LATEST");
     return runtime->extensions;
 }
@@ -66,7 +67,8 @@ static void describe_function(lii_extensions *all, li_init *init)
     all->initialization = li_init_get_initialization_type(init);
 }
 
-li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li_extension_options *options, li_error *err)
+li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li_extension_options *options,
+                                    li_error *err)
 {
     li_extension_options o = LI_EXTENSION_OPTIONS_INIT;
     li_status status = lii_options_read(&o, sizeof o, options, "li_extension_options", err);
@@ -76,7 +78,8 @@ li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li
     if (status != LI_OK)
         return status;
     if (!runtime || !init || runtime->extensions)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "runtime", LI_Z, "li_runtime_set_extensions must be called once, inside start");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "runtime", LI_Z,
+                        "li_runtime_set_extensions must be called once, inside start");
     all = lii_calloc(&lii_malloc_allocator, 1, sizeof *all);
     for (i = 0; all && status == LI_OK && o.names && o.names[i]; i++) {
         lii_extension *extension = lii_extension_add_locked(all, lii_slice(o.names[i], LI_Z));
@@ -113,7 +116,8 @@ int lii_extensions_are_ready_locked(const li_runtime *runtime)
 
 int lii_extensions_are_late_locked(const li_runtime *runtime)
 {
-    return !lii_extensions_are_ready_locked(runtime) && li_engine_now_ms(runtime->runtimes->engine) > runtime->extensions->report.deadline_ms;
+    return !lii_extensions_are_ready_locked(runtime) &&
+           li_engine_now_ms(runtime->runtimes->engine) > runtime->extensions->report.deadline_ms;
 }
 
 static void post_locked(lii_extensions *all, lii_extension *extension)
@@ -123,7 +127,8 @@ static void post_locked(lii_extensions *all, lii_extension *extension)
     extension->parked = NULL;
 }
 
-static void begin_event(li_runtime_request *request, lii_json_writer *w, const char *id, const char *type, uint64_t deadline_ms)
+static void begin_event(li_runtime_request *request, lii_json_writer *w, const char *id, const char *type,
+                        uint64_t deadline_ms)
 {
     request->status = 200;
     lii_ask_set_header(request, "Lambda-Extension-Event-Identifier", id);
@@ -143,7 +148,8 @@ void lii_extensions_invoke_locked(li_runtime *runtime, li_invocation *inv)
     for (extension = runtime->extensions->first; extension; extension = extension->next) {
         if (!extension->wants_invoke || !extension->parked)
             continue;
-        begin_event(extension->parked, &w, li_invocation_get_request_id(inv), "INVOKE", li_invocation_get_deadline_ms(inv));
+        begin_event(extension->parked, &w, li_invocation_get_request_id(inv), "INVOKE",
+                    li_invocation_get_deadline_ms(inv));
         lii_json_member_string(&w, "requestId", li_invocation_get_request_id(inv), LI_Z);
         lii_json_member_string(&w, "invokedFunctionArn", li_invocation_get_invoked_arn(inv), LI_Z);
         lii_platform_add_tracing(&w, inv);
@@ -155,17 +161,24 @@ void lii_extensions_invoke_locked(li_runtime *runtime, li_invocation *inv)
 
 void lii_extension_shut_down_locked(li_runtime *runtime, lii_extension *extension)
 {
-    int32_t reason = runtime->has_exited == LII_EXITED_FIRST && runtime->stop_reason != LI_RETIRE_TIMEOUT ? LI_RETIRE_FAILURE : runtime->stop_reason;
+    int32_t reason = runtime->has_exited == LII_EXITED_FIRST && runtime->stop_reason != LI_RETIRE_TIMEOUT
+                         ? LI_RETIRE_FAILURE
+                         : runtime->stop_reason;
     lii_json_writer w;
 
     begin_event(extension->parked, &w, extension->id, "SHUTDOWN", runtime->extensions->shutdown_deadline_ms);
-    lii_json_member_string(&w, "shutdownReason", reason == LI_RETIRE_TIMEOUT ? "timeout" : reason == LI_RETIRE_FAILURE ? "failure" : "spindown", LI_Z);
+    lii_json_member_string(&w, "shutdownReason",
+                           reason == LI_RETIRE_TIMEOUT   ? "timeout"
+                           : reason == LI_RETIRE_FAILURE ? "failure"
+                                                         : "spindown",
+                           LI_Z);
     lii_json_close(&w, '}');
     extension->state = LII_EXTENSION_SHUTDOWN;
     post_locked(runtime->extensions, extension);
 }
 
-void lii_extension_dismiss_locked(lii_extensions *all, lii_extension *extension, int32_t status, const char *type, const char *why)
+void lii_extension_dismiss_locked(lii_extensions *all, lii_extension *extension, int32_t status, const char *type,
+                                  const char *why)
 {
     if (!extension->parked)
         return;
@@ -214,8 +227,9 @@ void lii_extensions_log_states_locked(li_runtime *runtime)
     char line[LII_EXTENSION_NAME + 200];
 
     for (e = runtime->extensions->first; e && runtime->init; e = e->next) {
-        snprintf(line, sizeof line, "EXTENSION\tName: %s\tState: %s\tEvents: [%s%s%s]\n", e->name, states[e->state], e->wants_invoke ? "INVOKE" : "",
-                 e->wants_invoke && e->wants_shutdown ? ", " : "", e->wants_shutdown ? "SHUTDOWN" : "");
+        snprintf(line, sizeof line, "EXTENSION\tName: %s\tState: %s\tEvents: [%s%s%s]\n", e->name, states[e->state],
+                 e->wants_invoke ? "INVOKE" : "", e->wants_invoke && e->wants_shutdown ? ", " : "",
+                 e->wants_shutdown ? "SHUTDOWN" : "");
         li_init_log(runtime->init, line, LI_Z);
     }
 }
@@ -223,7 +237,8 @@ void lii_extensions_log_states_locked(li_runtime *runtime)
 static void end_locked(lii_extensions *all, lii_extension *extension)
 {
     extension->state = LII_EXTENSION_ENDED;
-    lii_extension_dismiss_locked(all, extension, 500, "InternalServerError", "The execution environment has been shut down.");
+    lii_extension_dismiss_locked(all, extension, 500, "InternalServerError",
+                                 "The execution environment has been shut down.");
 }
 
 void lii_extensions_over_locked(li_runtime *runtime)
@@ -253,10 +268,11 @@ void li_runtime_extension_exited(li_runtime *runtime, const char *name, int32_t 
     lii_extension *extension;
     char message[LII_EXTENSION_NAME + 100];
 
-    snprintf(message, sizeof message, "Error: the extension %.255s has ended: %s %d", name, status < 0 ? "signal" : "exit status",
-             (int)(status < 0 ? -status : status));
+    snprintf(message, sizeof message, "Error: the extension %.255s has ended: %s %d", name,
+             status < 0 ? "signal" : "exit status", (int)(status < 0 ? -status : status));
     pthread_mutex_lock(&runtime->runtimes->lock);
-    for (extension = runtime->extensions ? runtime->extensions->first : NULL; extension && strcmp(extension->name, name) != 0;)
+    for (extension = runtime->extensions ? runtime->extensions->first : NULL;
+         extension && strcmp(extension->name, name) != 0;)
         extension = extension->next;
     if (!extension) {
         pthread_mutex_unlock(&runtime->runtimes->lock);
@@ -284,7 +300,7 @@ void li_runtime_shut_down_extensions(li_runtime *runtime, uint64_t deadline_ms)
             lii_extension_shut_down_locked(runtime, extension);
         if (!is_finished || !all->options.finished)
             continue;
-        pthread_mutex_unlock(&runtime->runtimes->lock);      /* the list only grows */
+        pthread_mutex_unlock(&runtime->runtimes->lock); /* the list only grows */
         all->options.finished(all->options.user, extension->name);
         pthread_mutex_lock(&runtime->runtimes->lock);
     }

@@ -10,12 +10,14 @@ enum { REGISTER, NEXT_EVENT, INIT_ERROR, EXIT_ERROR, TELEMETRY, LOGS };
 enum { MAX_EXTENSIONS = 10, MAX_EXTENSION_BODY = 65536 };
 
 static const struct extension_route {
-    const char *method, *path, *sender, *detail;         /* the last two are the names of headers */
+    const char *method, *path, *sender, *detail; /* the last two are the names of headers */
 } extension_routes[] = {
     { "POST", "/2020-01-01/extension/register", "Lambda-Extension-Name", "Lambda-Extension-Accept-Feature" },
     { "GET", "/2020-01-01/extension/event/next", "Lambda-Extension-Identifier", "" },
-    { "POST", "/2020-01-01/extension/init/error", "Lambda-Extension-Identifier", "Lambda-Extension-Function-Error-Type" },
-    { "POST", "/2020-01-01/extension/exit/error", "Lambda-Extension-Identifier", "Lambda-Extension-Function-Error-Type" },
+    { "POST", "/2020-01-01/extension/init/error", "Lambda-Extension-Identifier",
+      "Lambda-Extension-Function-Error-Type" },
+    { "POST", "/2020-01-01/extension/exit/error", "Lambda-Extension-Identifier",
+      "Lambda-Extension-Function-Error-Type" },
     { "PUT", "/2022-07-01/telemetry", "Lambda-Extension-Identifier", "" },
     { "PUT", "/2020-08-15/logs", "Lambda-Extension-Identifier", "" },
 };
@@ -71,7 +73,8 @@ static void accept_with(li_runtime_request *request, int32_t status, const char 
 
 static void refuse_extension_state(li_runtime_request *request, const char *why)
 {
-    lii_ask_refuse(request, 403, "Extension.InvalidExtensionState", "State transition failed for the extension: %s", why);
+    lii_ask_refuse(request, 403, "Extension.InvalidExtensionState", "State transition failed for the extension: %s",
+                   why);
 }
 
 /* ---- register */
@@ -82,8 +85,10 @@ static int read_events(li_runtime_request *request, lii_extension *wishes)
     lii_json_value body = body_of(request), events = lii_json_get(body, "events", LI_Z), key, event;
     size_t at = 0;
 
-    if (body.type != LII_JSON_OBJECT || (events.type != LII_JSON_ARRAY && events.type != LII_JSON_NONE && events.type != LII_JSON_NULL)) {
-        lii_ask_refuse(request, 403, "InvalidRequestFormat", "The body must be a JSON object such as {\"events\": [\"INVOKE\", \"SHUTDOWN\"]}");
+    if (body.type != LII_JSON_OBJECT ||
+        (events.type != LII_JSON_ARRAY && events.type != LII_JSON_NONE && events.type != LII_JSON_NULL)) {
+        lii_ask_refuse(request, 403, "InvalidRequestFormat",
+                       "The body must be a JSON object such as {\"events\": [\"INVOKE\", \"SHUTDOWN\"]}");
         return 0;
     }
     while (events.type == LII_JSON_ARRAY && lii_json_next(events, &at, &key, &event)) {
@@ -92,8 +97,9 @@ static int read_events(li_runtime_request *request, lii_extension *wishes)
         } else if (event.type == LII_JSON_STRING && lii_json_text_is(event, "SHUTDOWN", 8)) {
             wishes->wants_shutdown = 1;
         } else {
-            lii_ask_refuse(request, 403, "Extension.InvalidEventType", "An event must be INVOKE or SHUTDOWN, but is %.*s",
-                           (int)(event.len < 100 ? event.len : 100), event.ptr);
+            lii_ask_refuse(request, 403, "Extension.InvalidEventType",
+                           "An event must be INVOKE or SHUTDOWN, but is %.*s", (int)(event.len < 100 ? event.len : 100),
+                           event.ptr);
             return 0;
         }
     }
@@ -127,7 +133,8 @@ static void register_locked(li_runtime_request *request, const char *name, const
     while (extension && strcmp(extension->name, name) != 0)
         extension = extension->next;
     if (!name[0] || strlen(name) >= LII_EXTENSION_NAME) {
-        lii_ask_refuse(request, 403, "Extension.InvalidExtensionName", "Lambda-Extension-Name must have 1 to 255 characters");
+        lii_ask_refuse(request, 403, "Extension.InvalidExtensionName",
+                       "Lambda-Extension-Name must have 1 to 255 characters");
     } else if (!read_events(request, &wishes)) {
         return;
     } else if (runtime->is_over || (!runtime->function && (!runtime->init || runtime->state != LII_RUNTIME_STARTED))) {
@@ -135,8 +142,10 @@ static void register_locked(li_runtime_request *request, const char *name, const
     } else if (extension && extension->id[0] && !runtime->function) {
         refuse_extension_state(request, "it has registered already");
     } else if (wishes.wants_shutdown && !runtime->function && !(extension && extension->is_external)) {
-        lii_ask_refuse(request, 403, "Extension.InvalidEventType", "ShutdownEventNotSupportedForInternalExtension: an external extension must register "
-                       "with the name of its file, but /opt/extensions has no file \"%.60s\"", name);
+        lii_ask_refuse(request, 403, "Extension.InvalidEventType",
+                       "ShutdownEventNotSupportedForInternalExtension: an external extension must register "
+                       "with the name of its file, but /opt/extensions has no file \"%.60s\"",
+                       name);
     } else if (!extension && all && all->n >= MAX_EXTENSIONS) {
         lii_ask_refuse(request, 403, "Extension.TooManyExtensions", "Extension limit (%d) reached", MAX_EXTENSIONS);
     } else if (!extension && (!all || (extension = lii_extension_add_locked(all, lii_slice(name, LI_Z))) == NULL)) {
@@ -145,7 +154,8 @@ static void register_locked(li_runtime_request *request, const char *name, const
         extension->wants_invoke = wishes.wants_invoke;
         extension->wants_shutdown = wishes.wants_shutdown;
         extension->state = LII_EXTENSION_REGISTERED;
-        snprintf(extension->id, sizeof extension->id, "%08x-0000-4000-8000-000000000000", (unsigned)++runtime->runtimes->n_registrations);
+        snprintf(extension->id, sizeof extension->id, "%08x-0000-4000-8000-000000000000",
+                 (unsigned)++runtime->runtimes->n_registrations);
         lii_platform_extension_locked(runtime, extension);
         write_registration(request, extension, strstr(features, "accountId") != NULL);
     }
@@ -160,7 +170,8 @@ static lii_extension *identify_locked(li_runtime_request *request, const char *i
     while (extension && strcmp(extension->id, id) != 0)
         extension = extension->next;
     if (!id[0])
-        lii_ask_refuse(request, 403, "Extension.MissingExtensionIdentifier", "Missing Lambda-Extension-Identifier header");
+        lii_ask_refuse(request, 403, "Extension.MissingExtensionIdentifier",
+                       "Missing Lambda-Extension-Identifier header");
     else if (strlen(id) != LI_ID_TEXT_SIZE - 1)
         lii_ask_refuse(request, 403, "Extension.InvalidExtensionIdentifier", "Invalid Lambda-Extension-Identifier");
     else if (!extension)
@@ -177,7 +188,8 @@ static void wait_for_event_unlock(li_runtime_request *request, lii_extension *ex
     lii_extensions *all = runtime->extensions;
     int is_finished = extension->state == LII_EXTENSION_SHUTDOWN;
 
-    lii_extension_dismiss_locked(all, extension, 403, "Extension.InvalidExtensionState", "This request was replaced by a newer request for the next event.");
+    lii_extension_dismiss_locked(all, extension, 403, "Extension.InvalidExtensionState",
+                                 "This request was replaced by a newer request for the next event.");
     extension->parked = request;
     if (!is_finished)
         extension->state = LII_EXTENSION_READY;
@@ -207,8 +219,12 @@ static void report_error_unlock(li_runtime_request *request, lii_extension *exte
     }
     if (given.type == LII_JSON_STRING)
         lii_json_text(given, text, sizeof text - 1);
-    snprintf(type, sizeof type, "%s", strncmp(given_type, "Extension.", 10) == 0 ? given_type : is_init ? "Extension.InitError" : "Extension.ExitError");
-    snprintf(message, sizeof message, "Error: the extension %s has failed: %.200s", extension->name, text[0] ? text : given_type);
+    snprintf(type, sizeof type, "%s",
+             strncmp(given_type, "Extension.", 10) == 0 ? given_type
+             : is_init                                  ? "Extension.InitError"
+                                                        : "Extension.ExitError");
+    snprintf(message, sizeof message, "Error: the extension %s has failed: %.200s", extension->name,
+             text[0] ? text : given_type);
     accept_with(request, 202, "{\"status\":\"OK\"}");
     lii_extensions_fail_unlock(request->runtime, type, message);
 }
@@ -223,12 +239,15 @@ static void subscribe_unlock(li_runtime_request *request, const lii_extension *e
 
     pthread_mutex_unlock(&request->runtime->runtimes->lock);
     if (!o->subscribe)
-        lii_ask_refuse(request, 202, is_logs ? "Logs.NotSupported" : "Telemetry.NotSupported", "%s API is not supported", is_logs ? "Logs" : "Telemetry");
+        lii_ask_refuse(request, 202, is_logs ? "Logs.NotSupported" : "Telemetry.NotSupported",
+                       "%s API is not supported", is_logs ? "Logs" : "Telemetry");
     else if (!is_open)
-        lii_ask_refuse(request, 403, is_logs ? "Logs.SubscriptionClosed" : "Telemetry.SubscriptionClosed", "Extensions can subscribe only during the initialization");
+        lii_ask_refuse(request, 403, is_logs ? "Logs.SubscriptionClosed" : "Telemetry.SubscriptionClosed",
+                       "Extensions can subscribe only during the initialization");
     else if (body.type != LII_JSON_OBJECT)
         lii_ask_refuse(request, 400, "ValidationError", "The body must be a JSON object");
-    else if (o->subscribe(o->user, extension->name, is_logs ? LI_SUBSCRIBE_LOGS : LI_SUBSCRIBE_TELEMETRY, body.ptr, body.len, &err) != LI_OK)
+    else if (o->subscribe(o->user, extension->name, is_logs ? LI_SUBSCRIBE_LOGS : LI_SUBSCRIBE_TELEMETRY, body.ptr,
+                          body.len, &err) != LI_OK)
         lii_ask_refuse(request, 400, "ValidationError", "%s", err.text);
     else
         accept_with(request, 200, "\"OK\"");
@@ -237,7 +256,8 @@ static void subscribe_unlock(li_runtime_request *request, const lii_extension *e
 void lii_extension_end(li_runtime_request *request)
 {
     li_runtime *runtime = request->runtime;
-    const char *sender = request->texts.status == LI_OK ? request->texts.data : "\0", *detail = sender + strlen(sender) + 1;
+    const char *sender = request->texts.status == LI_OK ? request->texts.data : "\0",
+               *detail = sender + strlen(sender) + 1;
     lii_extension *extension = NULL;
 
     li_runtime_retain(runtime);

@@ -159,7 +159,8 @@ void lii_platform_start_locked(li_runtime *runtime, li_invocation *inv)
     emit_event(runtime, "platform.start", &event);
 }
 
-void lii_platform_runtime_done_locked(li_runtime *runtime, const char *status, const char *error_type, size_t produced_bytes)
+void lii_platform_runtime_done_locked(li_runtime *runtime, const char *status, const char *error_type,
+                                      size_t produced_bytes)
 {
     lii_open_report *report = is_observed(runtime) ? &runtime->extensions->report : NULL;
     platform_event event;

@@ -45,7 +45,9 @@ static int32_t read_path(li_slice path, const char **method, li_slice *id)
     end = memchr(path.ptr, '/', path.len);
     *id = lii_slice(path.ptr, end ? (size_t)(end - path.ptr) : path.len);
     path = lii_slice(path.ptr + id->len, path.len - id->len);
-    return lii_slice_is(path, "/response") ? LII_ASKS_RESPONSE : lii_slice_is(path, "/error") ? LII_ASKS_ERROR : LII_ASKS_REFUSED;
+    return lii_slice_is(path, "/response") ? LII_ASKS_RESPONSE
+           : lii_slice_is(path, "/error")  ? LII_ASKS_ERROR
+                                           : LII_ASKS_REFUSED;
 }
 
 /* The state may not change so. */
@@ -87,10 +89,12 @@ static void keep_error_type(li_runtime_request *request, li_slice type)
 {
     size_t at = 0;
 
-    if ((type.len > 8 && memcmp(type.ptr, "Runtime.", 8) == 0) || (type.len > 9 && memcmp(type.ptr, "Function.", 9) == 0))
+    if ((type.len > 8 && memcmp(type.ptr, "Runtime.", 8) == 0) ||
+        (type.len > 9 && memcmp(type.ptr, "Function.", 9) == 0))
         at = type.ptr[0] == 'R' ? 8 : 9;
     if (at == 0 || type.ptr[at] < 'A' || type.ptr[at] > 'Z' || type.len - at < 2 || type.len > 120)
-        type = type.len >= 9 && memcmp(type.ptr, "Function.", 9) == 0 ? LII_S("Function.Unknown") : LII_S("Runtime.Unknown");
+        type = type.len >= 9 && memcmp(type.ptr, "Function.", 9) == 0 ? LII_S("Function.Unknown")
+                                                                      : LII_S("Runtime.Unknown");
     lii_buf_add(&request->texts, type.ptr, type.len);
     lii_buf_add_byte(&request->texts, '\0');
 }
@@ -109,7 +113,8 @@ static int is_streamed(const li_api_request *head, li_slice mode, li_slice type)
     if (mode.len > 0)
         return lii_slice_is(mode, "streaming");
     return lii_slice_is(type, "application/vnd.awslambda.http-integration-response") ||
-           (type.len > 0 && !skip(&type, "application/json") && lii_ask_header(head->headers, head->n_headers, "Trailer").ptr);
+           (type.len > 0 && !skip(&type, "application/json") &&
+            lii_ask_header(head->headers, head->n_headers, "Trailer").ptr);
 }
 
 static void read_head(li_runtime_request *request, const li_api_request *head)
@@ -126,14 +131,16 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
         path.len = (size_t)(query - path.ptr);
     request->what = read_path(path, &right, &id);
     if (lii_ask_header(head->headers, head->n_headers, "Origin").ptr || !is_for_us(host)) {
-        lii_ask_refuse(request, 403, "Forbidden", "The Runtime API only accepts requests from local runtimes, not from web pages.");
+        lii_ask_refuse(request, 403, "Forbidden",
+                       "The Runtime API only accepts requests from local runtimes, not from web pages.");
         return;
     }
     if (request->what == LII_ASKS_REFUSED && lii_extension_read_head(request, head, path))
         return;
     if (request->what == LII_ASKS_REFUSED || !lii_slice_is(method, right)) {
-        lii_ask_refuse(request, request->what == LII_ASKS_REFUSED ? 404 : 405, "InvalidRequest", "The Runtime API has no %.*s %.*s",
-                       LII_TEXT_OF(method), LII_TEXT_OF(lii_measured(head->target)));
+        lii_ask_refuse(request, request->what == LII_ASKS_REFUSED ? 404 : 405, "InvalidRequest",
+                       "The Runtime API has no %.*s %.*s", LII_TEXT_OF(method),
+                       LII_TEXT_OF(lii_measured(head->target)));
         return;
     }
     if (request->what < LII_ASKS_RESPONSE || request->what > LII_ASKS_INIT_ERROR)
@@ -151,7 +158,7 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
     if (!request->invocation || request->what != LII_ASKS_RESPONSE)
         return;
     if (mode.len > 0 && !lii_slice_is(mode, "streaming"))
-        request->status = 400;   /* when its body is here: see end_response */
+        request->status = 400; /* when its body is here: see end_response */
     if (type.len > 0)
         li_invocation_set_content_type(request->invocation, type.ptr, type.len);
 }
@@ -190,7 +197,7 @@ static li_status wait_for_room(li_runtime_request *request)
     runtimes->waiting = request;
     pthread_mutex_unlock(&runtimes->lock);
     if (li_invocation_when_ready(request->invocation, lii_ask_ready, runtimes) != LI_OK)
-        lii_ask_ready(runtimes, request->invocation);    /* it is settled: the next piece finds out */
+        lii_ask_ready(runtimes, request->invocation); /* it is settled: the next piece finds out */
     return LI_E_WOULD_BLOCK;
 }
 
@@ -228,7 +235,7 @@ li_status li_runtime_add(li_runtime_request *request, const char *data, size_t l
         return LI_OK;
     if (request->is_streamed)
         return give(request, data, len);
-    lii_buf_add(&request->body, data, len < room ? len : room);      /* one byte over the limit says that it is too large */
+    lii_buf_add(&request->body, data, len < room ? len : room); /* one byte over the limit says that it is too large */
     return LI_OK;
 }
 
@@ -258,7 +265,7 @@ static li_invocation *take(li_runtime_request *request, const char *error_type)
     }
     is_late = !inv && host->shared && lii_host_take_late_locked(host);
     pthread_mutex_unlock(&runtime->runtimes->lock);
-    if (is_late)                 /* an error would end the process, and the other invocations with it */
+    if (is_late) /* an error would end the process, and the other invocations with it */
         accept(request);
     else if (!inv)
         lii_ask_refuse(request, 400, "InvalidRequestID", "Invalid request ID");
@@ -300,7 +307,7 @@ static void succeed(li_runtime_request *request, li_invocation *inv)
     char *data;
 
     if (request->is_streamed) {
-        li_invocation_stream(inv, "", 0);        /* nothing at all is an answer, too */
+        li_invocation_stream(inv, "", 0); /* nothing at all is an answer, too */
         li_invocation_respond(inv, NULL, 0);
     } else if ((data = lii_buf_take(&request->body, &len)) != NULL) {
         li_invocation_respond_give(inv, data, len, release_body, NULL);
@@ -312,11 +319,14 @@ static void succeed(li_runtime_request *request, li_invocation *inv)
 static void end_response(li_runtime_request *request, const li_api_header *trailers, size_t n, int is_whole)
 {
     int is_bad_mode = request->status == 400;
-    int has_failed = is_bad_mode || !is_whole || lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Type").len > 0;
+    int has_failed = is_bad_mode || !is_whole ||
+                     lii_ask_header(trailers, n, "Lambda-Runtime-Function-Error-Type").len > 0;
     li_invocation *inv;
 
     request->is_too_large |= request->body.len > request->limit;
-    inv = take(request, request->is_too_large ? "Function.ResponseSizeTooLarge" : has_failed ? "Runtime.Unknown" : NULL);
+    inv = take(request, request->is_too_large ? "Function.ResponseSizeTooLarge"
+                        : has_failed          ? "Runtime.Unknown"
+                                              : NULL);
     if (!inv)
         return;
     if (is_bad_mode) {
@@ -331,7 +341,8 @@ static void end_response(li_runtime_request *request, const li_api_header *trail
         if (!fails_behind(request, inv, trailers, n))
             succeed(request, inv);
         if (request->is_too_large)
-            lii_ask_refuse(request, 413, "RequestEntityTooLarge", "Exceeded maximum allowed payload size (%zu bytes).", request->limit);
+            lii_ask_refuse(request, 413, "RequestEntityTooLarge", "Exceeded maximum allowed payload size (%zu bytes).",
+                           request->limit);
         else
             accept(request);
     }
@@ -386,7 +397,7 @@ static int end_next(li_runtime_request *request)
 
     pthread_mutex_lock(&runtime->runtimes->lock);
     if (runtime->state == LII_RUNTIME_RUNNING && runtime->invocation) {
-        lii_event_write(request, runtime->invocation);       /* the same event again */
+        lii_event_write(request, runtime->invocation); /* the same event again */
     } else if (!runtime->function && (runtime->state == LII_RUNTIME_INIT_ERROR || runtime->answer)) {
         refuse_state(request, "Ready");
     } else if (runtime->is_over) {
@@ -400,7 +411,8 @@ static int end_next(li_runtime_request *request)
     }
     pthread_mutex_unlock(&runtime->runtimes->lock);
     if (before) {
-        lii_ask_refuse(before, 403, "InvalidStateTransition", "This request was replaced by a newer request for the next invocation.");
+        lii_ask_refuse(before, 403, "InvalidStateTransition",
+                       "This request was replaced by a newer request for the next invocation.");
         lii_ask_answer(before);
     }
     return waits;
@@ -438,7 +450,7 @@ void li_runtime_end(li_runtime_request *request, const li_api_header *trailers, 
         lii_buf_add_z(&request->body, "pong");
         request->status = 200;
         break;
-    default:                     /* refused already */
+    default: /* refused already */
         break;
     }
     lii_ask_answer(request);

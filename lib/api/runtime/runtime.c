@@ -5,7 +5,7 @@
 #include "base/log.h"
 
 enum {
-    IDLE_LOG = 4096,          /* bytes of the output between two invocations that are kept for the next */
+    IDLE_LOG = 4096, /* bytes of the output between two invocations that are kept for the next */
     HOUR_MS = 3600000,
 };
 
@@ -50,7 +50,8 @@ li_runtime_request *lii_runtime_match_locked(li_runtime *runtime)
     const li_runtimes_options *o = &runtime->runtimes->options;
     li_runtime_request *request = runtime->parked;
 
-    if (!request || !runtime->invocation || runtime->state != LII_RUNTIME_READY || !lii_extensions_are_ready_locked(runtime))
+    if (!request || !runtime->invocation || runtime->state != LII_RUNTIME_READY ||
+        !lii_extensions_are_ready_locked(runtime))
         return NULL;
     if (o->is_there && !o->is_there(o->user, request->user)) {
         runtime->parked = NULL;
@@ -58,7 +59,7 @@ li_runtime_request *lii_runtime_match_locked(li_runtime *runtime)
         return request;
     }
     if (runtime->is_deferred && !li_invocation_resume(runtime->invocation, LI_DONE))
-        return NULL;             /* too late: the engine is about to retire this runtime */
+        return NULL; /* too late: the engine is about to retire this runtime */
     runtime->is_deferred = 0;
     runtime->parked = NULL;
     memcpy(runtime->id, li_invocation_get_request_id(runtime->invocation), sizeof runtime->id);
@@ -66,7 +67,7 @@ li_runtime_request *lii_runtime_match_locked(li_runtime *runtime)
         li_invocation_log(runtime->invocation, runtime->log.data, runtime->log.len);
         forget_log_locked(runtime);
     }
-    if (runtime->function)       /* somebody may look at it step by step */
+    if (runtime->function) /* somebody may look at it step by step */
         li_invocation_extend(runtime->invocation, HOUR_MS);
     lii_event_write(request, runtime->invocation);
     runtime->state = LII_RUNTIME_RUNNING;
@@ -97,7 +98,7 @@ void lii_runtime_meet(li_runtime *runtime)
     int has_extensions;
 
     runtime = runtime->host ? runtime->host : runtime;
-    li_runtime_retain(runtime);  /* a guest may be retired as soon as it has its event */
+    li_runtime_retain(runtime); /* a guest may be retired as soon as it has its event */
     do {
         pthread_mutex_lock(&runtime->runtimes->lock);
         request = runtime->shared ? lii_host_match_locked(runtime) : lii_runtime_match_locked(runtime);
@@ -230,7 +231,7 @@ void lii_runtime_end_unlock(li_runtime *runtime)
 void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_memory)
 {
     pthread_mutex_lock(&runtime->runtimes->lock);
-    if (runtime->has_exited && !runtime->function) {     /* an extension has ended the environment before */
+    if (runtime->has_exited && !runtime->function) { /* an extension has ended the environment before */
         flush_log_locked(runtime);
         pthread_mutex_unlock(&runtime->runtimes->lock);
         return;

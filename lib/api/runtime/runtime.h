@@ -46,10 +46,10 @@ typedef struct lii_shared_process lii_shared_process;
 struct li_runtimes {
     li_engine *engine;
     li_runtimes_options options;
-    atomic_uint refs;            /* the host's, and one of each runtime */
-    char account[16];            /* the engine's, which an attached runtime may outlive */
-    pthread_mutex_t lock;        /* of what follows, and of all runtimes */
-    uint32_t n_registrations;    /* of extensions, for their identifiers */
+    atomic_uint refs;         /* the host's, and one of each runtime */
+    char account[16];         /* the engine's, which an attached runtime may outlive */
+    pthread_mutex_t lock;     /* of what follows, and of all runtimes */
+    uint32_t n_registrations; /* of extensions, for their identifiers */
     li_runtime *attached;
     li_runtime *hosts;           /* of Managed Instances, oldest first */
     li_runtime_request *waiting; /* for the readers of streamed answers */
@@ -57,39 +57,47 @@ struct li_runtimes {
 
 struct li_runtime {
     li_runtimes *runtimes;
-    atomic_uint refs;            /* the engine's, until it is over; those of li_runtime_retain; one of each request */
-    int32_t state;               /* LII_RUNTIME_*; the lock, and all below */
+    atomic_uint refs; /* the engine's, until it is over; those of li_runtime_retain; one of each request */
+    int32_t state;    /* LII_RUNTIME_*; the lock, and all below */
     int32_t exit_status;
     uint8_t has_program;
     uint8_t has_exited;
     uint8_t is_out_of_memory;
-    uint8_t is_over;              /* the engine has let go of it */
-    uint8_t is_giving;            /* a piece of its answer is being given: its end waits for that */
-    uint8_t is_drained;           /* its output is being read: stop waits for that */
-    uint8_t is_deferred;          /* if it never asks for its invocation, the engine gives that to a new runtime */
+    uint8_t is_over;     /* the engine has let go of it */
+    uint8_t is_giving;   /* a piece of its answer is being given: its end waits for that */
+    uint8_t is_drained;  /* its output is being read: stop waits for that */
+    uint8_t is_deferred; /* if it never asks for its invocation, the engine gives that to a new runtime */
     uint8_t reserved;
     int32_t stop_reason;
     uint32_t reserved_too;
     void *program;
-    li_init *init;               /* that its first `next` ends; NULL: it has ended */
-    li_invocation *invocation;   /* that is not answered; retained */
-    li_runtime_request *parked;  /* a `next` that waits for an event */
-    li_runtime_request *answer;  /* that is on its way */
-    li_runtime *deputy;          /* an attached one that works on our invocation */
-    uint64_t sent_ms;            /* when it has answered */
-    lii_buf log;                 /* printed between two invocations, and kept for the next */
-    lii_extensions *extensions;  /* NULL: the server has set none, and none has registered */
+    li_init *init;              /* that its first `next` ends; NULL: it has ended */
+    li_invocation *invocation;  /* that is not answered; retained */
+    li_runtime_request *parked; /* a `next` that waits for an event */
+    li_runtime_request *answer; /* that is on its way */
+    li_runtime *deputy;         /* an attached one that works on our invocation */
+    uint64_t sent_ms;           /* when it has answered */
+    lii_buf log;                /* printed between two invocations, and kept for the next */
+    lii_extensions *extensions; /* NULL: the server has set none, and none has registered */
     /* of a guest: the runtime that has its process; retained. It is set before any other thread sees it */
     li_runtime *host;
-    lii_shared_process *shared;  /* of a host, likewise */
-    li_runtime *next;            /* in the list of attached ones, of hosts, or of a host's guests */
-    char *function;              /* of an attached one; NULL: it is an environment */
-    char id[LI_ID_TEXT_SIZE];    /* of the event that it has, or had last; "": of none */
-    char name[75];               /* of the function of an environment */
+    lii_shared_process *shared; /* of a host, likewise */
+    li_runtime *next;           /* in the list of attached ones, of hosts, or of a host's guests */
+    char *function;             /* of an attached one; NULL: it is an environment */
+    char id[LI_ID_TEXT_SIZE];   /* of the event that it has, or had last; "": of none */
+    char name[75];              /* of the function of an environment */
 };
 
 /* What is asked. */
-enum { LII_ASKS_REFUSED, LII_ASKS_NEXT, LII_ASKS_RESPONSE, LII_ASKS_ERROR, LII_ASKS_INIT_ERROR, LII_ASKS_PING, LII_ASKS_EXTENSION };
+enum {
+    LII_ASKS_REFUSED,
+    LII_ASKS_NEXT,
+    LII_ASKS_RESPONSE,
+    LII_ASKS_ERROR,
+    LII_ASKS_INIT_ERROR,
+    LII_ASKS_PING,
+    LII_ASKS_EXTENSION
+};
 
 struct li_runtime_request {
     li_runtime *runtime;
@@ -97,22 +105,22 @@ struct li_runtime_request {
     void *user;
     void (*ready)(void *user);
     li_runtime_request *next_waiting;
-    li_invocation *invocation;   /* that it answers; retained */
-    int32_t what;                /* LII_ASKS_* */
-    int32_t status;              /* of the answer; 0: not known yet */
-    uint8_t is_streamed;          /* pieces go out as they come */
-    uint8_t is_dropped;           /* nobody wants the rest of the body */
+    li_invocation *invocation; /* that it answers; retained */
+    int32_t what;              /* LII_ASKS_* */
+    int32_t status;            /* of the answer; 0: not known yet */
+    uint8_t is_streamed;       /* pieces go out as they come */
+    uint8_t is_dropped;        /* nobody wants the rest of the body */
     uint8_t is_too_large;
-    uint8_t extension_route;     /* for LII_ASKS_EXTENSION: a row of the table in extension_request.c */
+    uint8_t extension_route; /* for LII_ASKS_EXTENSION: a row of the table in extension_request.c */
     uint8_t reserved[4];
-    size_t limit;                /* of the body, in bytes */
-    lii_buf body;                /* what came; then what is answered */
-    lii_buf texts;               /* the error type of the head; then values of the answer's headers */
+    size_t limit;  /* of the body, in bytes */
+    lii_buf body;  /* what came; then what is answered */
+    lii_buf texts; /* the error type of the head; then values of the answer's headers */
 };
 
 /* ---- references.c */
 
-li_runtime *lii_runtime_new(li_runtimes *runtimes);      /* with one reference; NULL: no memory */
+li_runtime *lii_runtime_new(li_runtimes *runtimes); /* with one reference; NULL: no memory */
 void lii_runtimes_release(li_runtimes *runtimes);
 
 /* ---- runtime.c */
@@ -151,7 +159,7 @@ int lii_guest_can_run_locked(const li_runtime *guest);
 void lii_guest_timed_out_locked(li_runtime *guest);
 /* the initialization of its host is its own, and has not succeeded */
 int lii_guest_is_founder_locked(const li_runtime *guest);
-void lii_guest_leave(li_runtime *guest, int32_t reason);     /* the last one stops the process */
+void lii_guest_leave(li_runtime *guest, int32_t reason); /* the last one stops the process */
 /* Queue a `next`. Returns one that it displaces, or NULL. */
 li_runtime_request *lii_host_park_locked(li_runtime *host, li_runtime_request *request);
 li_runtime_request *lii_host_match_locked(li_runtime *host); /* lii_runtime_match_locked for any of its guests */
@@ -159,9 +167,9 @@ void lii_host_ready_locked(li_runtime *host);                /* its initializati
 /* Direct a response to the guest that has this invocation. Returns 0 if it belongs to an invocation that has timed
  * out. */
 int lii_host_route_locked(li_runtime_request *request, li_slice id);
-int lii_host_take_late_locked(li_runtime *host);             /* 1: a response for an invocation that has timed out was due */
-li_runtime *lii_host_take_founder(li_runtime *host);         /* NULL: the initialization has ended */
-void lii_host_fail_guests(li_runtime *host, li_slice document);      /* all except the founder: the process has failed */
+int lii_host_take_late_locked(li_runtime *host);     /* 1: a response for an invocation that has timed out was due */
+li_runtime *lii_host_take_founder(li_runtime *host); /* NULL: the initialization has ended */
+void lii_host_fail_guests(li_runtime *host, li_slice document); /* all except the founder: the process has failed */
 void lii_host_close(li_runtime *host);
 /* The guest to whose log a line of output belongs, or NULL. */
 li_runtime *lii_host_find_writer_locked(const li_runtime *host, li_slice line);
@@ -173,9 +181,9 @@ void lii_host_set_memory_locked(const li_runtime *host, uint64_t bytes);
 li_slice lii_ask_header(const li_api_header *headers, size_t n, const char *name);
 /* of the response to an extension */
 void lii_ask_set_header(li_runtime_request *request, const char *name, const char *value);
-void lii_ask_answer(li_runtime_request *request);        /* with its status, headers and body; it is gone afterwards */
+void lii_ask_answer(li_runtime_request *request); /* with its status, headers and body; it is gone afterwards */
 void lii_ask_refuse(li_runtime_request *request, int32_t status, const char *type, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));               /* what lii_ask_answer will say */
+    __attribute__((format(printf, 4, 5))); /* what lii_ask_answer will say */
 /* The reader of a streamed answer has room, or it does not matter any more: a callback of the engine. */
 void lii_ask_ready(void *runtimes, li_invocation *invocation);
 

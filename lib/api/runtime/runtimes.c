@@ -14,7 +14,7 @@ li_status li_runtimes_options_init(li_runtimes_options *options, size_t size)
 
 /* ---- attached ones */
 
-enum { MOMENT_MS = 1000 };       /* who has answered so long ago will ask again */
+enum { MOMENT_MS = 1000 }; /* who has answered so long ago will ask again */
 
 static int is_waiting_locked(const li_runtime *runtime)
 {
@@ -52,7 +52,7 @@ li_status li_runtimes_attach(li_runtimes *runtimes, const char *name, size_t nam
         li_runtime_release(runtime);
         return lii_no_memory(err, "runtime");
     }
-    li_runtime_retain(runtime);  /* the list's beside the caller's */
+    li_runtime_retain(runtime); /* the list's beside the caller's */
     pthread_mutex_lock(&runtimes->lock);
     runtime->next = runtimes->attached;
     runtimes->attached = runtime;
@@ -78,7 +78,7 @@ static int32_t start(li_runtime *runtime, li_init *init)
     if (verdict != LI_DONE && runtime->init)
         runtime->init = NULL;
     else
-        verdict = LI_PENDING;    /* or it is over already, and the engine knows */
+        verdict = LI_PENDING; /* or it is over already, and the engine knows */
     is_over = runtime->is_over || verdict != LI_PENDING;
     pthread_mutex_unlock(&runtimes->lock);
     if (is_over)
@@ -122,9 +122,9 @@ static int32_t init(void *self, li_init *init, void **environment)
     pthread_mutex_lock(&runtimes->lock);
     is_attached = find_attached_locked(runtimes, li_init_get_function_name(init)) != NULL;
     pthread_mutex_unlock(&runtimes->lock);
-    li_runtime_retain(runtime);  /* its program may end at any moment */
+    li_runtime_retain(runtime); /* its program may end at any moment */
     li_init_describe(init, &info);
-    if (!is_attached)            /* else its program starts when it is needed */
+    if (!is_attached) /* else its program starts when it is needed */
         verdict = info.flags & LI_FUNCTION_MANAGED ? start_shared(runtime, init, &info) : start(runtime, init);
     li_runtime_release(runtime);
     return verdict;
@@ -138,7 +138,8 @@ static int32_t can_run(void *self, const li_function_info *function, const char 
     pthread_mutex_lock(&runtimes->lock);
     is_attached = find_attached_locked(runtimes, function->name) != NULL;
     pthread_mutex_unlock(&runtimes->lock);
-    return is_attached || !runtimes->options.can_run || runtimes->options.can_run(runtimes->options.user, function, attributes, len, why);
+    return is_attached || !runtimes->options.can_run ||
+           runtimes->options.can_run(runtimes->options.user, function, attributes, len, why);
 }
 
 static void time_out_init(li_runtime *runtime)
@@ -172,7 +173,8 @@ static void cancel_init(void *self, li_init *init, void *environment)
 
 static int can_take_locked(const li_runtime *runtime)
 {
-    return runtime->host ? lii_guest_can_run_locked(runtime) : runtime->has_program && !runtime->has_exited && !lii_extensions_are_late_locked(runtime);
+    return runtime->host ? lii_guest_can_run_locked(runtime)
+                         : runtime->has_program && !runtime->has_exited && !lii_extensions_are_late_locked(runtime);
 }
 
 static int32_t run(void *self, li_invocation *inv, void *environment)
@@ -245,8 +247,10 @@ void li_runtimes_free(li_runtimes *runtimes)
 
 li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options, li_runtimes **out, li_error *err)
 {
-    static const li_executor_ops ops = { sizeof ops, 1, LI_EXECUTOR_TELLS | LI_EXECUTOR_MANAGED, "runtimes", init, run, cancel, retire,
-                                         cancel_init, can_run };
+    static const li_executor_ops ops = { sizeof ops, 1,      LI_EXECUTOR_TELLS | LI_EXECUTOR_MANAGED,
+                                         "runtimes", init,   run,
+                                         cancel,     retire, cancel_init,
+                                         can_run };
     li_runtimes_options o = LI_RUNTIMES_OPTIONS_INIT;
     li_status status = lii_options_read(&o, sizeof o, options, "li_runtimes_options", err);
     li_executor executor = { &ops, NULL };

@@ -11,15 +11,15 @@
 #include "api/runtime/runtime.h"
 #include "json/scan.h"
 
-enum { PARKED_MAX = 1600 };      /* the largest PerExecutionEnvironmentMaxConcurrency */
+enum { PARKED_MAX = 1600 }; /* the largest PerExecutionEnvironmentMaxConcurrency */
 
 struct lii_shared_process {
-    li_runtime *guests;          /* those that the process still serves */
+    li_runtime *guests; /* those that the process still serves */
     li_runtime *founder;
     li_runtime_request *first_parked, *last_parked;
     uint32_t n_parked;
-    uint32_t n_guests;           /* that are not retired */
-    uint32_t n_late;             /* invocations that have timed out and still run */
+    uint32_t n_guests; /* that are not retired */
+    uint32_t n_late;   /* invocations that have timed out and still run */
     uint32_t capacity;
     /* compared by address: each configuration has its own copy, which lives as long as its guests */
     const char *attributes;
@@ -48,8 +48,9 @@ static int can_join_locked(const li_runtime *host, const li_function_info *info,
 {
     const lii_shared_process *p = host->shared;
 
-    return is_alive_locked(host) && p->n_guests > 0 && p->n_guests + p->n_late < p->capacity && p->attributes == attributes &&
-           p->memory_mb == info->memory_mb && strcmp(host->name, info->name) == 0 && strcmp(p->version, info->full_version) == 0;
+    return is_alive_locked(host) && p->n_guests > 0 && p->n_guests + p->n_late < p->capacity &&
+           p->attributes == attributes && p->memory_mb == info->memory_mb && strcmp(host->name, info->name) == 0 &&
+           strcmp(p->version, info->full_version) == 0;
 }
 
 static li_runtime *new_host(li_runtime *founder, li_init *init, const li_function_info *info)
@@ -235,7 +236,8 @@ int lii_guest_can_run_locked(const li_runtime *guest)
 {
     const lii_shared_process *p = guest->host->shared;
 
-    return is_alive_locked(guest->host) && (p->first_parked || p->n_guests + p->n_late <= p->capacity || guest->state == LII_RUNTIME_STARTED);
+    return is_alive_locked(guest->host) &&
+           (p->first_parked || p->n_guests + p->n_late <= p->capacity || guest->state == LII_RUNTIME_STARTED);
 }
 
 void lii_guest_timed_out_locked(li_runtime *guest)
@@ -299,7 +301,7 @@ int lii_host_route_locked(li_runtime_request *request, li_slice id)
         return host->shared->n_late == 0;
     li_runtime_retain(guest);
     request->runtime = guest;
-    li_runtime_release(host);    /* not the last reference, since the guest has one */
+    li_runtime_release(host); /* not the last reference, since the guest has one */
     return 1;
 }
 

@@ -38,15 +38,16 @@ void lii_url_fail(lii_request *request, li_status status, const li_error *err)
 {
     if (request->is_gateway_stream && status != LI_OK) {
         fail_as_gateway(request, 500);
-    } else if (status == LI_E_NOT_FOUND) {      /* as recorded (INV-505, INV-527) */
+    } else if (status == LI_E_NOT_FOUND) { /* as recorded (INV-505, INV-527) */
         lii_reply_header(request, "x-amzn-ErrorType", "AccessDeniedException", LI_Z);
         lii_reply_raw(request, 403, "application/json", "{\"Message\":null}", 16);
     } else if (status == LI_E_THROTTLED) {
         lii_reply_status(request, status, err);
     } else {
         if (status != LI_OK)
-            lii_log(failure_logger(request), LI_LOG_ERROR, "%s: invocation failed: the function URL could not invoke the function: %s",
-                    request->url_function, err ? err->text : li_strerror(status));
+            lii_log(failure_logger(request), LI_LOG_ERROR,
+                    "%s: invocation failed: the function URL could not invoke the function: %s", request->url_function,
+                    err ? err->text : li_strerror(status));
         lii_url_refuse(request, NULL);
     }
 }
@@ -112,7 +113,8 @@ static const char *keep_name(lii_buf *names, lii_json_value key)
 
 static int add_header(lii_request *request, const char *name, lii_json_value value, const char **type)
 {
-    static const char *const framing[] = { "content-length", "transfer-encoding", "connection", "trailer", "upgrade", "keep-alive" };
+    static const char *const framing[] = { "content-length", "transfer-encoding", "connection",
+                                           "trailer",        "upgrade",           "keep-alive" };
     lii_buf text;
     int is_good;
     size_t i;
@@ -159,7 +161,8 @@ enum { CODE, HEADERS, COOKIES, BODY, FLAG, MULTI, MEMBERS };
 
 static void read_document(lii_json_value document, lii_json_value of[MEMBERS])
 {
-    static const char *const names[] = { "statusCode", "headers", "cookies", "body", "isBase64Encoded", "multiValueHeaders" };
+    static const char *const names[] = { "statusCode", "headers",         "cookies",
+                                         "body",       "isBase64Encoded", "multiValueHeaders" };
 
     lii_url_members(document, names, of, MEMBERS);
 }
@@ -179,7 +182,8 @@ static const char *take_multi(lii_request *request, lii_json_value multi, const 
     return NULL;
 }
 
-static const char *take_members(lii_request *request, const lii_json_value of[MEMBERS], int32_t *status, const char **type)
+static const char *take_members(lii_request *request, const lii_json_value of[MEMBERS], int32_t *status,
+                                const char **type)
 {
     lii_json_value headers = of[HEADERS], cookies = of[COOKIES], code = of[CODE], key, one;
     size_t at = 0;
@@ -264,7 +268,8 @@ static void write_body(lii_buf *out, lii_json_value body, int is_base64)
  * of use, all else is a body as it stands. */
 static void answer_streamed(lii_request *request, const li_invoke_result *result)
 {
-    const char *mark = lii_memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8), *type = "application/json", *wrong;
+    const char *mark = lii_memmem(result->payload, result->payload_len, "\0\0\0\0\0\0\0\0", 8),
+               *type = "application/json", *wrong;
     size_t len = mark ? (size_t)(mark - result->payload) : 0;
     int32_t status = 200;
 

@@ -19,7 +19,8 @@ int lii_url_preflight(lii_request *request, const lii_url *url)
     lii_cors cors = read_cors(request, url);
 
     cors.method = lii_request_header(request, "Access-Control-Request-Method");
-    if (url->cors.type != LII_JSON_OBJECT || !lii_slice_is(request->given.method, "OPTIONS") || !cors.origin.ptr || !cors.method.ptr)
+    if (url->cors.type != LII_JSON_OBJECT || !lii_slice_is(request->given.method, "OPTIONS") || !cors.origin.ptr ||
+        !cors.method.ptr)
         return 0;
     cors.headers = lii_request_header(request, "Access-Control-Request-Headers");
     lii_cors_preflight(&cors, add, request);

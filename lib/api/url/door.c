@@ -68,12 +68,15 @@ static void invoke(lii_request *request, const lii_url *url, li_slice rest)
     lii_buf_init(&event, &lii_malloc_allocator);
     lii_url_event(request, url, rest, &options.request_id, &event);
     lii_url_cors(request, url);
-    li_history_add(request->engine, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_CAUSE, .id = options.request_id,
+    li_history_add(request->engine, &(li_history_entry){ .size = sizeof(li_history_entry),
+                                                         .kind = LI_HISTORY_CAUSE,
+                                                         .id = options.request_id,
                                                          .what = "function-url" });
     if (event.status == LI_OK && url->is_streamed)
         status = lii_url_stream(request, lii_slice(url->function, LI_Z), lii_slice(event.data, event.len), &options);
     else if (event.status == LI_OK)
-        status = li_invoke_begin(request->engine, url->function, LI_Z, event.data, event.len, &options, answered, request);
+        status =
+            li_invoke_begin(request->engine, url->function, LI_Z, event.data, event.len, &options, answered, request);
     lii_buf_fini(&event);
     if (status != LI_OK)
         lii_reply_status(request, status, NULL);
@@ -88,8 +91,10 @@ static void look(void *user, const char *json, size_t len, const char *warning)
     lii_json_value auth = lii_json_get(equals, "lambda:FunctionUrlAuthType", LI_Z);
 
     (void)warning;
-    if (lii_json_text_is(lii_json_get(statement, "Principal", LI_Z), "*", 1) && (auth.type == LII_JSON_NONE || lii_json_text_is(auth, "NONE", 4)) &&
-        (lii_json_text_is(action, "lambda:InvokeFunctionUrl", LI_Z) || lii_json_text_is(action, "lambda:*", LI_Z) || lii_json_text_is(action, "*", 1)))
+    if (lii_json_text_is(lii_json_get(statement, "Principal", LI_Z), "*", 1) &&
+        (auth.type == LII_JSON_NONE || lii_json_text_is(auth, "NONE", 4)) &&
+        (lii_json_text_is(action, "lambda:InvokeFunctionUrl", LI_Z) || lii_json_text_is(action, "lambda:*", LI_Z) ||
+         lii_json_text_is(action, "*", 1)))
         *(int *)user = 1;
 }
 
@@ -101,7 +106,8 @@ static int is_closed(const lii_request *request, const lii_url *url)
 
     li_config_get(request->engine, "policy.enforce", &is_enforced);
     if (is_enforced)
-        li_permission_each(request->engine, url->function, LI_Z, url->qualifier[0] ? url->qualifier : NULL, LI_Z, look, &is_open);
+        li_permission_each(request->engine, url->function, LI_Z, url->qualifier[0] ? url->qualifier : NULL, LI_Z, look,
+                           &is_open);
     return is_enforced && !is_open;
 }
 
@@ -111,7 +117,8 @@ static int is_refused(lii_request *request, const lii_url *url)
 
     if (!url->is_iam)
         return is_closed(request, url);
-    return request->api->options.secret ? lii_signature_refusal(request, "lambda", &code) != NULL : !lii_request_header(request, "Authorization").ptr;
+    return request->api->options.secret ? lii_signature_refusal(request, "lambda", &code) != NULL
+                                        : !lii_request_header(request, "Authorization").ptr;
 }
 
 static void serve(lii_request *request)
@@ -123,7 +130,7 @@ static void serve(lii_request *request)
     if (!lii_url_find(request, id, &url) && !(lii_request_refresh(request) && lii_url_find(request, id, &url))) {
         lii_url_fail(request, LI_E_NOT_FOUND, NULL);
     } else if (lii_url_preflight(request, &url)) {
-        return;                  /* answered; browsers do not sign it */
+        return; /* answered; browsers do not sign it */
     } else if (is_refused(request, &url)) {
         lii_reply_error(request, 403, "AccessDeniedException", NULL,
                         "Forbidden. For troubleshooting Function URL authorization issues, see: "

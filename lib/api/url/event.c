@@ -11,7 +11,8 @@
 static int is_one_of(li_slice name, const char *const *names)
 {
     for (; name.len > 0 && *names; names++)
-        if ((name.ptr[0] | 32) == (*names)[0] && name.len == strlen(*names) && strncasecmp(name.ptr, *names, name.len) == 0)
+        if ((name.ptr[0] | 32) == (*names)[0] && name.len == strlen(*names) &&
+            strncasecmp(name.ptr, *names, name.len) == 0)
             return 1;
     return 0;
 }
@@ -27,8 +28,17 @@ static const char *port_of(li_slice host)
 /* What is between client and service, what the service says itself, and, once it is checked, the signature. */
 static int is_dropped(const lii_url *url, li_slice name)
 {
-    static const char *const dropped[] = { "connection", "transfer-encoding", "te", "upgrade", "trailer", "keep-alive",
-                                           "x-forwarded-for", "x-forwarded-port", "x-forwarded-proto", "x-amzn-trace-id", NULL };
+    static const char *const dropped[] = { "connection",
+                                           "transfer-encoding",
+                                           "te",
+                                           "upgrade",
+                                           "trailer",
+                                           "keep-alive",
+                                           "x-forwarded-for",
+                                           "x-forwarded-port",
+                                           "x-forwarded-proto",
+                                           "x-amzn-trace-id",
+                                           NULL };
     static const char *const signature[] = { "authorization", NULL };
 
     return is_one_of(name, dropped) || (url->is_iam && is_one_of(name, signature)) ||
@@ -95,11 +105,15 @@ static void write_headers(const lii_request *request, const lii_url *url, const 
         w->needs_comma = 1;
     }
     lii_json_member_string(w, "x-forwarded-for", peer.ptr ? peer.ptr : "127.0.0.1", peer.ptr ? peer.len : LI_Z);
-    lii_json_member_string(w, "x-forwarded-port", port ? port + 1 : tls.ptr ? "443" : "80",
+    lii_json_member_string(w, "x-forwarded-port",
+                           port      ? port + 1
+                           : tls.ptr ? "443"
+                                     : "80",
                            port ? (size_t)(host.ptr + host.len - port) - 1 : LI_Z);
     lii_json_member_string(w, "x-forwarded-proto", lii_request_scheme(request), LI_Z);
     if (request->given.tls_cipher.ptr)
-        lii_json_member_string(w, "x-amzn-tls-cipher-suite", request->given.tls_cipher.ptr, request->given.tls_cipher.len);
+        lii_json_member_string(w, "x-amzn-tls-cipher-suite", request->given.tls_cipher.ptr,
+                               request->given.tls_cipher.len);
     if (tls.ptr)
         lii_json_member_string(w, "x-amzn-tls-version", tls.ptr, tls.len);
     lii_json_member_string(w, "x-amzn-trace-id", trace, LI_Z);
@@ -133,9 +147,9 @@ static void write_cookies(const lii_request *request, lii_json_writer *w)
 /* ---- the query: decoded, several values of a name joined (INV-513) */
 
 typedef struct pair {
-    li_slice name, value;        /* of room */
-    struct pair *next;           /* of the same name */
-    int32_t is_first;            /* of its name */
+    li_slice name, value; /* of room */
+    struct pair *next;    /* of the same name */
+    int32_t is_first;     /* of its name */
 } pair;
 
 /* Read the pair in [p, end) into room. 0: there is none, or its escapes are bad. */
@@ -149,7 +163,8 @@ static int read_pair(const char *p, const char *end, lii_buf *room, pair *out)
     if (p == end || name < 0)
         return 0;
     if (equals)
-        value = lii_percent_decode(lii_slice(equals + 1, (size_t)(end - equals) - 1), 1, text + name + 1, left - (size_t)name - 1);
+        value = lii_percent_decode(lii_slice(equals + 1, (size_t)(end - equals) - 1), 1, text + name + 1,
+                                   left - (size_t)name - 1);
     if (value < 0)
         return 0;
     out->name = lii_slice(text, (size_t)name);
@@ -240,7 +255,8 @@ static int is_text(li_slice type, li_slice body)
         n++;
     type.len = n;
     return ((n > 5 && strncasecmp(type.ptr, "text/", 5) == 0) || is_one_of(type, texts) ||
-            (n > 5 && strncasecmp(type.ptr + n - 5, "+json", 5) == 0) || (n > 4 && strncasecmp(type.ptr + n - 4, "+xml", 4) == 0)) &&
+            (n > 5 && strncasecmp(type.ptr + n - 5, "+json", 5) == 0) ||
+            (n > 4 && strncasecmp(type.ptr + n - 4, "+xml", 4) == 0)) &&
            lii_utf8_end(body.ptr, body.len) == body.len;
 }
 
@@ -299,7 +315,8 @@ static void write_decoded(lii_json_writer *w, li_slice path)
     size_t i = 0, n = 0;
 
     for (; out && i < path.len; n++) {
-        if (path.ptr[i] == '%' && path.len - i > 2 && lii_percent_decode(lii_slice(path.ptr + i, 3), 0, out + n, 2) == 1) {
+        if (path.ptr[i] == '%' && path.len - i > 2 &&
+            lii_percent_decode(lii_slice(path.ptr + i, 3), 0, out + n, 2) == 1) {
             i += 3;
         } else {
             out[n] = path.ptr[i++];
@@ -341,9 +358,11 @@ static void write_authorizer(const lii_request *request, lii_json_writer *w)
     lii_json_close(w, '}');
 }
 
-static void write_context(const lii_request *request, const lii_url *url, li_slice path, const li_id *id, lii_json_writer *w)
+static void write_context(const lii_request *request, const lii_url *url, li_slice path, const li_id *id,
+                          lii_json_writer *w)
 {
-    li_slice agent = lii_request_header(request, "User-Agent"), host = request->host, peer = lii_measured(request->given.peer);
+    li_slice agent = lii_request_header(request, "User-Agent"), host = request->host,
+             peer = lii_measured(request->given.peer);
     const char *colon = port_of(host);
     char text[LI_ID_TEXT_SIZE];
 
@@ -377,7 +396,8 @@ void lii_url_event(lii_request *request, const lii_url *url, li_slice rest, cons
     li_slice path = lii_slice(rest.ptr, mark ? (size_t)(mark - rest.ptr) : rest.len), query = request->query;
     char trace[] = "Root=1-ssssssss-rrrrrrrrrrrrrrrrrrrrrrrr";
     uint32_t second = (uint32_t)(li_engine_now_ms(request->engine) / 1000);
-    unsigned char at[4] = { (unsigned char)(second >> 24), (unsigned char)(second >> 16), (unsigned char)(second >> 8), (unsigned char)second };
+    unsigned char at[4] = { (unsigned char)(second >> 24), (unsigned char)(second >> 16), (unsigned char)(second >> 8),
+                            (unsigned char)second };
     lii_json_writer w;
 
     if (path.len == 0)

@@ -119,7 +119,7 @@ lii_json_value lii_url_document(const char *text, size_t len)
         len--;
     for (; len > 0 && strchr(" \t\r\n", *text) && *text; text++)
         len--;
-    value = lii_json_root(text, len > 0);        /* its first byte says what it is */
+    value = lii_json_root(text, len > 0); /* its first byte says what it is */
     value.len = (uint32_t)len;
     return value;
 }
@@ -199,6 +199,6 @@ int lii_url_find(lii_request *request, li_slice id, lii_url *url)
     if (url->function[0])
         li_function_get_annotations(api->engine, url->function, LI_Z, read_config, &s, NULL);
     if (url->function[0] && !s.is_found)
-        lii_url_index_forget(api, url->function, url->id);       /* the function, or the config, has gone */
+        lii_url_index_forget(api, url->function, url->id); /* the function, or the config, has gone */
     return s.is_found;
 }

@@ -8,12 +8,13 @@ enum { PRELUDE_MAX = 16384, MARK = 8 };
 
 enum { IN_PRELUDE = 1, IN_BODY, WHOLE, REFUSED };
 
-static const char bad_prelude[] = "the stream must begin with at most 16 KB of JSON metadata, followed by eight zero bytes";
+static const char bad_prelude[] =
+    "the stream must begin with at most 16 KB of JSON metadata, followed by eight zero bytes";
 
 typedef struct answer {
     li_api_stream *stream;
-    lii_buf prelude;             /* what came before the mark */
-    int32_t state;               /* IN_PRELUDE …; WHOLE: the answer comes as one piece; 0: nothing came */
+    lii_buf prelude; /* what came before the mark */
+    int32_t state;   /* IN_PRELUDE …; WHOLE: the answer comes as one piece; 0: nothing came */
     char type[256];
 } answer;
 
@@ -35,8 +36,9 @@ static void on_head(void *user, const li_stream_head *head)
 {
     answer *a = user;
 
-    if (a->stream->request->is_gateway_stream || strcmp(head->content_type, "application/vnd.awslambda.http-integration-response") == 0)
-        a->state = IN_PRELUDE;   /* API Gateway requires the metadata */
+    if (a->stream->request->is_gateway_stream ||
+        strcmp(head->content_type, "application/vnd.awslambda.http-integration-response") == 0)
+        a->state = IN_PRELUDE; /* API Gateway requires the metadata */
     else
         a->state = head->is_whole && !head->content_type[0] ? WHOLE : IN_BODY;
     if (a->state != IN_BODY)
@@ -65,7 +67,8 @@ static int begin_with(answer *a, lii_json_value metadata)
     const char *type = "application/json", *wrong;
     int32_t status = 200;
 
-    if (metadata.type != LII_JSON_NONE && (wrong = lii_url_head(a->stream->request, metadata, &status, &type)) != NULL) {
+    if (metadata.type != LII_JSON_NONE &&
+        (wrong = lii_url_head(a->stream->request, metadata, &status, &type)) != NULL) {
         refuse(a, wrong);
         return 0;
     }
@@ -122,10 +125,10 @@ static void on_done(void *user, li_status status, const li_invoke_result *result
     lii_buf *out;
 
     if (a->state == WHOLE && !failed)
-        begin_whole(a, NULL, 0);                             /* it returned nothing */
+        begin_whole(a, NULL, 0); /* it returned nothing */
     if (a->state == IN_PRELUDE && !failed)
         refuse(a, bad_prelude);
-    if (a->state != IN_BODY || (failed && s->request)) {     /* nothing has been sent, or it is refused */
+    if (a->state != IN_BODY || (failed && s->request)) { /* nothing has been sent, or it is refused */
         if (s->request)
             lii_url_fail(s->request, status, err);
         lii_api_stream_release(s);
@@ -134,7 +137,7 @@ static void on_done(void *user, li_status status, const li_invoke_result *result
     }
     out = lii_api_stream_lock(s);
     if (failed && out->status == LI_OK)
-        out->status = LI_E_CANCELLED;                        /* the client sees a broken transfer (INV-554) */
+        out->status = LI_E_CANCELLED; /* the client sees a broken transfer (INV-554) */
     lii_api_stream_end_locked(s);
     answer_free(a);
 }
@@ -154,7 +157,8 @@ li_status lii_url_stream(lii_request *request, li_slice function, li_slice event
         caller.chunk = on_chunk;
         caller.done = on_done;
         caller.user = a;
-        status = li_invoke_stream(request->engine, function.ptr, function.len, event.ptr, event.len, options, &caller, &a->stream->source);
+        status = li_invoke_stream(request->engine, function.ptr, function.len, event.ptr, event.len, options, &caller,
+                                  &a->stream->source);
         if (status != LI_OK)
             lii_api_stream_release(a->stream);
     }

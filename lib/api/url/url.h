@@ -16,10 +16,10 @@ enum { LII_URL_ID = 32 };
 typedef struct lii_url {
     char id[LII_URL_ID + 1];
     char function[72];
-    char qualifier[136];         /* "": none */
-    int32_t is_iam;              /* AWS_IAM: a signature is needed */
-    int32_t is_streamed;         /* RESPONSE_STREAM */
-    lii_json_value cors;         /* of the request's own memory; type NONE: not configured */
+    char qualifier[136]; /* "": none */
+    int32_t is_iam;      /* AWS_IAM: a signature is needed */
+    int32_t is_streamed; /* RESPONSE_STREAM */
+    lii_json_value cors; /* of the request's own memory; type NONE: not configured */
 } lii_url;
 
 /* A text that is one value and was checked, without a look for its end. */
@@ -30,7 +30,7 @@ void lii_url_members(lii_json_value object, const char *const *names, lii_json_v
 
 /* ---- index.c */
 
-li_status lii_url_index_open(li_api *api);        /* of what functions have from an earlier life */
+li_status lii_url_index_open(li_api *api); /* of what functions have from an earlier life */
 void lii_url_index_close(li_api *api);
 li_status lii_url_index_add(li_api *api, const char *id, const char *function);
 /* The function has gone, or one of its URLs; id NULL: all. */

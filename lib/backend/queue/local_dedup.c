@@ -10,13 +10,13 @@
 enum { DEDUP_INTERVAL_MS = 300000 };
 
 struct lii_local_dedup {
-    lii_local_dedup *next;       /* in the order of expiry; an entry joins the list when its send has succeeded */
+    lii_local_dedup *next; /* in the order of expiry; an entry joins the list when its send has succeeded */
     uint64_t sequence;
-    uint64_t expires_ms;         /* 0: its send is still being written */
+    uint64_t expires_ms; /* 0: its send is still being written */
     lii_local_waiter *waiters;
-    int is_submitted;            /* its send does not wait for the write */
+    int is_submitted; /* its send does not wait for the write */
     size_t id_len;
-    char row[];                  /* the head of the message's row (its ID and its time), then the deduplication ID */
+    char row[]; /* the head of the message's row (its ID and its time), then the deduplication ID */
 };
 
 static size_t size_of(size_t id_len)
@@ -69,13 +69,13 @@ static void wait_locked(li_local_queue *q, const lii_local_dedup *d)
     }
     pthread_mutex_unlock(&q->lock);
     lii_local_rows_begin(&rows, &q->host);
-    lii_local_rows_set(&rows, q->name, 0, LII_ROW_DEDUP, lii_piece(NULL, 0));        /* no message has this sequence number */
+    lii_local_rows_set(&rows, q->name, 0, LII_ROW_DEDUP, lii_piece(NULL, 0)); /* no message has this sequence number */
     lii_local_rows_write(&rows, NULL, NULL);
     pthread_mutex_lock(&q->lock);
 }
 
-li_status lii_local_dedup_begin_locked(li_local_queue *q, const lii_local_message *m, li_local_send *send, lii_local_waiter *waiter,
-                                       lii_local_dedup **dedup)
+li_status lii_local_dedup_begin_locked(li_local_queue *q, const lii_local_message *m, li_local_send *send,
+                                       lii_local_waiter *waiter, lii_local_dedup **dedup)
 {
     li_slice id = send->deduplication_id;
     lii_local_dedup *d;

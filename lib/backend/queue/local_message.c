@@ -26,8 +26,9 @@ typedef struct text {
 /* Written out, so that compilers make one store or load of these two. */
 static void put_number(char **at, uint64_t n)
 {
-    const unsigned char bytes[NUMBER] = { (unsigned char)n,         (unsigned char)(n >> 8),  (unsigned char)(n >> 16), (unsigned char)(n >> 24),
-                                          (unsigned char)(n >> 32), (unsigned char)(n >> 40), (unsigned char)(n >> 48), (unsigned char)(n >> 56) };
+    const unsigned char bytes[NUMBER] = { (unsigned char)n,         (unsigned char)(n >> 8),  (unsigned char)(n >> 16),
+                                          (unsigned char)(n >> 24), (unsigned char)(n >> 32), (unsigned char)(n >> 40),
+                                          (unsigned char)(n >> 48), (unsigned char)(n >> 56) };
 
     memcpy(*at, bytes, NUMBER);
     *at += NUMBER;
@@ -38,8 +39,8 @@ static uint64_t get_number(const char **at)
     const unsigned char *p = (const unsigned char *)*at;
 
     *at += NUMBER;
-    return p[0] | (uint64_t)p[1] << 8 | (uint64_t)p[2] << 16 | (uint64_t)p[3] << 24 | (uint64_t)p[4] << 32 | (uint64_t)p[5] << 40 |
-           (uint64_t)p[6] << 48 | (uint64_t)p[7] << 56;
+    return p[0] | (uint64_t)p[1] << 8 | (uint64_t)p[2] << 16 | (uint64_t)p[3] << 24 | (uint64_t)p[4] << 32 |
+           (uint64_t)p[5] << 40 | (uint64_t)p[6] << 48 | (uint64_t)p[7] << 56;
 }
 
 /* ---- a message */
@@ -96,7 +97,8 @@ static void show(lii_local_message *m, size_t n)
     m->shown.n_attributes = n - m->shown.n_system;
 }
 
-lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice body, const li_record_attribute *attributes, size_t n)
+lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice body,
+                                         const li_record_attribute *attributes, size_t n)
 {
     const li_slice *texts = (const li_slice *)(const void *)attributes;
     size_t size = LII_ROW_HEAD + NUMBER + body.len + 1, i;
@@ -115,7 +117,7 @@ lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice bo
     at += sizeof(li_id);
     put_number(&at, host->now_ms(host->owner));
     put_text(&at, body);
-    for (is_system = 0; is_system < 2; is_system++)      /* system attributes come last */
+    for (is_system = 0; is_system < 2; is_system++) /* system attributes come last */
         for (i = 0; i < n; i++)
             if (lii_slice_is(lii_measured(attributes[i].type), LI_ATTRIBUTE_SYSTEM) == is_system) {
                 put_text(&at, lii_measured(attributes[i].name));
@@ -134,7 +136,8 @@ static int is_changed(const li_record_attribute *a, const li_record_attribute *c
     return 0;
 }
 
-lii_local_message *lii_local_message_copy(const lii_local_host *host, const lii_local_message *m, const li_record_attribute *changes, size_t n)
+lii_local_message *lii_local_message_copy(const lii_local_host *host, const lii_local_message *m,
+                                          const li_record_attribute *changes, size_t n)
 {
     size_t n_old = m->shown.n_attributes + m->shown.n_system, n_new = 0, i;
     li_record_attribute *attributes = lii_alloc(host->allocator, (n_old + n) * sizeof *attributes);
@@ -245,7 +248,8 @@ static void add(lii_local_rows *rows, const char *queue, uint64_t sequence, char
     li_store_change change;
 
     memset(&change, 0, sizeof change);
-    change.key.len = (size_t)snprintf(t->key, sizeof t->key, "%s:%016llx%s", queue, (unsigned long long)sequence, suffix);
+    change.key.len =
+        (size_t)snprintf(t->key, sizeof t->key, "%s:%016llx%s", queue, (unsigned long long)sequence, suffix);
     change.value = value;
     change.is_removal = value.len == 0;
     lii_buf_add(&rows->texts, t, sizeof *t);
@@ -284,7 +288,7 @@ void lii_local_rows_state(lii_local_rows *rows, const char *queue, const lii_loc
 void lii_local_rows_remove(lii_local_rows *rows, const char *queue, const lii_local_message *m)
 {
     lii_local_rows_set(rows, queue, m->sequence, LII_ROW_MESSAGE, lii_piece(NULL, 0));
-    if (m->visible_ms > 0)       /* only a message that was received or delayed has a state row */
+    if (m->visible_ms > 0) /* only a message that was received or delayed has a state row */
         lii_local_rows_set(rows, queue, m->sequence, LII_ROW_STATE, lii_piece(NULL, 0));
 }
 
@@ -312,7 +316,7 @@ li_status lii_local_rows_write(lii_local_rows *rows, li_destination_done done, v
     const lii_local_host *host = rows->host;
     li_status status = status_of(rows);
 
-    for (i = 0; i < n && status == LI_OK; i++) {         /* the buffer of texts no longer moves */
+    for (i = 0; i < n && status == LI_OK; i++) { /* the buffer of texts no longer moves */
         changes[i].table = LII_S("message");
         changes[i].key.ptr = texts[i].key;
         if (!changes[i].value.ptr)
@@ -360,6 +364,6 @@ void lii_local_state_read(li_slice value, uint64_t now_ms, lii_local_message *m)
     m->visible_ms = get_number(&at);
     if (value.len == 5 * NUMBER)
         m->earlier_receives = (uint32_t)get_number(&at);
-    if (from_ms > now_ms)        /* a clock that was set back does not prolong the timeout */
+    if (from_ms > now_ms) /* a clock that was set back does not prolong the timeout */
         m->visible_ms -= from_ms - now_ms;
 }

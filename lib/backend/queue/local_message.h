@@ -11,23 +11,23 @@
 enum { LII_LOCAL_VISIBLE, LII_LOCAL_DELAYED, LII_LOCAL_IN_FLIGHT, LII_LOCAL_STATES };
 
 typedef struct lii_local_message {
-    struct lii_local_message *next, *prev;               /* in the queue; next is younger */
-    struct lii_local_message *group_next, *group_prev;   /* likewise in its group */
-    struct lii_local_group *group;                       /* NULL in a standard queue */
-    struct lii_local_message *written;                   /* the next message of the same write */
+    struct lii_local_message *next, *prev;             /* in the queue; next is younger */
+    struct lii_local_message *group_next, *group_prev; /* likewise in its group */
+    struct lii_local_group *group;                     /* NULL in a standard queue */
+    struct lii_local_message *written;                 /* the next message of the same write */
     /* of a dead letter: its block in the source queue, which receivers may point to */
     struct lii_local_message *earlier;
     lii_heap_node node;
     uint64_t sequence;
-    uint64_t visible_ms;         /* when it becomes visible, or became so; 0: it was never hidden */
+    uint64_t visible_ms; /* when it becomes visible, or became so; 0: it was never hidden */
     /* the part of its receive count that is from other queues, and does not count toward max_receive_count */
     uint32_t earlier_receives;
-    uint8_t state;               /* LII_LOCAL_* */
-    uint8_t is_attached;         /* 0 while it is written to the store or removed from it */
-    uint8_t has_receipt;         /* it is in the table of receipts */
-    uint8_t is_uncounted;        /* its last receive was taken off its receive count */
+    uint8_t state;        /* LII_LOCAL_* */
+    uint8_t is_attached;  /* 0 while it is written to the store or removed from it */
+    uint8_t has_receipt;  /* it is in the table of receipts */
+    uint8_t is_uncounted; /* its last receive was taken off its receive count */
     li_slice row;
-    li_local_message shown;      /* what receive and peek return; it points into the row */
+    li_local_message shown; /* what receive and peek return; it points into the row */
 } lii_local_message;
 
 static inline int lii_local_is_visible(const lii_local_message *message)
@@ -35,10 +35,12 @@ static inline int lii_local_is_visible(const lii_local_message *message)
     return message->is_attached && message->state == LII_LOCAL_VISIBLE;
 }
 
-lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice body, const li_record_attribute *attributes, size_t n);
+lii_local_message *lii_local_message_new(const lii_local_host *host, li_slice body,
+                                         const li_record_attribute *attributes, size_t n);
 /* A copy with other system attributes: each of the n changes replaces the one of its name, or removes it if its value
  * is empty. */
-lii_local_message *lii_local_message_copy(const lii_local_host *host, const lii_local_message *message, const li_record_attribute *changes, size_t n);
+lii_local_message *lii_local_message_copy(const lii_local_host *host, const lii_local_message *message,
+                                          const li_record_attribute *changes, size_t n);
 void lii_local_message_stamp(lii_local_message *message, const li_id *id, uint64_t sent_ms);
 void lii_local_message_free(const li_allocator *allocator, lii_local_message *message);
 /* Errors: LI_E_CORRUPT, LI_E_NOMEM. */
@@ -51,15 +53,15 @@ void lii_local_message_number(lii_local_message *message);
 
 /* ---- rows */
 
-enum { LII_ROW_MESSAGE = '\0', LII_ROW_DEDUP = '#', LII_ROW_STATE = '.' };     /* the last character of a key */
-enum { LII_ROW_HEAD = sizeof(li_id) + 8 };       /* a message's row begins with its ID and the time when it was sent */
-enum { LII_LOCAL_ROWS_AT_ONCE = 4096 };          /* bulk removals are split into writes of this many items */
+enum { LII_ROW_MESSAGE = '\0', LII_ROW_DEDUP = '#', LII_ROW_STATE = '.' }; /* the last character of a key */
+enum { LII_ROW_HEAD = sizeof(li_id) + 8 }; /* a message's row begins with its ID and the time when it was sent */
+enum { LII_LOCAL_ROWS_AT_ONCE = 4096 };    /* bulk removals are split into writes of this many items */
 
 /* Without a store nothing is collected, and the write succeeds. */
 typedef struct lii_local_rows {
     const lii_local_host *host;
     lii_buf changes;
-    lii_buf texts;               /* the keys, and the values of state rows */
+    lii_buf texts; /* the keys, and the values of state rows */
 } lii_local_rows;
 
 void lii_local_rows_begin(lii_local_rows *rows, const lii_local_host *host);

@@ -9,7 +9,7 @@
 
 typedef lii_local_message message;
 
-enum { ARN_SIZE = sizeof ((lii_local_host *)0)->arn + LII_LOCAL_NAME };
+enum { ARN_SIZE = sizeof((lii_local_host *)0)->arn + LII_LOCAL_NAME };
 
 static li_slice arn_of(const li_local_queue *q, char arn[ARN_SIZE])
 {
@@ -44,8 +44,10 @@ static li_status append(li_local_queue *to, message *m, lii_local_rows *rows, me
 static message *dead_letter_new(const li_local_queue *q, const message *m, uint64_t now_ms)
 {
     char arn[ARN_SIZE], id[LI_ID_TEXT_SIZE];
-    const li_record_attribute changes[] = { { LII_S(LII_SOURCE_ARN), LII_S(LI_ATTRIBUTE_SYSTEM), arn_of(q, arn) },
-                                            { LII_S(LII_DEDUPLICATION_ID), LII_S(LI_ATTRIBUTE_SYSTEM), { id, sizeof id - 1 } } };
+    const li_record_attribute changes[] = {
+        { LII_S(LII_SOURCE_ARN), LII_S(LI_ATTRIBUTE_SYSTEM), arn_of(q, arn) },
+        { LII_S(LII_DEDUPLICATION_ID), LII_S(LI_ATTRIBUTE_SYSTEM), { id, sizeof id - 1 } }
+    };
     message *copy;
 
     li_id_format(&m->shown.id, id);
@@ -93,7 +95,8 @@ static message *take(li_local_queue *from, li_slice source, uint64_t last)
     pthread_mutex_lock(&from->lock);
     lii_local_show_due_locked(from, lii_local_now(from));
     for (m = from->locked.first; m && m->sequence <= last && n < LII_LOCAL_ROWS_AT_ONCE; m = m->next) {
-        if (!lii_local_is_visible(m) || (source.len > 0 && !lii_slice_equal(lii_local_system_attribute(&m->shown, LII_S(LII_SOURCE_ARN)), source)))
+        if (!lii_local_is_visible(m) ||
+            (source.len > 0 && !lii_slice_equal(lii_local_system_attribute(&m->shown, LII_S(LII_SOURCE_ARN)), source)))
             continue;
         lii_local_detach_locked(from, m);
         *end = m;
@@ -114,7 +117,8 @@ static li_status move(li_local_queue *from, li_local_queue *to, message *list, u
     uint64_t n = 0;
 
     lii_local_rows_begin(&rows, &from->host);
-    while ((m = list) != NULL && (status = append(to, lii_local_message_copy(&to->host, m, &no_source, 1), &rows, &added)) == LI_OK) {
+    while ((m = list) != NULL &&
+           (status = append(to, lii_local_message_copy(&to->host, m, &no_source, 1), &rows, &added)) == LI_OK) {
         lii_local_rows_remove(&rows, from->name, m);
         list = m->written;
         m->written = gone;
@@ -145,7 +149,7 @@ li_status li_local_queue_move(li_local_queue *from, li_local_queue *to, int32_t 
         return lii_shared_move(from, to, is_selective, n_moved);
     lii_local_expire(from, lii_local_now(from));
     pthread_mutex_lock(&from->lock);
-    last = from->locked.sequence;        /* messages that fail again meanwhile stay */
+    last = from->locked.sequence; /* messages that fail again meanwhile stay */
     pthread_mutex_unlock(&from->lock);
     while (status == LI_OK && (list = take(from, is_selective ? arn_of(to, arn) : lii_piece(NULL, 0), last)) != NULL)
         status = move(from, to, list, n_moved);

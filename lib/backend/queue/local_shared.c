@@ -17,7 +17,8 @@ static lii_cluster_queue cluster_queue(li_local_queue *q)
 {
     lii_cluster_queue c = { .name = q->name, .is_fifo = q->is_fifo };
 
-    c.max_bytes = q->host.max_bytes ? (uint64_t)atomic_load_explicit(q->host.max_bytes, memory_order_relaxed) : UINT64_MAX;
+    c.max_bytes = q->host.max_bytes ? (uint64_t)atomic_load_explicit(q->host.max_bytes, memory_order_relaxed)
+                                    : UINT64_MAX;
     pthread_mutex_lock(&q->lock);
     c.max_messages = q->is_deleted ? 0 : q->locked.max_messages;
     c.retention_ms = q->locked.retention_ms;
@@ -29,13 +30,13 @@ static lii_cluster_queue cluster_queue(li_local_queue *q)
 
 /* A change with copies of all that it points to. */
 typedef struct shared_change {
-    lii_cluster_change change;   /* first */
+    lii_cluster_change change; /* first */
     li_local_queue *queue;
     message *message;
     li_destination_done sent;
     lii_local_settled settled;
     void *user;
-    li_id receipts[];            /* or the deduplication ID */
+    li_id receipts[]; /* or the deduplication ID */
 } shared_change;
 
 static shared_change *change_new(li_local_queue *q, int kind, const void *data, size_t len)
@@ -61,7 +62,8 @@ static li_status change_end(shared_change *c, li_status status)
 
     lii_free(q->host.allocator, c->message);
     lii_free(q->host.allocator, c);
-    if (status == LI_OK && (was.kind == LII_CLUSTER_SEND || was.kind == LII_CLUSTER_HIDE || (was.kind == LII_CLUSTER_DELETE && q->is_fifo)))
+    if (status == LI_OK && (was.kind == LII_CLUSTER_SEND || was.kind == LII_CLUSTER_HIDE ||
+                            (was.kind == LII_CLUSTER_DELETE && q->is_fifo)))
         lii_local_notify(q);
     return status == LI_OK && was.n_found < was.n_receipts ? LI_E_NOT_FOUND : status;
 }
@@ -75,7 +77,7 @@ static void change_done(lii_cluster_change *change, li_status status)
     void *user = c->user;
 
     status = change_end(c, status);
-    if (sent)                    /* last, because the engine may be freed then */
+    if (sent) /* last, because the engine may be freed then */
         sent(user, status);
     else
         settled(user, status, n_found);
@@ -135,7 +137,8 @@ static shared_change *settling_new(li_local_queue *q, int kind, const li_id *rec
     return c;
 }
 
-li_status lii_shared_settle(li_local_queue *q, int kind, const li_id *receipts, size_t n, uint64_t hide_ms, size_t *n_found)
+li_status lii_shared_settle(li_local_queue *q, int kind, const li_id *receipts, size_t n, uint64_t hide_ms,
+                            size_t *n_found)
 {
     shared_change *c = settling_new(q, kind, receipts, n, hide_ms);
     li_status status = c ? q->host.cluster.ops->submit(q->host.cluster.self, &c->change) : LI_E_NOMEM;
@@ -152,7 +155,8 @@ li_status lii_shared_settle(li_local_queue *q, int kind, const li_id *receipts, 
     return c ? change_end(c, status) : status;
 }
 
-void lii_shared_settle_later(li_local_queue *q, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, lii_local_settled done, void *user)
+void lii_shared_settle_later(li_local_queue *q, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms,
+                             lii_local_settled done, void *user)
 {
     shared_change *c = settling_new(q, is_deletion ? LII_CLUSTER_DELETE : LII_CLUSTER_HIDE, receipts, n, hide_ms);
 
@@ -174,7 +178,7 @@ void lii_shared_flush(li_local_queue *q)
 
 typedef struct copying {
     li_local_queue *queue;
-    message *first, **end;       /* linked by `written` */
+    message *first, **end; /* linked by `written` */
     int is_peek;
 } copying;
 
@@ -217,7 +221,8 @@ void lii_shared_keep(li_local_queue *q, message *list, int has_receipts)
     for (; list; list = list->written) {
         lii_local_add_locked(q, list, NULL, list->sequence);
         if (has_receipts)
-            list->has_receipt = lii_table_put(&q->locked.receipts, (const char *)list->shown.receipt.bytes, sizeof(li_id), list, NULL) == LI_OK;
+            list->has_receipt = lii_table_put(&q->locked.receipts, (const char *)list->shown.receipt.bytes,
+                                              sizeof(li_id), list, NULL) == LI_OK;
     }
     while (q->locked.count > COPIES_MOST)
         lii_local_discard_locked(q, q->locked.first, NULL);
@@ -285,7 +290,8 @@ uint64_t lii_shared_next_ms(li_local_queue *q, int is_waiting)
     const lii_cluster *cluster = &q->host.cluster;
     lii_cluster_queue queue = cluster_queue(q);
 
-    return is_waiting ? cluster->ops->watch(cluster->self, &queue, shared_ready, q) : cluster->ops->next_visible_ms(cluster->self, &queue);
+    return is_waiting ? cluster->ops->watch(cluster->self, &queue, shared_ready, q)
+                      : cluster->ops->next_visible_ms(cluster->self, &queue);
 }
 
 /* ---- purging and moving */
@@ -304,8 +310,8 @@ li_status lii_shared_move(li_local_queue *from, li_local_queue *to, int is_selec
     li_status status = LI_E_NOT_FOUND;
 
     if (!to->is_deleted)
-        status = from->host.cluster.ops->move(from->host.cluster.self, &source, &target, is_selective ? shared_arn(to, arn, sizeof arn) : LII_S(""),
-                                              n_moved);
+        status = from->host.cluster.ops->move(from->host.cluster.self, &source, &target,
+                                              is_selective ? shared_arn(to, arn, sizeof arn) : LII_S(""), n_moved);
     if (*n_moved > 0)
         lii_local_notify(to);
     return status;

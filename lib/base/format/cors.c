@@ -90,7 +90,8 @@ static int is_open(const lii_cors *cors, lii_json_value list)
 
 void lii_cors_preflight(const lii_cors *cors, lii_cors_header add, void *user)
 {
-    lii_json_value methods = member(cors, "AllowMethods"), headers = member(cors, "AllowHeaders"), age = member(cors, "MaxAge");
+    lii_json_value methods = member(cors, "AllowMethods"), headers = member(cors, "AllowHeaders"),
+                   age = member(cors, "MaxAge");
 
     if (!allows_origin(cors) || (!is_open(cors, methods) && !allows(methods, cors->method, 0)) ||
         (!is_open(cors, headers) && !allows_all(headers, cors->headers)))

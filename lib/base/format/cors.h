@@ -9,10 +9,10 @@
 
 /* What a browser says for its page. Headers that are not there are {NULL, 0}. */
 typedef struct lii_cors {
-    lii_json_value allowed;      /* the configuration */
-    li_slice origin;             /* Origin */
-    li_slice method, headers;    /* Access-Control-Request-Method and -Headers, of a preflight */
-    int is_api;                  /* of an HTTP API: an origin may end in a star, and a list that is not there refuses nothing */
+    lii_json_value allowed;   /* the configuration */
+    li_slice origin;          /* Origin */
+    li_slice method, headers; /* Access-Control-Request-Method and -Headers, of a preflight */
+    int is_api; /* of an HTTP API: an origin may end in a star, and a list that is not there refuses nothing */
 } lii_cors;
 
 /* Takes a header of the answer. The name is static, the value is not. */

@@ -12,7 +12,8 @@ const li_source_data lii_log_data = { sizeof lii_log_data, { "key", "value" }, L
 const li_source_traits lii_log_traits = { .size = sizeof lii_log_traits,
                                           .batch_info = "KafkaBatchInfo",
                                           .features = LI_TRAIT_KEEPS | LI_TRAIT_LIMITS | LI_TRAIT_DROPS,
-                                          .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON | 1u << LI_POSITION_TIME,
+                                          .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON |
+                                                       1u << LI_POSITION_TIME,
                                           .fetch_max = LII_LOG_FETCH_MOST,
                                           .window_from = LI_WINDOW_FROM_RECORD,
                                           .report = LI_REPORT_OFFSET };
@@ -25,7 +26,8 @@ static void member_time(lii_json_writer *w, const char *name, const li_item *ite
     lii_json_member_string(w, name, time, LI_Z);
 }
 
-void lii_log_describe(lii_json_writer *w, const char *topic, int32_t (*partition_of)(const li_item *item), const li_item *const *items, size_t n)
+void lii_log_describe(lii_json_writer *w, const char *topic, int32_t (*partition_of)(const li_item *item),
+                      const li_item *const *items, size_t n)
 {
     char id[300];
     size_t i, end;

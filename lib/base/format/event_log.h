@@ -13,7 +13,8 @@ extern const li_source_data lii_log_data;
 
 /* The member "recordsInfo" of a failure record: a range for each partition. Records of a partition stand together
  * (ESM-204). */
-void lii_log_describe(lii_json_writer *w, const char *topic, int32_t (*partition_of)(const li_item *item), const li_item *const *items, size_t n);
+void lii_log_describe(lii_json_writer *w, const char *topic, int32_t (*partition_of)(const li_item *item),
+                      const li_item *const *items, size_t n);
 
 /* The offset behind the one that a commit names. 0: it names none. */
 int lii_log_offset(const char *text, size_t len, uint64_t *offset);

@@ -13,10 +13,10 @@
 typedef struct lii_line_event {
     const li_event_header *header;
     uint64_t sequence;
-    li_slice lane;               /* its name */
-    const char *payload;         /* as long as the header says */
+    li_slice lane;       /* its name */
+    const char *payload; /* as long as the header says */
     const char *tail;
-    li_slice record;             /* ptr NULL: it has no outcome */
+    li_slice record; /* ptr NULL: it has no outcome */
     int32_t outcome;
     uint32_t reserved;
 } lii_line_event;

@@ -9,8 +9,8 @@
 typedef struct profile_reader {
     const char *at;
     char section[LII_PROFILE_NAME];
-    size_t block_indent;               /* lines that are indented at least so far belong to a nested block; 0: there is none */
-    li_slice name, value;              /* name is empty after a header */
+    size_t block_indent;  /* lines that are indented at least so far belong to a nested block; 0: there is none */
+    li_slice name, value; /* name is empty after a header */
 } profile_reader;
 
 static li_slice trim(const char *begin, const char *end)
@@ -74,7 +74,8 @@ li_slice lii_profile_get(const char *text, const char *section, const char *name
     profile_reader r;
 
     for (reader_begin(&r, text); reader_next(&r);)
-        if (r.name.len == strlen(name) && strncasecmp(r.name.ptr, name, r.name.len) == 0 && strcmp(r.section, section) == 0)
+        if (r.name.len == strlen(name) && strncasecmp(r.name.ptr, name, r.name.len) == 0 &&
+            strcmp(r.section, section) == 0)
             value = r.value;
     return value;
 }

@@ -16,7 +16,7 @@ int lii_profile_exists(const char *text, const char *section);
 
 typedef struct lii_profile_keys {
     char profile[LII_PROFILE_NAME];
-    li_slice key, secret, token;       /* they point into the text */
+    li_slice key, secret, token; /* they point into the text */
 } lii_profile_keys;
 
 /* Reads the access key of a section. Returns 1 if the section has an ID or a secret. */

@@ -21,11 +21,11 @@ typedef struct access_item {
     int32_t kind;
     char name[LII_ACCESS_NAME];
     lii_buf value;
-    lii_buf fetched;                   /* guarded by the lock */
+    lii_buf fetched; /* guarded by the lock */
 } access_item;
 
 struct lii_access {
-    li_access_provider provider;       /* a copy, because the engine frees its own before it closes its mappings */
+    li_access_provider provider; /* a copy, because the engine frees its own before it closes its mappings */
     access_item items[LII_ACCESS_ITEMS];
     size_t n;
     round_state state;
@@ -36,7 +36,7 @@ struct lii_access {
         int32_t event;
         size_t n_running;
         int is_freed;
-        li_status status;              /* of the first lookup of this round that failed */
+        li_status status; /* of the first lookup of this round that failed */
         char why[LII_ACCESS_WHY];
     } locked;
 };
@@ -106,7 +106,8 @@ void lii_access_watch(lii_access *a, const li_source_host *host, int32_t event)
 
 static int is_object(const char *text, size_t len)
 {
-    return len > 0 && lii_json_check(text, len, LII_JSON_DEPTH, NULL) == 0 && lii_json_root(text, len).type == LII_JSON_OBJECT;
+    return len > 0 && lii_json_check(text, len, LII_JSON_DEPTH, NULL) == 0 &&
+           lii_json_root(text, len).type == LII_JSON_OBJECT;
 }
 
 /* A file has the JSON of a secret, or one line USER:PASSWORD. Appends it as JSON, and returns NULL or what is wrong. */
@@ -125,7 +126,8 @@ static const char *read_login_file(const char *path, lii_buf *out)
     colon = memchr(text, ':', line);
     if (is_object(text, len)) {
         lii_buf_add(out, text, len);
-    } else if (text[strspn(text, " \t")] != '{' && colon && colon > text && line + strspn(text + line, " \t\r\n") == len) {
+    } else if (text[strspn(text, " \t")] != '{' && colon && colon > text &&
+               line + strspn(text + line, " \t\r\n") == len) {
         lii_json_begin(&w, out);
         lii_json_open(&w, '{');
         lii_json_member_string(&w, "username", text, (size_t)(colon - text));
@@ -146,14 +148,16 @@ li_status lii_access_check_file(const char *path, li_error *err)
     lii_buf_init(&text, &lii_malloc_allocator);
     why = read_login_file(path, &text);
     lii_buf_fini(&text);
-    return why ? lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "loginfile", "cannot use the login file %.130s: %s", path, why) : LI_OK;
+    return why ? lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "loginfile", "cannot use the login file %.130s: %s", path,
+                           why)
+               : LI_OK;
 }
 
 /* ---- a round */
 
 static void looked_up(void *user, li_status status, const char *text, size_t len)
 {
-    static const char *const nouns[] = { "the login file", "the secret", "the brokers of" };       /* by kind */
+    static const char *const nouns[] = { "the login file", "the secret", "the brokers of" }; /* by kind */
     access_item *item = user;
     lii_access *a = item->access;
     li_slice result = lii_slice(text ? text : "", text ? len : 0);
@@ -169,8 +173,8 @@ static void looked_up(void *user, li_status status, const char *text, size_t len
     }
     if (status != LI_OK && a->locked.status == LI_OK) {
         a->locked.status = status == LI_E_BUSY ? LI_E_IO : status;
-        snprintf(a->locked.why, sizeof a->locked.why, "PROBLEM: Cannot get %s %.200s: %.*s", nouns[item->kind], item->name,
-                 (int)(result.len < 530 ? result.len : 530), result.ptr);
+        snprintf(a->locked.why, sizeof a->locked.why, "PROBLEM: Cannot get %s %.200s: %.*s", nouns[item->kind],
+                 item->name, (int)(result.len < 530 ? result.len : 530), result.ptr);
     }
     if (--a->locked.n_running == 0 && a->locked.host)
         a->locked.host->post_event(a->locked.host->host, a->locked.event, NULL, 0);
@@ -270,7 +274,8 @@ static int copy_member(lii_json_value object, const char *name, char *out, size_
     return len < size;
 }
 
-li_status lii_access_poll_login(lii_access *a, char user[LII_ACCESS_LOGIN], char password[LII_ACCESS_LOGIN], char why[LII_ACCESS_WHY])
+li_status lii_access_poll_login(lii_access *a, char user[LII_ACCESS_LOGIN], char password[LII_ACCESS_LOGIN],
+                                char why[LII_ACCESS_WHY])
 {
     li_status status = lii_access_poll(a, why);
 
@@ -280,8 +285,10 @@ li_status lii_access_poll_login(lii_access *a, char user[LII_ACCESS_LOGIN], char
         copy_member(lii_access_value(a, 0), "password", password, LII_ACCESS_LOGIN))
         return LI_OK;
     lii_access_expire(a);
-    snprintf(why, LII_ACCESS_WHY, "PROBLEM: The login in %.400s must have the string fields \"username\" and \"password\", of less than %d bytes each",
-             a->items[0].name, LII_ACCESS_LOGIN);
+    snprintf(
+        why, LII_ACCESS_WHY,
+        "PROBLEM: The login in %.400s must have the string fields \"username\" and \"password\", of less than %d bytes each",
+        a->items[0].name, LII_ACCESS_LOGIN);
     return LI_E_INVALID;
 }
 
@@ -291,7 +298,8 @@ int lii_access_find_login(const li_access_provider *provider, lii_json_value pro
     size_t at = 0;
 
     while (provider && list.type == LII_JSON_ARRAY && lii_json_next(list, &at, NULL, &each))
-        if (lii_json_text_is(lii_json_get(each, "Type", LI_Z), "BASIC_AUTH", LI_Z) && copy_member(each, "URI", uri, LII_ACCESS_NAME))
+        if (lii_json_text_is(lii_json_get(each, "Type", LI_Z), "BASIC_AUTH", LI_Z) &&
+            copy_member(each, "URI", uri, LII_ACCESS_NAME))
             return provider->has(provider->user, LI_ACCESS_SECRET, uri);
     return 0;
 }

@@ -12,7 +12,7 @@
 
 #include "json/scan.h"
 
-enum { LII_ACCESS_FILE = 0 };          /* a kind beside LI_ACCESS_*: the name is the path of a login file */
+enum { LII_ACCESS_FILE = 0 }; /* a kind beside LI_ACCESS_*: the name is the path of a login file */
 enum { LII_ACCESS_ITEMS = 8, LII_ACCESS_NAME = 1024, LII_ACCESS_WHY = 780, LII_ACCESS_LOGIN = 1024 };
 
 typedef struct lii_access lii_access;
@@ -37,7 +37,8 @@ uint32_t lii_access_version(const lii_access *access);
 /* The value of an item, which is a JSON object. It is valid until the next poll. */
 lii_json_value lii_access_value(const lii_access *access, size_t index);
 /* Polls, and then copies the user name and the password of the first item. */
-li_status lii_access_poll_login(lii_access *access, char user[LII_ACCESS_LOGIN], char password[LII_ACCESS_LOGIN], char why[LII_ACCESS_WHY]);
+li_status lii_access_poll_login(lii_access *access, char user[LII_ACCESS_LOGIN], char password[LII_ACCESS_LOGIN],
+                                char why[LII_ACCESS_WHY]);
 
 /* Checks that a login file can be read and has the right form. Errors: LI_E_INVALID. */
 li_status lii_access_check_file(const char *path, li_error *err);

@@ -11,8 +11,8 @@
  * restored. */
 static inline int lii_source_is_resumed(const li_source_host *host)
 {
-    return host->size >= offsetof(li_source_host, from) + sizeof(void *) && host->from && host->from->kind == LI_POSITION_LATEST &&
-           host->from->time_ms > 0;
+    return host->size >= offsetof(li_source_host, from) + sizeof(void *) && host->from &&
+           host->from->kind == LI_POSITION_LATEST && host->from->time_ms > 0;
 }
 
 /* The age of such a mapping, and 0 for any other. Subtract it from the real time, because the engine's clock may be

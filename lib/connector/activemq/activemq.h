@@ -16,23 +16,23 @@
 #include "connector/mq/broker.h"
 
 typedef struct lii_activemq_message {
-    lii_message event;                /* first; empty until it was read */
+    lii_message event; /* first; empty until it was read */
     struct lii_activemq_message *next;
-    pn_delivery_t *delivery;          /* the thread's: others only name it */
-    uint32_t n_failed;                /* deliveries before this one */
+    pn_delivery_t *delivery; /* the thread's: others only name it */
+    uint32_t n_failed;       /* deliveries before this one */
     size_t len;
-    char *bytes;                      /* as they came; NULL: it was read */
+    char *bytes; /* as they came; NULL: it was read */
 } lii_activemq_message;
 
 /* What becomes of a message. */
 typedef struct lii_activemq_answer {
     pn_delivery_t *delivery;
-    uint64_t state;                   /* PN_ACCEPTED, _RELEASED, _MODIFIED: it has failed, or _REJECTED: too often */
+    uint64_t state; /* PN_ACCEPTED, _RELEASED, _MODIFIED: it has failed, or _REJECTED: too often */
 } lii_activemq_answer;
 
 typedef struct lii_activemq {
-    lii_broker broker;                /* first; this and what follows are the turn's */
-    lii_buf returned;                 /* lii_activemq_answer: to go back, in the order in which they came */
+    lii_broker broker; /* first; this and what follows are the turn's */
+    lii_buf returned;  /* lii_activemq_answer: to go back, in the order in which they came */
     pn_message_t *reader;
 
     /* the thread's */
@@ -40,23 +40,23 @@ typedef struct lii_activemq {
     pn_proactor_t *proactor;
     pn_connection_t *connection;
     pn_link_t *link;
-    size_t largest;                   /* message */
+    size_t largest; /* message */
     int has_news;
 
     struct {
         pthread_mutex_t lock;
         lii_activemq_message *first, *last;
         size_t n;
-        size_t wanted;                /* as many are to be here, or on their way */
-        lii_buf answers;              /* lii_activemq_answer */
-        lii_buf returned;             /* the same; is_returning: they go back with all that is here */
+        size_t wanted;    /* as many are to be here, or on their way */
+        lii_buf answers;  /* lii_activemq_answer */
+        lii_buf returned; /* the same; is_returning: they go back with all that is here */
         int is_returning;
-        int is_live;                  /* there is a connection that can be woken */
+        int is_live; /* there is a connection that can be woken */
         int is_open;
         int is_closing;
         int has_ended;
-        li_status status;             /* why */
-        const char *reason;           /* a StateTransitionReason; NULL: none */
+        li_status status;   /* why */
+        const char *reason; /* a StateTransitionReason; NULL: none */
         char why[200];
     } shared;
 } lii_activemq;

@@ -31,7 +31,8 @@ static void note(lii_activemq *a, li_status status, const char *reason, const ch
 
 static void note_condition(lii_activemq *a, pn_condition_t *c)
 {
-    const char *name = pn_condition_is_set(c) ? pn_condition_get_name(c) : "", *why = pn_condition_is_set(c) ? pn_condition_get_description(c) : NULL;
+    const char *name = pn_condition_is_set(c) ? pn_condition_get_name(c) : "",
+               *why = pn_condition_is_set(c) ? pn_condition_get_description(c) : NULL;
 
     if (strcmp(name, "amqp:unauthorized-access") == 0 || (why && strstr(why, "SSL")))
         note(a, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", why);
@@ -50,7 +51,8 @@ static int set_tls(const lii_activemq *a, pn_transport_t *transport)
     pn_ssl_domain_t *domain = pn_ssl_domain(PN_SSL_MODE_CLIENT);
     int failed = !domain || (a->broker.ca_file[0] && pn_ssl_domain_set_trusted_ca_db(domain, a->broker.ca_file) != 0) ||
                  pn_ssl_domain_set_peer_authentication(domain, PN_SSL_VERIFY_PEER_NAME, NULL) != 0 ||
-                 pn_ssl_init(pn_ssl(transport), domain, NULL) != 0 || pn_ssl_set_peer_hostname(pn_ssl(transport), a->broker.address) != 0;
+                 pn_ssl_init(pn_ssl(transport), domain, NULL) != 0 ||
+                 pn_ssl_set_peer_hostname(pn_ssl(transport), a->broker.address) != 0;
 
     if (domain)
         pn_ssl_domain_free(domain);
@@ -63,7 +65,8 @@ static void name_connection(const lii_activemq *a)
 {
     char name[80];
 
-    snprintf(name, sizeof name, "%.40s-%lx-%" PRIx64, a->broker.host->uuid, (long)getpid(), lii_broker_now_ms(&a->broker));
+    snprintf(name, sizeof name, "%.40s-%lx-%" PRIx64, a->broker.host->uuid, (long)getpid(),
+             lii_broker_now_ms(&a->broker));
     pn_connection_set_container(a->connection, name);
 }
 
@@ -76,9 +79,8 @@ static int begin(lii_activemq *a)
     a->proactor = pn_proactor();
     a->connection = pn_connection();
     if (!address || !transport || !a->proactor || !a->connection || (a->broker.is_tls && set_tls(a, transport) != 0)) {
-        note(a, a->broker.is_tls ? LI_E_INVALID : LI_E_NOMEM, "ESM_CONFIG_NOT_VALID", a->broker.is_tls ?
-             "cannot read the certificates in ca_file" :
-             "out of memory");
+        note(a, a->broker.is_tls ? LI_E_INVALID : LI_E_NOMEM, "ESM_CONFIG_NOT_VALID",
+             a->broker.is_tls ? "cannot read the certificates in ca_file" : "out of memory");
         if (transport)
             pn_transport_free(transport);
         if (a->connection)
@@ -237,7 +239,7 @@ static void work(lii_activemq *a)
 static int opened(lii_activemq *a)
 {
     if (!pn_terminus_get_address(pn_link_remote_source(a->link)))
-        return 1;                      /* it is refused: why comes with the next event */
+        return 1; /* it is refused: why comes with the next event */
     pn_proactor_cancel_timeout(a->proactor);
     pthread_mutex_lock(&a->shared.lock);
     a->shared.is_open = 1;
@@ -314,7 +316,7 @@ static void *link_thread(void *user)
 
         while (goes_on && (event = pn_event_batch_next(events)) != NULL)
             goes_on = handle(a, event);
-        if (!goes_on) {                /* from here on nobody wakes it */
+        if (!goes_on) { /* from here on nobody wakes it */
             pthread_mutex_lock(&a->shared.lock);
             a->shared.is_live = 0;
             pthread_mutex_unlock(&a->shared.lock);

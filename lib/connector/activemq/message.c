@@ -124,9 +124,13 @@ static const char *kind_of(pn_message_t *message, li_slice *data)
     pn_data_rewind(body);
     has_value = pn_data_next(body);
     type = has_value ? pn_data_type(body) : PN_NULL;
-    if ((content && strcmp(content, "application/x-java-serialized-object") == 0) || (kind != 0 && kind != JMS_BYTES && kind != JMS_TEXT) || (type != PN_STRING && type != PN_BINARY && type != PN_NULL))
+    if ((content && strcmp(content, "application/x-java-serialized-object") == 0) ||
+        (kind != 0 && kind != JMS_BYTES && kind != JMS_TEXT) ||
+        (type != PN_STRING && type != PN_BINARY && type != PN_NULL))
         return NULL;
-    bytes = type == PN_STRING ? pn_data_get_string(body) : type == PN_BINARY ? pn_data_get_binary(body) : pn_bytes(0, NULL);
+    bytes = type == PN_STRING   ? pn_data_get_string(body)
+            : type == PN_BINARY ? pn_data_get_binary(body)
+                                : pn_bytes(0, NULL);
     *data = lii_slice(bytes.start, bytes.size);
     return kind == JMS_TEXT || (kind == 0 && has_value && type != PN_BINARY) ? "jms/text-message" : "jms/bytes-message";
 }
@@ -134,7 +138,8 @@ static const char *kind_of(pn_message_t *message, li_slice *data)
 /* AMQP does not tell when the broker has got a message and sent it: it is when it was made, and when it came here. */
 li_status lii_activemq_write(lii_message *event, pn_message_t *message, const char *queue)
 {
-    int64_t made_ms = pn_message_get_creation_time(message) ? pn_message_get_creation_time(message) : (int64_t)event->arrival_ms;
+    int64_t made_ms = pn_message_get_creation_time(message) ? pn_message_get_creation_time(message)
+                                                            : (int64_t)event->arrival_ms;
     int64_t expires_ms = pn_message_get_expiry_time(message), left_ms = (int64_t)pn_message_get_ttl(message);
     char id[ATOM_MOST];
     const char *kind;

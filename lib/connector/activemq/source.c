@@ -179,7 +179,9 @@ static uint64_t activemq_next_ready_ms(void *self, const li_source_lane *lane)
     const lii_broker *b = self;
 
     (void)lane;
-    return b->state == LII_BROKER_IDLE ? b->again_ms : b->state == LII_BROKER_OPEN && b->return_ms ? b->return_ms : UINT64_MAX;
+    return b->state == LII_BROKER_IDLE                   ? b->again_ms
+           : b->state == LII_BROKER_OPEN && b->return_ms ? b->return_ms
+                                                         : UINT64_MAX;
 }
 
 static void activemq_release(void *self, li_fetch *fetch)
@@ -200,7 +202,8 @@ static uint64_t answer_of(const lii_activemq_message *m, int32_t how, uint64_t d
     return delay_ms == 0 ? PN_RELEASED : m->n_failed < REDELIVERIES_MOST ? PN_MODIFIED : PN_REJECTED;
 }
 
-static li_status activemq_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status activemq_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                                 int32_t how, uint64_t delay_ms)
 {
     lii_activemq *a = self;
     uint64_t until_ms = lii_broker_now_ms(&a->broker) + delay_ms;
@@ -213,7 +216,7 @@ static li_status activemq_settle(void *self, const li_source_lane *lane, const l
         const lii_activemq_message *m = items[i]->internal;
 
         if (a->broker.state != LII_BROKER_OPEN || m->event.generation != a->broker.generation)
-            continue;                  /* the broker has it back already */
+            continue; /* the broker has it back already */
         status = answer(how == LI_SETTLE_RETRY ? &a->returned : &a->shared.answers, m, answer_of(m, how, delay_ms));
         if (how == LI_SETTLE_RETRY && until_ms > a->broker.return_ms)
             a->broker.return_ms = until_ms;
@@ -221,9 +224,9 @@ static li_status activemq_settle(void *self, const li_source_lane *lane, const l
     if (how != LI_SETTLE_RETRY)
         lii_activemq_wake_locked(a);
     pthread_mutex_unlock(&a->shared.lock);
-    if (how == LI_SETTLE_RETRY)        /* a fetch finds out when they go back: nothing else may be on its way */
+    if (how == LI_SETTLE_RETRY) /* a fetch finds out when they go back: nothing else may be on its way */
         a->broker.host->post_event(a->broker.host->host, LI_SOURCE_READY, NULL, 0);
-    if (status != LI_OK)               /* the next connection gets them */
+    if (status != LI_OK) /* the next connection gets them */
         lii_broker_lost(&a->broker);
     return status;
 }
@@ -246,9 +249,16 @@ static li_status activemq_encode(void *self, const li_item *const *items, size_t
 
 /* ---- how it is made */
 
-static const li_source_ops ops = { LII_BROKER_METHODS, .name = "activemq", .fetch = activemq_fetch, .encode = activemq_encode, .settle = activemq_settle,
-                                   .release = activemq_release, .next_ready_ms = activemq_next_ready_ms, .stop = activemq_stop,
-                                   .close = activemq_close, .free = activemq_free };
+static const li_source_ops ops = { LII_BROKER_METHODS,
+                                   .name = "activemq",
+                                   .fetch = activemq_fetch,
+                                   .encode = activemq_encode,
+                                   .settle = activemq_settle,
+                                   .release = activemq_release,
+                                   .next_ready_ms = activemq_next_ready_ms,
+                                   .stop = activemq_stop,
+                                   .close = activemq_close,
+                                   .free = activemq_free };
 
 li_status li_activemq_options_init(li_activemq_options *options, size_t size)
 {
@@ -257,7 +267,8 @@ li_status li_activemq_options_init(li_activemq_options *options, size_t size)
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-static li_status make(const li_allocator *allocator, const lii_broker_options *options, li_source *source, li_error *err)
+static li_status make(const li_allocator *allocator, const lii_broker_options *options, li_source *source,
+                      li_error *err)
 {
     li_status status;
     lii_activemq *a;
@@ -282,7 +293,8 @@ li_status li_activemq_source_new(const li_activemq_options *options, li_source *
 {
     li_activemq_options o = LI_ACTIVEMQ_OPTIONS_INIT;
     li_status status = lii_options_read(&o, sizeof o, options, "li_activemq_options", err);
-    lii_broker_options like = { o.host, o.queue, { NULL, 0 }, o.user, o.password, o.broker_arn, o.ca_file, o.port, o.is_tls, { NULL, 0 }, NULL };
+    lii_broker_options like = { o.host,    o.queue, { NULL, 0 }, o.user,      o.password, o.broker_arn,
+                                o.ca_file, o.port,  o.is_tls,    { NULL, 0 }, NULL };
 
     if (!source)
         return lii_is_null(err, "source");
@@ -300,7 +312,9 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
 
 const li_part *li_part_activemq(void)
 {
-    static const li_part part = { sizeof part, 1, 0, "activemq", "Qpid Proton", NULL, 0, "mq", connect_endpoints, NULL };
+    static const li_part part = {
+        sizeof part, 1, 0, "activemq", "Qpid Proton", NULL, 0, "mq", connect_endpoints, NULL
+    };
 
     return &part;
 }

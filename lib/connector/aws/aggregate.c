@@ -12,7 +12,12 @@
 
 enum { MAGIC_SIZE = 4, MD5_SIZE = 16, KEY_BYTES_MAX = 1024, USER_RECORDS_MAX = 50000 };
 enum { WIRE_VARINT = 0, WIRE_64_BITS = 1, WIRE_BYTES = 2, WIRE_32_BITS = 5 };
-enum { TAG_KEY = 1 << 3 | WIRE_BYTES, TAG_RECORD = 3 << 3 | WIRE_BYTES, TAG_KEY_INDEX = 1 << 3 | WIRE_VARINT, TAG_DATA = 3 << 3 | WIRE_BYTES };
+enum {
+    TAG_KEY = 1 << 3 | WIRE_BYTES,
+    TAG_RECORD = 3 << 3 | WIRE_BYTES,
+    TAG_KEY_INDEX = 1 << 3 | WIRE_VARINT,
+    TAG_DATA = 3 << 3 | WIRE_BYTES
+};
 
 typedef struct proto_field {
     uint64_t tag, number;
@@ -21,9 +26,9 @@ typedef struct proto_field {
 
 typedef struct aggregate {
     lii_buf decoded;
-    lii_buf keys;                      /* an array of li_slice */
+    lii_buf keys; /* an array of li_slice */
     li_slice message;
-    uint32_t n;                        /* user records */
+    uint32_t n; /* user records */
 } aggregate;
 
 static int read_varint(li_slice *rest, uint64_t *value)
@@ -87,9 +92,11 @@ static int read_aggregate(aggregate *a, lii_json_value text)
     size_t len;
 
     lii_buf_clear(&a->keys);
-    if (text.type != LII_JSON_STRING || text.len < 6 || memcmp(text.ptr, "\"84ma", 5) != 0 || lii_buf_reserve(&a->decoded, text.len) != LI_OK)
+    if (text.type != LII_JSON_STRING || text.len < 6 || memcmp(text.ptr, "\"84ma", 5) != 0 ||
+        lii_buf_reserve(&a->decoded, text.len) != LI_OK)
         return 0;
-    len = lii_base64_read(a->decoded.data, lii_json_unescape(text.ptr + 1, text.len - 2, a->decoded.data), a->decoded.data);
+    len = lii_base64_read(a->decoded.data, lii_json_unescape(text.ptr + 1, text.len - 2, a->decoded.data),
+                          a->decoded.data);
     if (len == SIZE_MAX || len < MAGIC_SIZE + MD5_SIZE || memcmp(a->decoded.data, "\xF3\x89\x9A\xC2", MAGIC_SIZE) != 0)
         return 0;
     a->message = lii_piece(a->decoded.data + MAGIC_SIZE, len - MAGIC_SIZE - MD5_SIZE);
@@ -115,9 +122,11 @@ static void write_member(lii_json_writer *w, const char *name, lii_json_value va
 
 /* Writes at most *room user records, and leaves out those that the shard has read before. Returns 1 if it has written
  * the last one. */
-static int write_user_records(const aggregate *a, const lii_aws_shard *shard, lii_json_value record, lii_json_writer *w, size_t *room)
+static int write_user_records(const aggregate *a, const lii_aws_shard *shard, lii_json_value record, lii_json_writer *w,
+                              size_t *room)
 {
-    lii_json_value sequence = lii_json_get(record, "SequenceNumber", LI_Z), arrival = lii_json_get(record, "ApproximateArrivalTimestamp", LI_Z);
+    lii_json_value sequence = lii_json_get(record, "SequenceNumber", LI_Z),
+                   arrival = lii_json_get(record, "ApproximateArrivalTimestamp", LI_Z);
     uint32_t sum = lii_crc32(sequence.ptr, sequence.len), i = 0;
     uint32_t n_read = shard->part.sum == sum && shard->part.n_read < a->n ? shard->part.n_read : 0;
     li_slice rest = a->message, key, data;

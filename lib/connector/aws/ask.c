@@ -45,7 +45,8 @@ static li_status answer_of(const lii_aws_request *r, const li_writer *answer, li
     if (r->status == LI_OK)
         return answer && r->answer.len > 0 ? answer->write(answer->self, r->answer.data, r->answer.len) : LI_OK;
     if (strstr(r->code, "InUse") || strstr(r->code, "Exists") || strstr(r->code, "AlreadyOwned"))
-        return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "the resource already exists (%s)", r->code);
+        return lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, r->action, LI_Z, "the resource already exists (%s)",
+                        r->code);
     lii_aws_describe(r, r->status, text);
     status = r->http >= 502 && r->http <= 504 ? LI_E_IO : r->http && r->status == LI_E_IO ? LI_E_INVALID : r->status;
     return lii_fail(err, status, LI_DETAIL_NONE, r->action, LI_Z, "%s", text);
@@ -69,7 +70,8 @@ static void set_action(lii_aws_request *r, char *action)
         r->type = "application/x-amz-json-1.1";
 }
 
-li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err)
+li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body,
+                      const li_writer *answer, li_error *err)
 {
     waiting w = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0 };
     lii_aws *client = lii_aws_new(&lii_malloc_allocator);

@@ -21,7 +21,13 @@
 #include "base/format/names.h"
 #include "base/slice.h"
 
-enum { LII_AWS_ANSWER_MOST = 33554432, LII_AWS_REGION = 32, LII_AWS_CODE = 64, LII_AWS_MESSAGE = 500, LII_AWS_URL = 1024 };
+enum {
+    LII_AWS_ANSWER_MOST = 33554432,
+    LII_AWS_REGION = 32,
+    LII_AWS_CODE = 64,
+    LII_AWS_MESSAGE = 500,
+    LII_AWS_URL = 1024
+};
 
 /* lii_aws_request.signing. With LII_AWS_MSK_TOKEN nothing is sent: the token becomes the response as soon as there is a
  * key to sign it. */
@@ -31,10 +37,10 @@ typedef struct lii_aws lii_aws;
 typedef struct lii_aws_keys lii_aws_keys;
 
 typedef struct lii_aws_partition {
-    const char *name;                  /* "aws-cn"; NULL ends the table */
-    const char *prefix;                /* of its regions; NULL: any two letters */
+    const char *name;   /* "aws-cn"; NULL ends the table */
+    const char *prefix; /* of its regions; NULL: any two letters */
     const char *domain;
-    const char *region;                /* for a bucket or a role, whose ARNs have none */
+    const char *region; /* for a bucket or a role, whose ARNs have none */
 } lii_aws_partition;
 
 /* From the environment. A member is NULL if its variable is not set or does not apply. */
@@ -48,49 +54,49 @@ typedef struct lii_aws_endpoint {
     lii_aws *client;
     /* as li_endpoint has them; the URI without a slash at its end, or NULL to derive it from the region */
     char *service, *target, *uri;
-    const lii_aws_partition *partition;            /* of an endpoint without a URI */
-    li_aws_credentials *keys;          /* its own; NULL: those of the client */
-    li_engine *engine;                 /* NULL in lii_aws_ask */
-    uint32_t logged;                   /* the key of the last logged delivery failure; only the client's thread uses it */
+    const lii_aws_partition *partition; /* of an endpoint without a URI */
+    li_aws_credentials *keys;           /* its own; NULL: those of the client */
+    li_engine *engine;                  /* NULL in lii_aws_ask */
+    uint32_t logged; /* the key of the last logged delivery failure; only the client's thread uses it */
 } lii_aws_endpoint;
 
 /* What li_aws_connect has added to an engine. It is freed with the engine's destinations, after all sources. */
 typedef struct lii_aws_connection {
     lii_aws *client;
-    lii_aws_keys *keys;                /* NULL: none are renewed */
+    lii_aws_keys *keys; /* NULL: none are renewed */
     lii_aws_endpoint *first;
 } lii_aws_connection;
 
 /* A request of its owner, used again and again, by one call at a time. Zeroed and begun once, ended when none is under
  * way. */
 typedef struct lii_aws_request {
-    struct lii_aws_request *next, **link;          /* the client's */
+    struct lii_aws_request *next, **link; /* the client's */
     const lii_aws_endpoint *endpoint;
-    void *easy, *headers;                          /* libcurl's */
-    const char *action;                            /* "AmazonSQS.ReceiveMessage"; NULL: none, path says it */
-    const char *operation;                         /* its name in messages if action is NULL */
-    const char *type;                              /* of the content */
-    const char *method;                            /* NULL: POST */
-    const char *path;                              /* NULL: / */
-    const char *url;                               /* NULL: the endpoint's, with path */
-    const char *header;                            /* one more header line; may be NULL */
-    int32_t signing;                               /* LII_AWS_SIGNED, … */
-    const li_aws_credentials *keys;                /* NULL: the endpoint's or the client's */
-    uint64_t generation;                           /* of the client's key that signed it; 0: another key did */
-    int32_t is_direct;                             /* it never goes through the proxy */
-    int32_t needs_new_key;                         /* it failed because it had no valid key, so it may succeed later */
-    char hidden[17];                               /* how its token begins; an error message is cut off there */
+    void *easy, *headers;           /* libcurl's */
+    const char *action;             /* "AmazonSQS.ReceiveMessage"; NULL: none, path says it */
+    const char *operation;          /* its name in messages if action is NULL */
+    const char *type;               /* of the content */
+    const char *method;             /* NULL: POST */
+    const char *path;               /* NULL: / */
+    const char *url;                /* NULL: the endpoint's, with path */
+    const char *header;             /* one more header line; may be NULL */
+    int32_t signing;                /* LII_AWS_SIGNED, … */
+    const li_aws_credentials *keys; /* NULL: the endpoint's or the client's */
+    uint64_t generation;            /* of the client's key that signed it; 0: another key did */
+    int32_t is_direct;              /* it never goes through the proxy */
+    int32_t needs_new_key;          /* it failed because it had no valid key, so it may succeed later */
+    char hidden[17];                /* how its token begins; an error message is cut off there */
     char region[LII_AWS_REGION];
     lii_buf body, answer;
-    _Atomic uint64_t due_ms;                       /* client's clock */
+    _Atomic uint64_t due_ms; /* client's clock */
     uint32_t timeout_ms;
-    int32_t is_cancelled;                          /* client's lock */
-    int32_t is_poll;                               /* the server may take its time, for which the end of the client does not wait */
-    li_status status;                              /* what came of it */
-    int32_t http;                                  /* the status of an error response, otherwise 0 */
-    char code[LII_AWS_CODE];                       /* of the service's error: "QueueDoesNotExist"; "": none */
-    char message[LII_AWS_MESSAGE];                 /* of the service's error, or libcurl's */
-    char bucket_region[LII_AWS_REGION];            /* the region that an error response of S3 names, or empty */
+    int32_t is_cancelled;          /* client's lock */
+    int32_t is_poll;               /* the server may take its time, for which the end of the client does not wait */
+    li_status status;              /* what came of it */
+    int32_t http;                  /* the status of an error response, otherwise 0 */
+    char code[LII_AWS_CODE];       /* of the service's error: "QueueDoesNotExist"; "": none */
+    char message[LII_AWS_MESSAGE]; /* of the service's error, or libcurl's */
+    char bucket_region[LII_AWS_REGION]; /* the region that an error response of S3 names, or empty */
     /* These run on the client's thread. prepare may be NULL; 0: there is nothing to send any more, and done is called
      * with LI_E_CANCELLED. */
     int (*prepare)(struct lii_aws_request *request);
@@ -107,19 +113,19 @@ typedef struct lii_aws_readers {
 } lii_aws_readers;
 
 /* ---- client.c */
-extern atomic_uint lii_aws_clock_speed;                                    /* 1; tests raise it so that a minute passes quickly */
+extern atomic_uint lii_aws_clock_speed; /* 1; tests raise it so that a minute passes quickly */
 lii_aws_readers *lii_aws_readers_of(lii_aws *client);
 lii_aws *lii_aws_new(const li_allocator *allocator);
 /* reads AWS_CA_BUNDLE and HTTPS_PROXY; before any request */
 li_status lii_aws_configure(lii_aws *client, int has_proxy, li_error *err);
-void lii_aws_use_keys(lii_aws *client, lii_aws_keys *keys);                /* before any request that needs them; keys may be NULL */
-int lii_aws_start(lii_aws *client);                                        /* returns 1 if the thread is running */
+void lii_aws_use_keys(lii_aws *client, lii_aws_keys *keys); /* before any request that needs them; keys may be NULL */
+int lii_aws_start(lii_aws *client);                         /* returns 1 if the thread is running */
 void lii_aws_wake(lii_aws *client);
-void lii_aws_stop(lii_aws *client);                                        /* waits for what is under way, but not for long */
-void lii_aws_free(lii_aws *client);                                        /* after stop */
+void lii_aws_stop(lii_aws *client); /* waits for what is under way, but not for long */
+void lii_aws_free(lii_aws *client); /* after stop */
 const li_allocator *lii_aws_allocator(const lii_aws *client);
-uint64_t lii_aws_now_ms(void);                                             /* the client's clock: never goes back */
-uint64_t lii_aws_real_ms(void);                                            /* Unix time, as the services have it */
+uint64_t lii_aws_now_ms(void);  /* the client's clock: never goes back */
+uint64_t lii_aws_real_ms(void); /* Unix time, as the services have it */
 void lii_aws_sleep(pthread_cond_t *news, pthread_mutex_t *lock, uint64_t until_real_ms);
 /* Waits briefly for news. Returns 0 at once if the time is over, or if the endpoint's requests are waiting for
  * credentials. */
@@ -128,22 +134,24 @@ void lii_aws_request_begin(lii_aws_request *request, const lii_aws_endpoint *end
 void lii_aws_request_end(lii_aws_request *request);
 /* done is called once, on the client's thread. Any thread, with any lock of a source. */
 void lii_aws_send(lii_aws_request *request, uint64_t delay_ms);
-void lii_aws_hasten(lii_aws_request *request, uint64_t due_ms);            /* moves a delayed request forward, never back */
-void lii_aws_cancel(lii_aws_request *request);                             /* its connection is closed; done is called all the same */
+void lii_aws_hasten(lii_aws_request *request, uint64_t due_ms); /* moves a delayed request forward, never back */
+void lii_aws_cancel(lii_aws_request *request); /* its connection is closed; done is called all the same */
 
 /* ---- transfer.c */
 /* Returns a CURLcode. keys is NULL for a request that is not signed. */
-int lii_aws_set_up(lii_aws_request *request, const li_aws_credentials *keys, const lii_aws_network *network, const char *base_url);
+int lii_aws_set_up(lii_aws_request *request, const li_aws_credentials *keys, const lii_aws_network *network,
+                   const char *base_url);
 void lii_aws_hide(lii_aws_request *request, li_slice secret);
 
 /* ---- region.c */
 extern const lii_aws_partition lii_aws_partitions[];
-const lii_aws_partition *lii_aws_partition_of(const char *region);         /* NULL: the name is not that of a region */
+const lii_aws_partition *lii_aws_partition_of(const char *region); /* NULL: the name is not that of a region */
 /* 0: see why */
-int lii_aws_base_url(const lii_aws_endpoint *endpoint, const char *region, char url[LII_AWS_URL], char why[LII_AWS_MESSAGE]);
-const char *lii_aws_getenv(const char *name);                              /* NULL if the variable is empty, too */
+int lii_aws_base_url(const lii_aws_endpoint *endpoint, const char *region, char url[LII_AWS_URL],
+                     char why[LII_AWS_MESSAGE]);
+const char *lii_aws_getenv(const char *name); /* NULL if the variable is empty, too */
 int lii_aws_is_true(const char *name);
-const char *lii_aws_configured_url(const char *service_id);                /* by AWS_ENDPOINT_URL_ID or AWS_ENDPOINT_URL; NULL: none */
+const char *lii_aws_configured_url(const char *service_id); /* by AWS_ENDPOINT_URL_ID or AWS_ENDPOINT_URL; NULL: none */
 
 /* ---- lookup.c: as li_access_provider has them */
 int32_t lii_aws_lookup_has(void *connection, int32_t kind, const char *name);
@@ -151,10 +159,12 @@ void lii_aws_lookup_get(void *connection, int32_t kind, const char *name, li_acc
 
 /* ---- endpoint.c */
 /* Adds an endpoint for each service in each partition. */
-li_status lii_aws_endpoints_derive(lii_aws *client, const li_engine *engine, lii_aws_endpoint **endpoints, li_error *err);
+li_status lii_aws_endpoints_derive(lii_aws *client, const li_engine *engine, lii_aws_endpoint **endpoints,
+                                   li_error *err);
 /* Appends the URL of a queue. SQS finds a queue by the path of that URL, so GetQueueUrl is not needed. */
 void lii_aws_queue_url(const lii_aws_request *request, const lii_arn *arn, lii_buf *out);
-li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, const li_endpoint *endpoint, li_error *err);
+li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, const li_endpoint *endpoint,
+                               li_error *err);
 /* the closest; NULL: none was named */
 const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *endpoints, const char *arn);
 void lii_aws_endpoints_free(lii_aws_endpoint *endpoints);
@@ -164,10 +174,12 @@ int lii_aws_arn_read(const char *text, size_t len, lii_arn *arn);
 
 /* ---- sources */
 li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *arn, li_source *source);
-li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn, li_source *source);
+li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn,
+                                 li_source *source);
 
 /* ---- ask.c: as li_part has it */
-li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body, const li_writer *answer, li_error *err);
+li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body,
+                      const li_writer *answer, li_error *err);
 
 /* ---- destination.c */
 /* What a destination of the endpoint does with a record; self is the endpoint. NULL: its service takes none. */

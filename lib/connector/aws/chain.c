@@ -12,7 +12,7 @@ enum { ROLES_MOST = 8, NOT_CONFIGURED = -1 };
 
 typedef struct shared_file {
     char path[LII_PATH_SIZE];
-    char *text;                        /* NULL: the file does not exist */
+    char *text; /* NULL: the file does not exist */
 } shared_file;
 
 typedef struct chain {
@@ -86,8 +86,10 @@ static int check_profile(const chain *c, const char *profile)
 {
     char section[LII_PROFILE_NAME];
 
-    return lii_profile_exists(c->credentials.text, profile) || lii_profile_exists(c->config.text, config_section(c, profile, section)) ||
-           lii_aws_fetch_fail(c->fetch, "the profile \"%.100s\" is neither in %.150s nor in %.150s", profile, c->credentials.path, c->config.path);
+    return lii_profile_exists(c->credentials.text, profile) ||
+           lii_profile_exists(c->config.text, config_section(c, profile, section)) ||
+           lii_aws_fetch_fail(c->fetch, "the profile \"%.100s\" is neither in %.150s nor in %.150s", profile,
+                              c->credentials.path, c->config.path);
 }
 
 /* ---- providers, which may also return NOT_CONFIGURED */
@@ -97,8 +99,8 @@ static int from_environment(lii_aws_fetch *f)
     if (variable("AWS_ACCESS_KEY_ID").len == 0)
         return NOT_CONFIGURED;
     snprintf(f->origin, sizeof f->origin, "the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
-    return lii_aws_fetch_set(f, variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN"),
-                             variable("AWS_CREDENTIAL_EXPIRATION"));
+    return lii_aws_fetch_set(f, variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"),
+                             variable("AWS_SESSION_TOKEN"), variable("AWS_CREDENTIAL_EXPIRATION"));
 }
 
 static int from_keys(const chain *c, const shared_file *file, const char *section)
@@ -115,24 +117,31 @@ static int from_keys(const chain *c, const shared_file *file, const char *sectio
 
 static int from_instance(const chain *c)
 {
-    return lii_aws_from_instance(c->fetch, variable_or_setting(c, "AWS_EC2_METADATA_SERVICE_ENDPOINT", c->profile, "ec2_metadata_service_endpoint"),
-                                 variable_or_setting(c, "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", c->profile, "ec2_metadata_service_endpoint_mode"));
+    return lii_aws_from_instance(
+        c->fetch,
+        variable_or_setting(c, "AWS_EC2_METADATA_SERVICE_ENDPOINT", c->profile, "ec2_metadata_service_endpoint"),
+        variable_or_setting(c, "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", c->profile,
+                            "ec2_metadata_service_endpoint_mode"));
 }
 
 static lii_aws_role role_of(const chain *c, const char *profile)
 {
-    lii_aws_role role = { .arn = setting(c, profile, "role_arn"), .session_name = setting(c, profile, "role_session_name"),
-                          .external_id = setting(c, profile, "external_id"), .duration_s = setting(c, profile, "duration_seconds") };
+    lii_aws_role role = { .arn = setting(c, profile, "role_arn"),
+                          .session_name = setting(c, profile, "role_session_name"),
+                          .external_id = setting(c, profile, "external_id"),
+                          .duration_s = setting(c, profile, "duration_seconds") };
 
-    role.region = variable("AWS_REGION").len > 0 ? variable("AWS_REGION") : variable_or_setting(c, "AWS_DEFAULT_REGION", c->profile, "region");
+    role.region = variable("AWS_REGION").len > 0 ? variable("AWS_REGION")
+                                                 : variable_or_setting(c, "AWS_DEFAULT_REGION", c->profile, "region");
     return role;
 }
 
 /* The environment variables apply only to the profile at which the chain begins. */
 static int from_web_identity(const chain *c, const char *profile, int depth)
 {
-    li_slice file = depth == 0 ? variable_or_setting(c, "AWS_WEB_IDENTITY_TOKEN_FILE", profile, "web_identity_token_file")
-                               : setting(c, profile, "web_identity_token_file");
+    li_slice file = depth == 0
+                        ? variable_or_setting(c, "AWS_WEB_IDENTITY_TOKEN_FILE", profile, "web_identity_token_file")
+                        : setting(c, profile, "web_identity_token_file");
     lii_aws_role role = role_of(c, profile);
     char path[LII_PATH_SIZE];
 
@@ -143,7 +152,9 @@ static int from_web_identity(const chain *c, const char *profile, int depth)
         role.session_name = variable_or_setting(c, "AWS_ROLE_SESSION_NAME", profile, "role_session_name");
     }
     if (role.arn.len == 0)
-        return lii_aws_fetch_fail(c->fetch, "a web identity token file is configured, but no role; set AWS_ROLE_ARN or the profile's role_arn");
+        return lii_aws_fetch_fail(
+            c->fetch,
+            "a web identity token file is configured, but no role; set AWS_ROLE_ARN or the profile's role_arn");
     snprintf(path, sizeof path, "%.*s", (int)file.len, file.ptr);
     role.token_file = path;
     role.external_id.len = 0;
@@ -162,23 +173,32 @@ static int from_own_settings(const chain *c, const char *profile, int depth)
         result = lii_aws_from_process(c->fetch, profile, setting(c, profile, "credential_process"));
     if (result == NOT_CONFIGURED)
         result = from_keys(c, &c->config, config_section(c, profile, section));
-    if (result == NOT_CONFIGURED && setting(c, profile, "sso_session").len + setting(c, profile, "sso_start_url").len + setting(c, profile, "login_session").len > 0)
-        return lii_aws_fetch_fail(c->fetch, "the profile \"%.100s\" uses single sign-on or aws login, which is not supported; use a profile with "
-                                  "credential_process = aws configure export-credentials --profile %.100s", profile, profile);
+    if (result == NOT_CONFIGURED && setting(c, profile, "sso_session").len + setting(c, profile, "sso_start_url").len +
+                                            setting(c, profile, "login_session").len >
+                                        0)
+        return lii_aws_fetch_fail(
+            c->fetch,
+            "the profile \"%.100s\" uses single sign-on or aws login, which is not supported; use a profile with "
+            "credential_process = aws configure export-credentials --profile %.100s",
+            profile, profile);
     return result;
 }
 
 static int from_credential_source(const chain *c, const char *profile)
 {
     li_slice source = setting(c, profile, "credential_source");
-    int result = lii_slice_is(source, "Environment") ? from_environment(c->fetch)
-                 : lii_slice_is(source, "EcsContainer") ? lii_aws_from_container(c->fetch)
-                 : lii_slice_is(source, "Ec2InstanceMetadata") ? from_instance(c) : NOT_CONFIGURED;
+    int result = lii_slice_is(source, "Environment")           ? from_environment(c->fetch)
+                 : lii_slice_is(source, "EcsContainer")        ? lii_aws_from_container(c->fetch)
+                 : lii_slice_is(source, "Ec2InstanceMetadata") ? from_instance(c)
+                                                               : NOT_CONFIGURED;
 
     if (result != NOT_CONFIGURED)
         return result;
-    return lii_aws_fetch_fail(c->fetch, "the profile \"%.100s\" has a role_arn, so it needs a source_profile, or a credential_source that is "
-                              "available: Environment, EcsContainer or Ec2InstanceMetadata", profile);
+    return lii_aws_fetch_fail(
+        c->fetch,
+        "the profile \"%.100s\" has a role_arn, so it needs a source_profile, or a credential_source that is "
+        "available: Environment, EcsContainer or Ec2InstanceMetadata",
+        profile);
 }
 
 /* A source profile that has keys ends the chain, even if it also names a role. */
@@ -188,14 +208,20 @@ static int from_profile(const chain *c, const char *profile, int depth)
     char source[LII_PROFILE_NAME];
     int result;
 
-    if (role.arn.len == 0 || setting(c, profile, "web_identity_token_file").len > 0 || (depth > 0 && setting(c, profile, "aws_access_key_id").len > 0))
+    if (role.arn.len == 0 || setting(c, profile, "web_identity_token_file").len > 0 ||
+        (depth > 0 && setting(c, profile, "aws_access_key_id").len > 0))
         return from_own_settings(c, profile, depth);
     if (setting(c, profile, "mfa_serial").len > 0)
-        return lii_aws_fetch_fail(c->fetch, "the profile \"%.100s\" has an mfa_serial, but a server cannot ask for an MFA code", profile);
+        return lii_aws_fetch_fail(
+            c->fetch, "the profile \"%.100s\" has an mfa_serial, but a server cannot ask for an MFA code", profile);
     if (depth == ROLES_MOST)
-        return lii_aws_fetch_fail(c->fetch, "the source_profile of \"%.100s\" is part of a cycle, or of a chain of more than %d roles", profile, ROLES_MOST);
+        return lii_aws_fetch_fail(
+            c->fetch, "the source_profile of \"%.100s\" is part of a cycle, or of a chain of more than %d roles",
+            profile, ROLES_MOST);
     snprintf(source, sizeof source, "%.*s", LII_TEXT(setting(c, profile, "source_profile")));
-    result = !source[0] ? from_credential_source(c, profile) : check_profile(c, source) ? from_profile(c, source, depth + 1) : 0;
+    result = !source[0]                 ? from_credential_source(c, profile)
+             : check_profile(c, source) ? from_profile(c, source, depth + 1)
+                                        : 0;
     if (result == NOT_CONFIGURED)
         return lii_aws_fetch_fail(c->fetch, "the source_profile \"%.100s\" has no credentials", source);
     return result && lii_aws_from_role(c->fetch, &role);
@@ -205,20 +231,24 @@ static int from_files_or_machine(const chain *c)
 {
     lii_aws_fetch *f = c->fetch;
     char why[LII_AWS_MESSAGE];
-    int result = strcmp(c->profile, "default") == 0 || check_profile(c, c->profile) ? from_profile(c, c->profile, 0) : 0;
+    int result = strcmp(c->profile, "default") == 0 || check_profile(c, c->profile) ? from_profile(c, c->profile, 0)
+                                                                                    : 0;
 
     f->is_from_profile |= result == 1;
     if (result != NOT_CONFIGURED)
         return result;
-    if (f->is_from_profile)            /* the file may be empty while it is rewritten */
+    if (f->is_from_profile) /* the file may be empty while it is rewritten */
         return lii_aws_fetch_fail(f, "the profile \"%.100s\" no longer has credentials", c->profile);
-    if (lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") || lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
+    if (lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") ||
+        lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
         return lii_aws_from_container(f);
     if (from_instance(c))
         return 1;
     memcpy(why, f->why, sizeof why);
-    return lii_aws_fetch_fail(f, "none are in the environment or the profile \"%.60s\", no web identity or container is configured, and %.350s",
-                              c->profile, why);
+    return lii_aws_fetch_fail(
+        f,
+        "none are in the environment or the profile \"%.60s\", no web identity or container is configured, and %.350s",
+        c->profile, why);
 }
 
 int lii_aws_from_chain(lii_aws_fetch *f)
@@ -228,8 +258,8 @@ int lii_aws_from_chain(lii_aws_fetch *f)
 
     if (result != NOT_CONFIGURED)
         return result;
-    result = load(f, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials", 1, &c.credentials) && load(f, "AWS_CONFIG_FILE", "~/.aws/config", 0, &c.config) &&
-             from_files_or_machine(&c);
+    result = load(f, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials", 1, &c.credentials) &&
+             load(f, "AWS_CONFIG_FILE", "~/.aws/config", 0, &c.config) && from_files_or_machine(&c);
     free(c.credentials.text);
     free(c.config.text);
     return result;

@@ -14,16 +14,16 @@ struct lii_aws {
     const li_allocator *allocator;
     lii_aws_readers readers;
     lii_aws_network network;
-    lii_aws_keys *keys;                /* NULL: none are renewed */
+    lii_aws_keys *keys; /* NULL: none are renewed */
     CURLM *multi;
     pthread_t thread;
-    pthread_mutex_t lock;              /* for what follows */
+    pthread_mutex_t lock; /* for what follows */
     lii_aws_request *posted, **last;
     int has_thread, has_cancelled, is_ending;
-    lii_aws_request *waiting, *running;         /* the thread's own, as all below */
-    CURL *idle[16];                    /* handles without a request */
+    lii_aws_request *waiting, *running; /* the thread's own, as all below */
+    CURL *idle[16];                     /* handles without a request */
     size_t n_idle;
-    li_aws_credentials key;            /* the last one that was taken from keys */
+    li_aws_credentials key; /* the last one that was taken from keys */
     uint64_t generation;
     char why_no_key[LII_AWS_MESSAGE];
 };
@@ -162,7 +162,11 @@ static const li_aws_credentials *key_for(const lii_aws *c, const lii_aws_request
 {
     static const li_aws_credentials dummy = { .size = sizeof dummy, .key = "test", .secret = "test" };
 
-    return r->signing == LII_AWS_UNSIGNED ? NULL : r->keys ? r->keys : r->endpoint->keys ? r->endpoint->keys : c->keys ? &c->key : &dummy;
+    return r->signing == LII_AWS_UNSIGNED ? NULL
+           : r->keys                      ? r->keys
+           : r->endpoint->keys            ? r->endpoint->keys
+           : c->keys                      ? &c->key
+                                          : &dummy;
 }
 
 static void transfer(lii_aws *c, lii_aws_request *r, const char *url)
@@ -192,7 +196,8 @@ static void start(lii_aws *c, lii_aws_request *r, li_status key_status)
     if (r->prepare && !r->prepare(r)) {
         finish(c, r, CURLE_ABORTED_BY_CALLBACK);
     } else if (key_status != LI_OK) {
-        snprintf(r->message, sizeof r->message, "%s", key_status == LI_E_BUSY ? "the credential provider has not responded in time" : c->why_no_key);
+        snprintf(r->message, sizeof r->message, "%s",
+                 key_status == LI_E_BUSY ? "the credential provider has not responded in time" : c->why_no_key);
         finish_unsent(r, LI_E_DENIED, "No AWS credentials");
     } else if (r->signing == LII_AWS_MSK_TOKEN) {
         lii_aws_sign_msk_token(key_for(c, r), r->region, &r->answer);
@@ -372,16 +377,21 @@ lii_aws *lii_aws_new(const li_allocator *allocator)
 li_status lii_aws_configure(lii_aws *c, int has_proxy, li_error *err)
 {
     const char *ca_file = lii_aws_getenv("AWS_CA_BUNDLE"), *why = NULL;
-    const char *proxy = !has_proxy ? NULL : lii_aws_getenv("https_proxy") ? lii_aws_getenv("https_proxy") : lii_aws_getenv("HTTPS_PROXY");
+    const char *proxy = !has_proxy                      ? NULL
+                        : lii_aws_getenv("https_proxy") ? lii_aws_getenv("https_proxy")
+                                                        : lii_aws_getenv("HTTPS_PROXY");
     size_t len;
 
     if (ca_file && has_proxy)
         free(lii_file_read(ca_file, &len, &why));
     if (why)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "AWS_CA_BUNDLE", "cannot read AWS_CA_BUNDLE %.170s: %s", ca_file, why);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "AWS_CA_BUNDLE", "cannot read AWS_CA_BUNDLE %.170s: %s",
+                         ca_file, why);
     c->network.ca_file = ca_file ? strdup(ca_file) : NULL;
     c->network.proxy = proxy ? strdup(proxy) : NULL;
-    return (ca_file && !c->network.ca_file) || (proxy && !c->network.proxy) ? lii_no_memory(err, "a client of AWS services") : LI_OK;
+    return (ca_file && !c->network.ca_file) || (proxy && !c->network.proxy)
+               ? lii_no_memory(err, "a client of AWS services")
+               : LI_OK;
 }
 
 void lii_aws_use_keys(lii_aws *c, lii_aws_keys *keys)

@@ -23,13 +23,13 @@ struct lii_aws_keys {
     char *file;
     pthread_t thread;
     int has_thread;
-    char logged[LII_AWS_MESSAGE];      /* the thread's last origin or failure in the log */
-    struct {                           /* guarded by fetch.lock */
+    char logged[LII_AWS_MESSAGE]; /* the thread's last origin or failure in the log */
+    struct {                      /* guarded by fetch.lock */
         li_aws_credentials current;
-        uint64_t generation;           /* of current; 0: there is none */
-        int is_awaited;                /* requests wait for the next fetch */
-        uint64_t due_ms, fetched_ms;   /* Unix time of the next and the last fetch */
-        uint32_t n_failures;           /* in a row */
+        uint64_t generation;         /* of current; 0: there is none */
+        int is_awaited;              /* requests wait for the next fetch */
+        uint64_t due_ms, fetched_ms; /* Unix time of the next and the last fetch */
+        uint32_t n_failures;         /* in a row */
         char why[LII_AWS_MESSAGE];
         char file[LII_PATH_SIZE];
         lii_file_info stamp;
@@ -59,10 +59,12 @@ static uint64_t read_expiration(li_slice given)
     int64_t seconds;
 
     snprintf(text, sizeof text, "%.*s", (int)(given.len < sizeof text ? given.len : 0), given.ptr);
-    if (sscanf(text, "%4d-%2d-%2d%*1[Tt ]%2d:%2d:%2d%n", &t.tm_year, &t.tm_mon, &t.tm_mday, &t.tm_hour, &t.tm_min, &t.tm_sec, &n) != 6)
+    if (sscanf(text, "%4d-%2d-%2d%*1[Tt ]%2d:%2d:%2d%n", &t.tm_year, &t.tm_mon, &t.tm_mday, &t.tm_hour, &t.tm_min,
+               &t.tm_sec, &n) != 6)
         return 0;
     rest = text + n + (text[n] == '.' ? 1 + strspn(text + n + 1, "0123456789") : 0);
-    has_offset = (*rest == '+' || *rest == '-') && (sscanf(rest + 1, "%2d:%2d", &hours, &minutes) == 2 || sscanf(rest + 1, "%2d%2d", &hours, &minutes) == 2);
+    has_offset = (*rest == '+' || *rest == '-') && (sscanf(rest + 1, "%2d:%2d", &hours, &minutes) == 2 ||
+                                                    sscanf(rest + 1, "%2d%2d", &hours, &minutes) == 2);
     if (!has_offset && *rest && strcmp(rest, "Z") != 0 && strcmp(rest, "z") != 0 && strcmp(rest, "UTC") != 0)
         return 0;
     t.tm_year -= 1900;
@@ -81,7 +83,8 @@ int lii_aws_fetch_set(lii_aws_fetch *f, li_slice key, li_slice secret, li_slice 
 {
     li_aws_credentials *c = &f->result;
 
-    if (!copy_part(key, c->key, sizeof c->key) || !copy_part(secret, c->secret, sizeof c->secret) || !copy_part(token, c->token, sizeof c->token))
+    if (!copy_part(key, c->key, sizeof c->key) || !copy_part(secret, c->secret, sizeof c->secret) ||
+        !copy_part(token, c->token, sizeof c->token))
         return lii_aws_fetch_fail(f, "the access key or session token from %s is too long", f->origin);
     c->expires_ms = expiration.len > 0 ? read_expiration(expiration) : 0;
     if (expiration.len > 0 && c->expires_ms == 0)
@@ -164,7 +167,8 @@ static int from_callback(lii_aws_keys *k)
     li_status status = k->callback(k->user, &k->fetch.result, &err);
 
     snprintf(k->fetch.origin, sizeof k->fetch.origin, "the application's callback");
-    return status == LI_OK || lii_aws_fetch_fail(&k->fetch, "the application's callback failed: %.250s", err.text[0] ? err.text : li_strerror(status));
+    return status == LI_OK || lii_aws_fetch_fail(&k->fetch, "the application's callback failed: %.250s",
+                                                 err.text[0] ? err.text : li_strerror(status));
 }
 
 /* The parts go into HTTP headers. */
@@ -183,13 +187,17 @@ static int check_result(lii_aws_fetch *f)
     char when[LII_TIME_SIZE];
 
     if (!c->key[0] || !c->secret[0])
-        return lii_aws_fetch_fail(f, "the credentials from %s have no %s", f->origin, c->key[0] ? "secret access key" : "access key ID");
-    if (!is_printable(c->key, sizeof c->key) || !is_printable(c->secret, sizeof c->secret) || !is_printable(c->token, sizeof c->token))
-        return lii_aws_fetch_fail(f, "the credentials from %s contain a space, a line break or a character that is not ASCII", f->origin);
+        return lii_aws_fetch_fail(f, "the credentials from %s have no %s", f->origin,
+                                  c->key[0] ? "secret access key" : "access key ID");
+    if (!is_printable(c->key, sizeof c->key) || !is_printable(c->secret, sizeof c->secret) ||
+        !is_printable(c->token, sizeof c->token))
+        return lii_aws_fetch_fail(
+            f, "the credentials from %s contain a space, a line break or a character that is not ASCII", f->origin);
     if (c->expires_ms == 0 || c->expires_ms > lii_aws_real_ms())
         return 1;
     lii_time_s(c->expires_ms, when);
-    return lii_aws_fetch_fail(f, "the credentials from %s expired at %s; renew them, or check this machine's clock", f->origin, when);
+    return lii_aws_fetch_fail(f, "the credentials from %s expired at %s; renew them, or check this machine's clock",
+                              f->origin, when);
 }
 
 static int fetch_once(lii_aws_keys *k)
@@ -199,19 +207,24 @@ static int fetch_once(lii_aws_keys *k)
     memset(&f->result, 0, sizeof f->result);
     f->result.size = sizeof f->result;
     f->file[0] = '\0';
-    return (k->callback ? from_callback(k) : k->file ? lii_aws_from_file(f, k->file) : lii_aws_from_chain(f)) && check_result(f);
+    return (k->callback ? from_callback(k)
+            : k->file   ? lii_aws_from_file(f, k->file)
+                        : lii_aws_from_chain(f)) &&
+           check_result(f);
 }
 
 /* After a failure, the last key stays in use until it expires. */
 static void store_locked(lii_aws_keys *k, int is_fetched)
 {
-    uint64_t now_ms = lii_aws_real_ms(), expires_ms = k->fetch.result.expires_ms, left_ms = expires_ms > now_ms ? expires_ms - now_ms : 0;
+    uint64_t now_ms = lii_aws_real_ms(), expires_ms = k->fetch.result.expires_ms,
+             left_ms = expires_ms > now_ms ? expires_ms - now_ms : 0;
 
     if (is_fetched) {
         k->locked.current = k->fetch.result;
         k->locked.generation++;
         k->locked.n_failures = 0;
-        k->locked.due_ms = expires_ms == 0 ? UINT64_MAX : now_ms + (left_ms > 2 * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2);
+        k->locked.due_ms = expires_ms == 0 ? UINT64_MAX
+                                           : now_ms + (left_ms > 2 * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2);
     } else {
         memcpy(k->locked.why, k->fetch.why, sizeof k->locked.why);
         k->locked.due_ms = now_ms + lii_backoff(PAUSE_MS, RETRY_MOST_MS, k->locked.n_failures++);
@@ -270,7 +283,8 @@ static void *renew_main(void *argument)
 
 static int is_valid_locked(const lii_aws_keys *k)
 {
-    return k->locked.generation > 0 && (k->locked.current.expires_ms == 0 || k->locked.current.expires_ms > lii_aws_real_ms());
+    return k->locked.generation > 0 &&
+           (k->locked.current.expires_ms == 0 || k->locked.current.expires_ms > lii_aws_real_ms());
 }
 
 static void await_locked(lii_aws_keys *k)
@@ -328,7 +342,8 @@ int lii_aws_keys_are_ready(lii_aws_keys *k)
 
 /* ---- creating and freeing */
 
-li_status lii_aws_keys_new(lii_aws *client, li_engine *engine, const li_aws_options *o, lii_aws_keys **keys, li_error *err)
+li_status lii_aws_keys_new(lii_aws *client, li_engine *engine, const li_aws_options *o, lii_aws_keys **keys,
+                           li_error *err)
 {
     lii_aws_keys *k;
 

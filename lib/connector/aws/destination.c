@@ -19,7 +19,7 @@ typedef struct delivery {
     void *user;
     lii_aws_endpoint *endpoint;
     li_slice target;
-    char *error;                       /* li_record.error */
+    char *error; /* li_record.error */
     size_t error_size;
     int is_redirected;
     char path[1400];
@@ -31,7 +31,8 @@ static li_status status_of(lii_aws_request *r)
     lii_json_value entry;
     size_t at = 0;
 
-    if (r->status == LI_OK && strcmp(r->endpoint->service, "events") == 0 && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0 &&
+    if (r->status == LI_OK && strcmp(r->endpoint->service, "events") == 0 &&
+        lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0 &&
         lii_json_next(lii_json_get(lii_json_root(r->answer.data, r->answer.len), "Entries", LI_Z), &at, NULL, &entry) &&
         lii_json_get(entry, "ErrorCode", LI_Z).type == LII_JSON_STRING)
         return lii_aws_judge_entry(r, entry);
@@ -47,8 +48,8 @@ static void report(const delivery *d, li_status status)
 
     if (status != LI_OK) {
         lii_aws_describe(r, status, failure);
-        snprintf(text, sizeof text, "destination %.*s: %s%s%s", (int)(d->target.len < 300 ? d->target.len : 300), d->target.ptr, failure,
-                 r->bucket_region[0] ? " The bucket is in " : "", r->bucket_region);
+        snprintf(text, sizeof text, "destination %.*s: %s%s%s", (int)(d->target.len < 300 ? d->target.len : 300),
+                 d->target.ptr, failure, r->bucket_region[0] ? " The bucket is in " : "", r->bucket_region);
         if (d->error)
             snprintf(d->error, d->error_size, "%s", text);
         if (key != d->endpoint->logged)
@@ -104,7 +105,9 @@ static li_slice type_of(const li_record_attribute *a)
 {
     li_slice type = lii_measured(a->type);
 
-    return lii_word_place("String Number Binary", ' ', lii_piece(type.ptr, type.len < 6 ? type.len : 6)) >= 0 ? type : LII_S("String");
+    return lii_word_place("String Number Binary", ' ', lii_piece(type.ptr, type.len < 6 ? type.len : 6)) >= 0
+               ? type
+               : LII_S("String");
 }
 
 /* ---- services */
@@ -127,12 +130,14 @@ static void write_queue(const li_record *record, const lii_arn *arn, delivery *d
     if (record->kind == LI_RECORD_MESSAGE && record->group.len > 0)
         lii_json_member_string(&w, "MessageGroupId", record->group.ptr, record->group.len);
     if (record->kind == LI_RECORD_MESSAGE && record->deduplication_id.len > 0)
-        lii_json_member_string(&w, "MessageDeduplicationId", record->deduplication_id.ptr, record->deduplication_id.len);
+        lii_json_member_string(&w, "MessageDeduplicationId", record->deduplication_id.ptr,
+                               record->deduplication_id.len);
     if (record->n_attributes > 0) {
         lii_json_key(&w, "MessageAttributes");
         lii_json_open(&w, '{');
         for (i = 0; i < record->n_attributes; i++)
-            write_attribute(&w, record->attributes[i].name, type_of(&record->attributes[i]), record->attributes[i].value);
+            write_attribute(&w, record->attributes[i].name, type_of(&record->attributes[i]),
+                            record->attributes[i].value);
         lii_json_close(&w, '}');
     }
     if (record->trace.len > 0) {
@@ -182,7 +187,9 @@ static void write_topic(const li_record *record, const lii_arn *arn, delivery *d
 /* The body is the event that a rule or a schedule passes on. */
 static void write_event(lii_json_writer *w, li_slice body)
 {
-    static const char *const names[][2] = { { "source", "Source" }, { "detail-type", "DetailType" }, { "resources", "Resources" } };
+    static const char *const names[][2] = { { "source", "Source" },
+                                            { "detail-type", "DetailType" },
+                                            { "resources", "Resources" } };
     lii_json_value event = lii_json_root(body.ptr, body.len), value;
     size_t i;
 
@@ -198,8 +205,10 @@ static void write_event(lii_json_writer *w, li_slice body)
 static void write_result(lii_json_writer *w, const li_record *record)
 {
     lii_json_member_string(w, "Source", "lambda", LI_Z);
-    lii_json_member_string(w, "DetailType", record->is_success ? "Lambda Function Invocation Result - Success"
-                                                               : "Lambda Function Invocation Result - Failure", LI_Z);
+    lii_json_member_string(w, "DetailType",
+                           record->is_success ? "Lambda Function Invocation Result - Success"
+                                              : "Lambda Function Invocation Result - Failure",
+                           LI_Z);
     lii_json_member_string(w, "Detail", record->body.ptr, record->body.len);
     lii_json_key(w, "Resources");
     lii_json_open(w, '[');
@@ -261,10 +270,11 @@ static void write_object(const li_record *record, const lii_arn *arn, delivery *
     d->request.operation = "PutObject";
     d->request.method = "PUT";
     d->request.path = d->path;
-    snprintf(d->path, sizeof d->path, "/%.*s/%s%.*s/%04d/%02d/%02d/%04d-%02d-%02dT%02d.%02d.%02d-%s", LII_TEXT(arn->resource),
-             folder.len > 0 ? "" : "aws/lambda/async/", (int)(folder.len > 0 ? folder.len : record->function_name.len),
-             folder.len > 0 ? folder.ptr : record->function_name.ptr, t.year, t.month, t.day, t.year, t.month, t.day, t.hour, t.minute,
-             t.second, id);
+    snprintf(d->path, sizeof d->path, "/%.*s/%s%.*s/%04d/%02d/%02d/%04d-%02d-%02dT%02d.%02d.%02d-%s",
+             LII_TEXT(arn->resource), folder.len > 0 ? "" : "aws/lambda/async/",
+             (int)(folder.len > 0 ? folder.len : record->function_name.len),
+             folder.len > 0 ? folder.ptr : record->function_name.ptr, t.year, t.month, t.day, t.year, t.month, t.day,
+             t.hour, t.minute, t.second, id);
     lii_buf_add(&d->request.body, record->body.ptr, record->body.len);
 }
 
@@ -273,7 +283,8 @@ static const char *guess_region(const lii_aws_endpoint *endpoint)
 {
     const char *region = li_engine_get_region(endpoint->engine);
 
-    return endpoint->partition && endpoint->partition != lii_aws_partition_of(region) ? endpoint->partition->region : region;
+    return endpoint->partition && endpoint->partition != lii_aws_partition_of(region) ? endpoint->partition->region
+                                                                                      : region;
 }
 
 static li_status put(const li_record *record, void *self, void (*write)(const li_record *, const lii_arn *, delivery *),

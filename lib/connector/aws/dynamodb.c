@@ -17,18 +17,22 @@ static void ask_list(const lii_shard_source *s, lii_buf *body)
 
 static uint64_t created_ms(lii_json_value answer)
 {
-    return lii_shards_time_ms(lii_json_get(lii_json_get(answer, "StreamDescription", LI_Z), "CreationRequestDateTime", LI_Z));
+    return lii_shards_time_ms(
+        lii_json_get(lii_json_get(answer, "StreamDescription", LI_Z), "CreationRequestDateTime", LI_Z));
 }
 
 static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, lii_aws_shard *shard)
 {
-    lii_json_value stream = lii_json_get(answer, "StreamDescription", LI_Z), shards = lii_json_get(stream, "Shards", LI_Z), one,
+    lii_json_value stream = lii_json_get(answer, "StreamDescription", LI_Z),
+                   shards = lii_json_get(stream, "Shards", LI_Z), one,
                    last = lii_json_get(stream, "LastEvaluatedShardId", LI_Z);
 
     if (shards.type == LII_JSON_ARRAY && lii_json_next(shards, at, NULL, &one)) {
         lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
         lii_shards_text(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
-        shard->is_closed = lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type == LII_JSON_STRING;
+        shard->is_closed =
+            lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type ==
+            LII_JSON_STRING;
         return 1;
     }
     lii_shards_keep(&s->page, last);
@@ -45,7 +49,11 @@ static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "StreamArn", shard->source->arn, LI_Z);
     lii_json_member_string(&w, "ShardId", shard->id, LI_Z);
-    lii_json_member_string(&w, "ShardIteratorType", shard->is_latest ? "LATEST" : has_record ? "AFTER_SEQUENCE_NUMBER" : "TRIM_HORIZON", LI_Z);
+    lii_json_member_string(&w, "ShardIteratorType",
+                           shard->is_latest ? "LATEST"
+                           : has_record     ? "AFTER_SEQUENCE_NUMBER"
+                                            : "TRIM_HORIZON",
+                           LI_Z);
     if (!shard->is_latest && has_record)
         lii_json_member_string(&w, "SequenceNumber", shard->cursor, LI_Z);
     lii_json_close(&w, '}');
@@ -90,14 +98,16 @@ static void write_identity(lii_buf *out, lii_json_value identity)
     lii_buf_add_z(out, out->len == begin ? "{}" : "}");
 }
 
-static li_status write_record(const lii_shard_source *s, const lii_aws_shard *shard, lii_json_value record, lii_buf *out, lii_shards_record *r)
+static li_status write_record(const lii_shard_source *s, const lii_aws_shard *shard, lii_json_value record,
+                              lii_buf *out, lii_shards_record *r)
 {
-    lii_json_value change = lii_json_get(record, "dynamodb", LI_Z), sequence = lii_json_get(change, "SequenceNumber", LI_Z),
-                   keys = lii_json_get(change, "Keys", LI_Z), name, value;
+    lii_json_value change = lii_json_get(record, "dynamodb", LI_Z),
+                   sequence = lii_json_get(change, "SequenceNumber", LI_Z), keys = lii_json_get(change, "Keys", LI_Z),
+                   name, value;
     size_t at = out->len, next = 0;
 
     (void)shard;
-    if (record.type != LII_JSON_OBJECT || change.type == LII_JSON_ARRAY)     /* every member of a record is optional */
+    if (record.type != LII_JSON_OBJECT || change.type == LII_JSON_ARRAY) /* every member of a record is optional */
         return LI_E_JSON;
     r->arrival_ms = lii_shards_arrival_ms(lii_json_get(change, "ApproximateCreationDateTime", LI_Z));
     lii_buf_add_byte(out, '{');
@@ -139,7 +149,8 @@ static li_status view(void *self, const li_item *item, const li_writer *out, li_
     return status == LI_OK ? out->write(out->self, r->json + r->data_end, r->len - r->data_end) : status;
 }
 
-static li_status describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+static li_status describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                          const li_writer *out)
 {
     return lii_shards_describe(self, lane, items, n, 0, out);
 }
@@ -153,11 +164,18 @@ static const li_source_traits traits = { .size = sizeof traits,
                                          .fetch_max = 1000,
                                          .window_from = LI_WINDOW_FROM_ANSWER };
 
-static const li_source_ops ops = { LII_SHARDS_METHODS, .name = "dynamodb", .data = &filtered, .view = view, .traits = &traits, .describe = describe };
+static const li_source_ops ops = { LII_SHARDS_METHODS, .name = "dynamodb", .data = &filtered,
+                                   .view = view,       .traits = &traits,  .describe = describe };
 
-const lii_shards_service lii_dynamodb = {
-    .ops = &ops, .type = "application/x-amz-json-1.0", .list = "DynamoDBStreams_20120810.DescribeStream",
-    .iterator = "DynamoDBStreams_20120810.GetShardIterator", .records = "DynamoDBStreams_20120810.GetRecords", .at_once = 1000,
-    .has_optional_records = 1, .ask_list = ask_list, .created_ms = created_ms, .next_shard = next_shard, .ask_iterator = ask_iterator,
-    .write = write_record
-};
+const lii_shards_service lii_dynamodb = { .ops = &ops,
+                                          .type = "application/x-amz-json-1.0",
+                                          .list = "DynamoDBStreams_20120810.DescribeStream",
+                                          .iterator = "DynamoDBStreams_20120810.GetShardIterator",
+                                          .records = "DynamoDBStreams_20120810.GetRecords",
+                                          .at_once = 1000,
+                                          .has_optional_records = 1,
+                                          .ask_list = ask_list,
+                                          .created_ms = created_ms,
+                                          .next_shard = next_shard,
+                                          .ask_iterator = ask_iterator,
+                                          .write = write_record };

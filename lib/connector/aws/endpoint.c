@@ -18,7 +18,9 @@ static char *copy(const li_allocator *allocator, li_slice text)
 /* http://HOST[:PORT] or https://…, and nothing behind it but a slash. */
 static int is_good(li_slice uri)
 {
-    size_t scheme = uri.len > 7 && memcmp(uri.ptr, "http://", 7) == 0 ? 7 : uri.len > 8 && memcmp(uri.ptr, "https://", 8) == 0 ? 8 : 0;
+    size_t scheme = uri.len > 7 && memcmp(uri.ptr, "http://", 7) == 0    ? 7
+                    : uri.len > 8 && memcmp(uri.ptr, "https://", 8) == 0 ? 8
+                                                                         : 0;
     size_t i;
 
     for (i = scheme; i < uri.len; i++)
@@ -28,7 +30,8 @@ static int is_good(li_slice uri)
 }
 
 /* uri.ptr is NULL for an endpoint that is derived from the region. */
-static lii_aws_endpoint *endpoint_new(lii_aws *client, lii_aws_endpoint **endpoints, li_slice service, li_slice target, li_slice uri)
+static lii_aws_endpoint *endpoint_new(lii_aws *client, lii_aws_endpoint **endpoints, li_slice service, li_slice target,
+                                      li_slice uri)
 {
     const li_allocator *allocator = lii_aws_allocator(client);
     lii_aws_endpoint *p = lii_calloc(allocator, 1, sizeof *p);
@@ -51,7 +54,8 @@ static li_status set_keys(lii_aws_endpoint *p, const li_endpoint *e, li_error *e
     if (key.len == 0)
         return LI_OK;
     if (key.len >= sizeof p->keys->key || secret.len >= sizeof p->keys->secret || token.len >= sizeof p->keys->token)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, p->service, "the access key or session token for %.100s is too long", p->service);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, p->service,
+                         "the access key or session token for %.100s is too long", p->service);
     p->keys = lii_calloc(lii_aws_allocator(p->client), 1, sizeof *p->keys);
     if (!p->keys)
         return lii_no_memory(err, "an endpoint");
@@ -70,8 +74,8 @@ li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, co
         uri.len--;
     if (!is_good(uri)) {
         lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, uri.ptr, uri.len,
-                 "the place of %.*s is like http://127.0.0.1:9324 or https://HOST, not \"%.*s\"", LII_TEXT(lii_measured(e->service)),
-                 LII_TEXT(uri));
+                 "the place of %.*s is like http://127.0.0.1:9324 or https://HOST, not \"%.*s\"",
+                 LII_TEXT(lii_measured(e->service)), LII_TEXT(uri));
         return lii_redact_error(err, LI_E_INVALID, uri);
     }
     p = endpoint_new(client, endpoints, lii_measured(e->service), lii_measured(e->target), uri);
@@ -79,7 +83,8 @@ li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, co
 }
 
 /* id is the service's name in AWS_ENDPOINT_URL_ID. */
-static li_status derive(lii_aws *client, const li_engine *engine, lii_aws_endpoint **endpoints, const char *service, const char *id, li_error *err)
+static li_status derive(lii_aws *client, const li_engine *engine, lii_aws_endpoint **endpoints, const char *service,
+                        const char *id, li_error *err)
 {
     li_slice uri = lii_slice(lii_aws_configured_url(id), LI_Z);
     const lii_aws_partition *partition;
@@ -88,9 +93,11 @@ static li_status derive(lii_aws *client, const li_engine *engine, lii_aws_endpoi
 
     uri.len -= uri.len > 0 && uri.ptr[uri.len - 1] == '/';
     if (uri.ptr && !is_good(uri))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, service, "AWS_ENDPOINT_URL_%s and AWS_ENDPOINT_URL must have the form https://HOST[:PORT]", id);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, service,
+                         "AWS_ENDPOINT_URL_%s and AWS_ENDPOINT_URL must have the form https://HOST[:PORT]", id);
     if (uri.ptr) {
-        snprintf(text, sizeof text, "AWS requests for %s go to %.*s, as AWS_ENDPOINT_URL_%s or AWS_ENDPOINT_URL says", service, LII_TEXT(uri), id);
+        snprintf(text, sizeof text, "AWS requests for %s go to %.*s, as AWS_ENDPOINT_URL_%s or AWS_ENDPOINT_URL says",
+                 service, LII_TEXT(uri), id);
         li_part_log(engine, LI_LOG_INFO, text);
     }
     for (partition = lii_aws_partitions; partition->name; partition++) {
@@ -103,10 +110,17 @@ static li_status derive(lii_aws *client, const li_engine *engine, lii_aws_endpoi
     return LI_OK;
 }
 
-li_status lii_aws_endpoints_derive(lii_aws *client, const li_engine *engine, lii_aws_endpoint **endpoints, li_error *err)
+li_status lii_aws_endpoints_derive(lii_aws *client, const li_engine *engine, lii_aws_endpoint **endpoints,
+                                   li_error *err)
 {
-    static const char *const services[][2] = { { "sqs", "SQS" }, { "kinesis", "KINESIS" }, { "dynamodb", "DYNAMODB_STREAMS" }, { "sns", "SNS" },
-                                               { "events", "EVENTBRIDGE" }, { "s3", "S3" }, { "secretsmanager", "SECRETS_MANAGER" }, { "kafka", "KAFKA" } };
+    static const char *const services[][2] = { { "sqs", "SQS" },
+                                               { "kinesis", "KINESIS" },
+                                               { "dynamodb", "DYNAMODB_STREAMS" },
+                                               { "sns", "SNS" },
+                                               { "events", "EVENTBRIDGE" },
+                                               { "s3", "S3" },
+                                               { "secretsmanager", "SECRETS_MANAGER" },
+                                               { "kafka", "KAFKA" } };
     li_status status = LI_OK;
     size_t i;
 
@@ -119,7 +133,7 @@ void lii_aws_queue_url(const lii_aws_request *r, const lii_arn *arn, lii_buf *ou
 {
     char url[LII_AWS_URL], why[LII_AWS_MESSAGE];
 
-    lii_aws_base_url(r->endpoint, r->region, url, why);            /* with a wrong region, the request fails later */
+    lii_aws_base_url(r->endpoint, r->region, url, why); /* with a wrong region, the request fails later */
     lii_buf_addf(out, "%s/%.*s/%.*s", url, LII_TEXT(arn->account), LII_TEXT(arn->resource));
 }
 

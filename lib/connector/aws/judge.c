@@ -17,18 +17,22 @@ static const struct {
     li_status status;
     const char *codes;
 } classes[] = {
-    { LI_E_THROTTLED, " Throttling ThrottlingException ThrottledException RequestThrottledException TooManyRequestsException "
-                      "ProvisionedThroughputExceededException TransactionInProgressException RequestLimitExceeded BandwidthLimitExceeded "
-                      "LimitExceededException RequestThrottled SlowDown PriorRequestNotComplete EC2ThrottledException "
-                      "Throttled OverLimit KmsThrottled KMS.ThrottlingException KMSThrottling KMSThrottlingException " },
-    { LI_E_IO, " RequestTimeout RequestTimeoutException InternalError InternalException InternalFailure InternalFailureException "
-               "InternalServerError ServiceUnavailable " },
-    { LI_E_DENIED, " AccessDenied AccessDeniedException AuthorizationError NotAuthorized NotAuthorizedForSourceException KmsAccessDenied "
-                   "KMSAccessDenied KMSAccessDeniedException AuthorizationHeaderMalformed ExpiredToken ExpiredTokenException "
-                   "IncompleteSignature IncompleteSignatureException InvalidAccessKeyId InvalidClientTokenId InvalidSecurity "
-                   "InvalidSignatureException InvalidToken MissingAuthenticationToken MissingAuthenticationTokenException RequestExpired "
-                   "RequestTimeTooSkewed SignatureDoesNotMatch TokenRefreshRequired UnrecognizedClientException " },
-    { LI_E_NOT_FOUND, " ResourceNotFoundException QueueDoesNotExist AWS.SimpleQueueService.NonExistentQueue NotFound NoSuchBucket " },
+    { LI_E_THROTTLED,
+      " Throttling ThrottlingException ThrottledException RequestThrottledException TooManyRequestsException "
+      "ProvisionedThroughputExceededException TransactionInProgressException RequestLimitExceeded BandwidthLimitExceeded "
+      "LimitExceededException RequestThrottled SlowDown PriorRequestNotComplete EC2ThrottledException "
+      "Throttled OverLimit KmsThrottled KMS.ThrottlingException KMSThrottling KMSThrottlingException " },
+    { LI_E_IO,
+      " RequestTimeout RequestTimeoutException InternalError InternalException InternalFailure InternalFailureException "
+      "InternalServerError ServiceUnavailable " },
+    { LI_E_DENIED,
+      " AccessDenied AccessDeniedException AuthorizationError NotAuthorized NotAuthorizedForSourceException KmsAccessDenied "
+      "KMSAccessDenied KMSAccessDeniedException AuthorizationHeaderMalformed ExpiredToken ExpiredTokenException "
+      "IncompleteSignature IncompleteSignatureException InvalidAccessKeyId InvalidClientTokenId InvalidSecurity "
+      "InvalidSignatureException InvalidToken MissingAuthenticationToken MissingAuthenticationTokenException RequestExpired "
+      "RequestTimeTooSkewed SignatureDoesNotMatch TokenRefreshRequired UnrecognizedClientException " },
+    { LI_E_NOT_FOUND,
+      " ResourceNotFoundException QueueDoesNotExist AWS.SimpleQueueService.NonExistentQueue NotFound NoSuchBucket " },
     { LI_E_STATE, " ExpiredIteratorException ExpiredNextTokenException " },
     { LI_E_PRECONDITION, " TrimmedDataAccessException " },
 };
@@ -57,9 +61,10 @@ static li_status of_code(const char *code, li_status otherwise)
 static li_status of_http(long http)
 {
     return http == 429 || http == 503 || http == 509 ? LI_E_THROTTLED
-           : http == 401 || http == 403 ? LI_E_DENIED
-           : http == 404 ? LI_E_NOT_FOUND
-           : http == 408 || http >= 500 ? LI_E_IO : LI_E_INVALID;
+           : http == 401 || http == 403              ? LI_E_DENIED
+           : http == 404                             ? LI_E_NOT_FOUND
+           : http == 408 || http >= 500              ? LI_E_IO
+                                                     : LI_E_INVALID;
 }
 
 static int is_bad_certificate(int curl)
@@ -69,17 +74,19 @@ static int is_bad_certificate(int curl)
 
 static void judge_connection(lii_aws_request *r, int curl)
 {
-    r->status = r->answer.status != LI_OK ? r->answer.status
+    r->status = r->answer.status != LI_OK           ? r->answer.status
                 : curl == CURLE_ABORTED_BY_CALLBACK ? LI_E_CANCELLED
-                : curl == CURLE_OUT_OF_MEMORY ? LI_E_NOMEM
-                : curl == CURLE_OPERATION_TIMEDOUT ? LI_E_TIMEOUT
-                : is_bad_certificate(curl) ? LI_E_DENIED : LI_E_IO;
+                : curl == CURLE_OUT_OF_MEMORY       ? LI_E_NOMEM
+                : curl == CURLE_OPERATION_TIMEDOUT  ? LI_E_TIMEOUT
+                : is_bad_certificate(curl)          ? LI_E_DENIED
+                                                    : LI_E_IO;
     if (is_bad_certificate(curl) || curl == CURLE_SSL_CONNECT_ERROR || curl == CURLE_SSL_CIPHER)
         snprintf(r->code, sizeof r->code, "TLS error");
     else if (curl == CURLE_COULDNT_RESOLVE_HOST && !r->endpoint->uri && !r->is_direct)
         snprintf(r->code, sizeof r->code, "DNS error");
     if (r->answer.status != LI_OK || !r->message[0])
-        snprintf(r->message, sizeof r->message, "%s", r->answer.status != LI_OK ? li_strerror(r->status) : curl_easy_strerror((CURLcode)curl));
+        snprintf(r->message, sizeof r->message, "%s",
+                 r->answer.status != LI_OK ? li_strerror(r->status) : curl_easy_strerror((CURLcode)curl));
 }
 
 /* ---- the body of an error */
@@ -100,7 +107,8 @@ static void copy_member(lii_json_value object, const char *name, const char *oth
 {
     lii_json_value value = lii_json_get(object, name, LI_Z);
     char text[LII_AWS_MESSAGE];
-    size_t len = lii_json_text(value.type == LII_JSON_STRING ? value : lii_json_get(object, other, LI_Z), text, sizeof text);
+    size_t len =
+        lii_json_text(value.type == LII_JSON_STRING ? value : lii_json_get(object, other, LI_Z), text, sizeof text);
 
     copy_line(lii_slice(text, len < sizeof text ? len : sizeof text), out, size);
 }
@@ -161,23 +169,31 @@ li_status lii_aws_judge_entry(lii_aws_request *r, lii_json_value entry)
 
 static int lacks_permission(const lii_aws_request *r)
 {
-    return strstr(r->code, "AccessDenied") || strstr(r->code, "AuthorizationError") || strstr(r->code, "NotAuthorized") || strstr(r->code, "Forbidden");
+    return strstr(r->code, "AccessDenied") || strstr(r->code, "AuthorizationError") ||
+           strstr(r->code, "NotAuthorized") || strstr(r->code, "Forbidden");
 }
 
 static void advise(const lii_aws_request *r, li_status status, const char *operation, char *out, size_t size)
 {
-    const char *batch = strstr(operation, "Batch");        /* IAM has no actions for the batch operations of SQS */
+    const char *batch = strstr(operation, "Batch"); /* IAM has no actions for the batch operations of SQS */
 
     if (r->signing != LII_AWS_SIGNED)
         return;
-    if (lacks_permission(r) && !strstr(r->code, "KMS") && !strstr(r->code, "Kms") && !strstr(r->message, "KMS") && !strstr(r->message, "kms:"))
-        snprintf(out, size, " (the credentials need the IAM action %s:%.*s)", r->endpoint->service, batch ? (int)(batch - operation) : 40, operation);
+    if (lacks_permission(r) && !strstr(r->code, "KMS") && !strstr(r->code, "Kms") && !strstr(r->message, "KMS") &&
+        !strstr(r->message, "kms:"))
+        snprintf(out, size, " (the credentials need the IAM action %s:%.*s)", r->endpoint->service,
+                 batch ? (int)(batch - operation) : 40, operation);
     else if (is_one_of(expired_key, r->code))
-        snprintf(out, size, " (the access key has expired, and %s)", r->generation > 0 ? "is being fetched again" : "must be replaced");
+        snprintf(out, size, " (the access key has expired, and %s)",
+                 r->generation > 0 ? "is being fetched again" : "must be replaced");
     else if (is_one_of(unknown_key, r->code))
-        snprintf(out, size, " (the access key is unknown in %s: it was deleted, is of another partition, or the region is not enabled)", r->region);
+        snprintf(
+            out, size,
+            " (the access key is unknown in %s: it was deleted, is of another partition, or the region is not enabled)",
+            r->region);
     else if (strstr(r->message, "scoped to a valid region") || strcmp(r->code, "AuthorizationHeaderMalformed") == 0)
-        snprintf(out, size, " (wrong region: the request is for %s, but the endpoint serves another region)", r->region);
+        snprintf(out, size, " (wrong region: the request is for %s, but the endpoint serves another region)",
+                 r->region);
     else if (strcmp(r->code, "DNS error") == 0)
         snprintf(out, size, " (check that the region %s exists)", r->region);
     else if (status == LI_E_NOT_FOUND && r->http && r->code[0] && !r->path)
@@ -197,7 +213,8 @@ void lii_aws_describe(const lii_aws_request *r, li_status status, char out[LII_A
     if (!r->code[0] && !message[0])
         message = status == LI_E_JSON ? "the response does not have the format of this operation" : li_strerror(status);
     advise(r, status, operation, advice, sizeof advice);
-    snprintf(out, LII_AWS_TEXT, "%.40s failed%s: %s%s%.499s%s", operation, http, r->code, r->code[0] && message[0] ? ": " : "", message, advice);
+    snprintf(out, LII_AWS_TEXT, "%.40s failed%s: %s%s%.499s%s", operation, http, r->code,
+             r->code[0] && message[0] ? ": " : "", message, advice);
 }
 
 uint32_t lii_aws_failure_key(const lii_aws_request *r, li_status status)
@@ -223,7 +240,8 @@ static const char *reason_of(const lii_aws_request *r, li_status status)
     }
 }
 
-void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *r, li_status status)
+void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *r,
+                  li_status status)
 {
     uint32_t key = status == LI_OK ? 0 : lii_aws_failure_key(r, status), before = *last;
     int is_connection = status == LI_E_IO || status == LI_E_TIMEOUT || status == LI_E_NOT_FOUND;
@@ -234,7 +252,7 @@ void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *
     *last = key;
     health->n_failing += (key != 0) - (before != 0);
     if (key == 0 && before != 0) {
-        if (before == health->shown)   /* another failure, if there is one, takes its place when it recurs */
+        if (before == health->shown) /* another failure, if there is one, takes its place when it recurs */
             health->shown = 0;
         if (health->n_failing == 0)
             host->state(host->host, LI_OK, NULL, NULL);

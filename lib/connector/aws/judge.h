@@ -9,8 +9,8 @@ enum { LII_AWS_TEXT = LII_AWS_CODE + LII_AWS_MESSAGE + 210 };
 
 /* Whether the calls of one event source work. The source's lock protects it. */
 typedef struct lii_aws_health {
-    int32_t n_failing;                 /* kinds of call whose last request failed */
-    uint32_t shown;                    /* the key of the failure that the mapping shows, or 0 */
+    int32_t n_failing; /* kinds of call whose last request failed */
+    uint32_t shown;    /* the key of the failure that the mapping shows, or 0 */
 } lii_aws_health;
 
 /* Sets status, http, code, message and needs_new_key. curl is a CURLcode, and error_type is the header x-amzn-ErrorType
@@ -29,6 +29,7 @@ void lii_aws_describe(const lii_aws_request *request, li_status status, char out
 uint32_t lii_aws_failure_key(const lii_aws_request *request, li_status status);
 /* Reports a new failure to the mapping, and reports recovery when no kind of call fails any more (ESM-20). *last
  * belongs to one kind of call, such as the deletions from a queue or the reads from one shard, and starts as 0. */
-void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *request, li_status status);
+void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *request,
+                  li_status status);
 
 #endif

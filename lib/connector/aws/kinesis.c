@@ -23,7 +23,8 @@ static void name_stream_twice(const lii_shard_source *s, lii_json_writer *w)
 
 static uint64_t created_ms(lii_json_value answer)
 {
-    return lii_shards_time_ms(lii_json_get(lii_json_get(answer, "StreamDescriptionSummary", LI_Z), "StreamCreationTimestamp", LI_Z));
+    return lii_shards_time_ms(
+        lii_json_get(lii_json_get(answer, "StreamDescriptionSummary", LI_Z), "StreamCreationTimestamp", LI_Z));
 }
 
 /* Kinesis rejects NextToken together with StreamARN or StreamName. */
@@ -48,7 +49,9 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
         lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
         lii_shards_text(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
         lii_shards_text(lii_json_get(one, "AdjacentParentShardId", LI_Z), shard->parents[1], sizeof shard->parents[1]);
-        shard->is_closed = lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type == LII_JSON_STRING;
+        shard->is_closed =
+            lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type ==
+            LII_JSON_STRING;
         return 1;
     }
     lii_shards_keep(&s->page, token);
@@ -63,15 +66,20 @@ static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
     lii_json_begin(&w, body);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "ShardId", shard->id, LI_Z);
-    lii_json_member_string(&w, "ShardIteratorType", shard->is_latest  ? "LATEST"
-                                                    : position[0] == '@' ? "AT_TIMESTAMP"
-                                                    : position[0]        ? "AFTER_SEQUENCE_NUMBER" : "TRIM_HORIZON", LI_Z);
+    lii_json_member_string(&w, "ShardIteratorType",
+                           shard->is_latest     ? "LATEST"
+                           : position[0] == '@' ? "AT_TIMESTAMP"
+                           : position[0]        ? "AFTER_SEQUENCE_NUMBER"
+                                                : "TRIM_HORIZON",
+                           LI_Z);
     if (!shard->is_latest && position[0] == '@') {
         char seconds[40];
         uint64_t ms = strtoull(position + 1, NULL, 10);
 
         lii_json_key(&w, "Timestamp");
-        lii_json_raw(&w, seconds, (size_t)snprintf(seconds, sizeof seconds, "%llu.%03u", (unsigned long long)(ms / 1000), (unsigned)(ms % 1000)));
+        lii_json_raw(&w, seconds,
+                     (size_t)snprintf(seconds, sizeof seconds, "%llu.%03u", (unsigned long long)(ms / 1000),
+                                      (unsigned)(ms % 1000)));
     } else if (!shard->is_latest && position[0]) {
         lii_json_member_string(&w, "StartingSequenceNumber", position, LI_Z);
     }
@@ -91,10 +99,11 @@ static li_slice add_text(lii_buf *out, lii_json_value text)
     return s;
 }
 
-static li_status write_record(const lii_shard_source *s, const lii_aws_shard *shard, lii_json_value record, lii_buf *out, lii_shards_record *r)
+static li_status write_record(const lii_shard_source *s, const lii_aws_shard *shard, lii_json_value record,
+                              lii_buf *out, lii_shards_record *r)
 {
-    lii_json_value key = lii_json_get(record, "PartitionKey", LI_Z), sequence = lii_json_get(record, "SequenceNumber", LI_Z),
-                   data = lii_json_get(record, "Data", LI_Z);
+    lii_json_value key = lii_json_get(record, "PartitionKey", LI_Z),
+                   sequence = lii_json_get(record, "SequenceNumber", LI_Z), data = lii_json_get(record, "Data", LI_Z);
     size_t at = out->len, len;
 
     if (sequence.type != LII_JSON_STRING || data.type != LII_JSON_STRING)
@@ -103,7 +112,7 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
     lii_buf_add_z(out, "{\"kinesis\":{\"kinesisSchemaVersion\":\"1.0\",\"partitionKey\":");
     if (key.type == LII_JSON_STRING)
         lii_buf_add(out, key.ptr, key.len);
-    else                               /* a stream with the AUTO distribution strategy has records without a key */
+    else /* a stream with the AUTO distribution strategy has records without a key */
         lii_buf_add_z(out, "\"\"");
     lii_buf_add_z(out, ",\"sequenceNumber\":");
     lii_buf_add(out, sequence.ptr, sequence.len);
@@ -111,12 +120,16 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
     lii_buf_add_z(out, ",\"data\":");
     lii_buf_add(out, data.ptr, data.len);
     r->data_end = out->len - at;
-    lii_buf_addf(out, ",\"approximateArrivalTimestamp\":%llu.%03u", (unsigned long long)(r->arrival_ms / 1000), (unsigned)(r->arrival_ms % 1000));
+    lii_buf_addf(out, ",\"approximateArrivalTimestamp\":%llu.%03u", (unsigned long long)(r->arrival_ms / 1000),
+                 (unsigned)(r->arrival_ms % 1000));
     r->inner_end = out->len - at;
     lii_buf_addf(out, "},\"eventSource\":\"aws:kinesis\",\"eventVersion\":\"1.0\",\"eventID\":\"%s:", shard->id);
     lii_buf_add(out, sequence.ptr + 1, sequence.len - 1);
-    lii_buf_addf(out, ",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
-                      "\"eventSourceARN\":\"%s\"}", s->partition, s->account, s->region, s->arn);
+    lii_buf_addf(
+        out,
+        ",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
+        "\"eventSourceARN\":\"%s\"}",
+        s->partition, s->account, s->region, s->arn);
     r->len = out->len - at;
     r->sequence = add_text(out, sequence);
     r->key = add_text(out, key);
@@ -142,7 +155,8 @@ static li_status view(void *self, const li_item *item, const li_writer *out, li_
     return status == LI_OK ? out->write(out->self, r->json + r->inner_end + 1, r->len - r->inner_end - 1) : status;
 }
 
-static li_status describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+static li_status describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                          const li_writer *out)
 {
     return lii_shards_describe(self, lane, items, n, 1, out);
 }
@@ -152,14 +166,24 @@ static const li_source_data filtered = { sizeof filtered, { "data", NULL }, LI_F
 static const li_source_traits traits = { .size = sizeof traits,
                                          .batch_info = "KinesisBatchInfo",
                                          .features = LI_TRAIT_KEEPS | LI_TRAIT_LIMITS | LI_TRAIT_PARALLEL,
-                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON | 1u << LI_POSITION_TIME,
+                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON |
+                                                      1u << LI_POSITION_TIME,
                                          .fetch_max = 10000,
                                          .window_from = LI_WINDOW_FROM_ANSWER };
 
-static const li_source_ops ops = { LII_SHARDS_METHODS, .name = "kinesis", .data = &filtered, .view = view, .traits = &traits, .describe = describe };
+static const li_source_ops ops = { LII_SHARDS_METHODS, .name = "kinesis", .data = &filtered,
+                                   .view = view,       .traits = &traits, .describe = describe };
 
-const lii_shards_service lii_kinesis = {
-    .ops = &ops, .type = "application/x-amz-json-1.1", .list = "Kinesis_20131202.ListShards", .iterator = "Kinesis_20131202.GetShardIterator",
-    .records = "Kinesis_20131202.GetRecords", .summary = "Kinesis_20131202.DescribeStreamSummary", .at_once = 10000, .ask_list = ask_list,
-    .created_ms = created_ms, .next_shard = next_shard, .ask_iterator = ask_iterator, .name_stream = name_stream, .write = write_record
-};
+const lii_shards_service lii_kinesis = { .ops = &ops,
+                                         .type = "application/x-amz-json-1.1",
+                                         .list = "Kinesis_20131202.ListShards",
+                                         .iterator = "Kinesis_20131202.GetShardIterator",
+                                         .records = "Kinesis_20131202.GetRecords",
+                                         .summary = "Kinesis_20131202.DescribeStreamSummary",
+                                         .at_once = 10000,
+                                         .ask_list = ask_list,
+                                         .created_ms = created_ms,
+                                         .next_shard = next_shard,
+                                         .ask_iterator = ask_iterator,
+                                         .name_stream = name_stream,
+                                         .write = write_record };

@@ -122,11 +122,11 @@ static li_status take_answer_locked(lii_shard_source *s)
         memset(&found, 0, sizeof found);
         if (!s->service->next_shard(s, answer, &at, &found))
             break;
-        if (found.id[0])               /* ShardId is optional in DynamoDB's model */
+        if (found.id[0]) /* ShardId is optional in DynamoDB's model */
             status = add_locked(s, &found);
     }
     if (status == LI_OK && s->page.len > 0 && lii_crc32(s->page.data, s->page.len) == page)
-        return LI_E_JSON;              /* the same page would be requested for ever, without a pause */
+        return LI_E_JSON; /* the same page would be requested for ever, without a pause */
     return status;
 }
 
@@ -194,7 +194,8 @@ static int prepare(lii_aws_request *r)
 static void end_summary_locked(lii_shard_source *s, li_status status)
 {
     char text[LII_AWS_TEXT];
-    uint32_t key = status != LI_OK && status != LI_E_NOT_FOUND && s->listing.http ? lii_aws_failure_key(&s->listing, status) : 0;
+    uint32_t key =
+        status != LI_OK && status != LI_E_NOT_FOUND && s->listing.http ? lii_aws_failure_key(&s->listing, status) : 0;
 
     if (key != 0 && key != s->summary_failure) {
         lii_aws_describe(&s->listing, status, text);

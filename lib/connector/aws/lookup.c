@@ -13,7 +13,7 @@ enum { LOOKUP_MS = 15000, LOOKUP_BYTES_MAX = 1048576, OBJECT_MS = 60000, OBJECT_
 
 typedef struct lookup {
     lii_aws_request request;
-    lii_aws_endpoint signing_only;     /* of a token, for which no request is sent */
+    lii_aws_endpoint signing_only; /* of a token, for which no request is sent */
     int32_t kind;
     lii_buf path;
     li_access_done done;
@@ -27,9 +27,13 @@ static const lii_aws_endpoint *endpoint_for(const lii_aws_connection *c, int32_t
 
     if (kind == LI_ACCESS_S3_OBJECT) {
         snprintf(bucket, sizeof bucket, "%.*s", (int)strcspn(name, "/"), name);
-        return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, "s3") ? lii_aws_endpoint_of(c->first, bucket) : NULL;
+        return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, "s3")
+                   ? lii_aws_endpoint_of(c->first, bucket)
+                   : NULL;
     }
-    return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, service) ? lii_aws_endpoint_of(c->first, name) : NULL;
+    return lii_aws_arn_read(name, strlen(name), arn) == 0 && lii_slice_is(arn->service, service)
+               ? lii_aws_endpoint_of(c->first, name)
+               : NULL;
 }
 
 int32_t lii_aws_lookup_has(void *connection, int32_t kind, const char *name)
@@ -37,7 +41,8 @@ int32_t lii_aws_lookup_has(void *connection, int32_t kind, const char *name)
     const lii_aws_connection *c = connection;
     lii_arn arn;
 
-    return kind == LI_ACCESS_MSK_TOKEN ? c->keys && strlen(name) < LII_AWS_REGION : endpoint_for(c, kind, name, &arn) != NULL;
+    return kind == LI_ACCESS_MSK_TOKEN ? c->keys && strlen(name) < LII_AWS_REGION
+                                       : endpoint_for(c, kind, name, &arn) != NULL;
 }
 
 /* Replaces the response by its SecretString. */
@@ -50,7 +55,8 @@ static li_status unwrap_secret(lii_aws_request *r)
         return LI_E_JSON;
     secret = lii_json_get(lii_json_root(text->data, text->len), "SecretString", LI_Z);
     if (secret.type != LII_JSON_STRING) {
-        snprintf(r->message, sizeof r->message, "the secret has no SecretString; store its JSON as text, not as binary");
+        snprintf(r->message, sizeof r->message,
+                 "the secret has no SecretString; store its JSON as text, not as binary");
         return LI_E_INVALID;
     }
     lii_buf_clear(&r->body);
@@ -70,7 +76,7 @@ static void looked_up(lii_aws_request *r)
     if (status == LI_OK) {
         l->done(l->user, LI_OK, r->answer.data, r->answer.len);
     } else {
-        if (l->kind == LI_ACCESS_S3_OBJECT && r->code[0])        /* the Lambda API passes this on */
+        if (l->kind == LI_ACCESS_S3_OBJECT && r->code[0]) /* the Lambda API passes this on */
             snprintf(text, sizeof text, "S3 Error Code: %s. S3 Error Message: %.400s", r->code, r->message);
         else
             lii_aws_describe(r, status, text);
@@ -132,7 +138,8 @@ void lii_aws_lookup_get(void *connection, int32_t kind, const char *name, li_acc
     }
     *l = (lookup){ .signing_only = { .client = c->client }, .kind = kind, .done = done, .user = user };
     endpoint = endpoint_for(c, kind, name, &arn);
-    snprintf(region, sizeof region, "%.*s", (int)(endpoint ? arn.region.len : strlen(name)), endpoint ? arn.region.ptr : name);
+    snprintf(region, sizeof region, "%.*s", (int)(endpoint ? arn.region.len : strlen(name)),
+             endpoint ? arn.region.ptr : name);
     lii_aws_request_begin(&l->request, endpoint ? endpoint : &l->signing_only, region);
     lii_buf_init(&l->path, &lii_malloc_allocator);
     l->request.answer.limit = LOOKUP_BYTES_MAX;

@@ -16,12 +16,14 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     lii_arn arn;
 
     (void)engine;
-    if (!endpoint || lii_aws_arn_read(wanted->arn, strlen(wanted->arn), &arn) != 0 || lii_word_place("sqs kinesis dynamodb", ' ', arn.service) < 0)
+    if (!endpoint || lii_aws_arn_read(wanted->arn, strlen(wanted->arn), &arn) != 0 ||
+        lii_word_place("sqs kinesis dynamodb", ' ', arn.service) < 0)
         return LI_E_NOT_FOUND;
     snprintf(region, sizeof region, "%.*s", LII_TEXT(arn.region));
     if (!lii_aws_base_url(endpoint, region, url, why))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, wanted->arn, "Invalid EventSourceArn: %s", why);
-    status = lii_slice_is(arn.service, "sqs") ? lii_sqs_source_make(endpoint, &arn, source) : lii_shards_source_make(endpoint, wanted->arn, &arn, source);
+    status = lii_slice_is(arn.service, "sqs") ? lii_sqs_source_make(endpoint, &arn, source)
+                                              : lii_shards_source_make(endpoint, wanted->arn, &arn, source);
     return status == LI_E_NOMEM ? lii_no_memory(err, "a source") : status;
 }
 
@@ -71,18 +73,22 @@ static li_status set_provider(li_engine *engine, lii_aws_connection *p, li_error
 
     while (endpoint && strcmp(endpoint->service, "secretsmanager") != 0 && strcmp(endpoint->service, "s3") != 0)
         endpoint = endpoint->next;
-    return (!endpoint && !p->keys) || li_access_provider_get(engine) ? LI_OK : li_access_provider_set(engine, &provider, err);
+    return (!endpoint && !p->keys) || li_access_provider_get(engine) ? LI_OK
+                                                                     : li_access_provider_set(engine, &provider, err);
 }
 
 static void warn_of_variables(const li_engine *engine)
 {
     if (lii_aws_is_true("AWS_USE_FIPS_ENDPOINT") || lii_aws_is_true("AWS_USE_DUALSTACK_ENDPOINT"))
-        li_part_log(engine, LI_LOG_WARN, "AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT are not supported; name each such endpoint with "
-                                         "AWS_ENDPOINT_URL_<SERVICE>");
+        li_part_log(
+            engine, LI_LOG_WARN,
+            "AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT are not supported; name each such endpoint with "
+            "AWS_ENDPOINT_URL_<SERVICE>");
 }
 
 /* Later endpoints take precedence, so the derived ones come first. */
-static li_status fill(lii_aws_connection *p, li_engine *engine, const li_endpoint *endpoints, size_t n, const li_aws_options *o, li_error *err)
+static li_status fill(lii_aws_connection *p, li_engine *engine, const li_endpoint *endpoints, size_t n,
+                      const li_aws_options *o, li_error *err)
 {
     li_status status = lii_aws_configure(p->client, o->is_real, err);
     lii_aws_endpoint *endpoint;
@@ -111,7 +117,8 @@ li_status li_aws_options_init(li_aws_options *options, size_t size)
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const li_aws_options *options, li_error *err)
+li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const li_aws_options *options,
+                         li_error *err)
 {
     li_aws_options o = LI_AWS_OPTIONS_INIT;
     li_source_finder finder = { sizeof finder, find, NULL, NULL };
@@ -125,7 +132,8 @@ li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t
     status = lii_options_read(&o, sizeof o, options, "li_aws_options", err);
     for (i = 0; status == LI_OK && i < n; i++)
         if (lii_word_place(services, ' ', lii_measured(endpoints[i].service)) < 0)
-            status = lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "service", "the library \"aws\" has no client for the service \"%.*s\"; it has: %s",
+            status = lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "service",
+                               "the library \"aws\" has no client for the service \"%.*s\"; it has: %s",
                                LII_TEXT(lii_measured(endpoints[i].service)), services);
     if (status != LI_OK)
         return status;
@@ -156,7 +164,8 @@ static li_status connect_to(li_engine *engine, const li_endpoint *endpoints, siz
 
 const li_part *li_part_aws(void)
 {
-    static const li_part part = { sizeof part, 1, 0, "aws", "libcurl " LIBCURL_VERSION, NULL, 0, services, connect_to, lii_aws_ask };
+    static const li_part part = { sizeof part, 1, 0,        "aws",      "libcurl " LIBCURL_VERSION,
+                                  NULL,        0, services, connect_to, lii_aws_ask };
 
     return &part;
 }

@@ -79,7 +79,8 @@ static int call_failed(const provider_call *c, const char *who)
 static int set_header(provider_call *c, const char *name, li_slice value)
 {
     lii_buf_clear(&c->header);
-    if (lii_buf_addf(&c->header, "%s: %.*s%c", name, (int)value.len, value.len > 0 ? value.ptr : "", '\0') != LI_OK || strpbrk(c->header.data, "\r\n"))
+    if (lii_buf_addf(&c->header, "%s: %.*s%c", name, (int)value.len, value.len > 0 ? value.ptr : "", '\0') != LI_OK ||
+        strpbrk(c->header.data, "\r\n"))
         return lii_aws_fetch_fail(c->fetch, "the token for the %s header must be a single line", name);
     c->request.header = c->header.data;
     lii_aws_hide(&c->request, value);
@@ -118,7 +119,8 @@ static void choose_region(const lii_aws_fetch *f, const lii_aws_role *role, char
     const lii_aws_partition *partition;
     lii_arn arn;
 
-    snprintf(region, LII_AWS_REGION, "%.*s", LII_TEXT(role->region.len > 0 ? role->region : lii_slice(f->region, LI_Z)));
+    snprintf(region, LII_AWS_REGION, "%.*s",
+             LII_TEXT(role->region.len > 0 ? role->region : lii_slice(f->region, LI_Z)));
     if (lii_arn_parse(role->arn.ptr, role->arn.len, &arn) != 0)
         return;
     for (partition = lii_aws_partitions; partition->name; partition++)
@@ -135,7 +137,8 @@ static int read_role(provider_call *c)
     lii_aws_element(&c->request.answer, "<SecretAccessKey>", found.secret, sizeof found.secret);
     lii_aws_element(&c->request.answer, "<SessionToken>", found.token, sizeof found.token);
     lii_aws_element(&c->request.answer, "<Expiration>", expiration, sizeof expiration);
-    return lii_aws_fetch_set(c->fetch, lii_slice(found.key, LI_Z), lii_slice(found.secret, LI_Z), lii_slice(found.token, LI_Z), lii_slice(expiration, LI_Z));
+    return lii_aws_fetch_set(c->fetch, lii_slice(found.key, LI_Z), lii_slice(found.secret, LI_Z),
+                             lii_slice(found.token, LI_Z), lii_slice(expiration, LI_Z));
 }
 
 int lii_aws_from_role(lii_aws_fetch *f, const lii_aws_role *role)
@@ -181,9 +184,11 @@ static int is_container_url(const char *url)
     struct in_addr address;
     int is_allowed = strncmp(url, "https://", 8) == 0;
 
-    if (!is_allowed && strncmp(url, "http://", 7) == 0 && parsed && curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+    if (!is_allowed && strncmp(url, "http://", 7) == 0 && parsed &&
+        curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
         curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK)
-        is_allowed = lii_word_place("localhost [::1] 169.254.170.2 169.254.170.23 [fd00:ec2::23]", ' ', lii_slice(host, LI_Z)) >= 0 ||
+        is_allowed = lii_word_place("localhost [::1] 169.254.170.2 169.254.170.23 [fd00:ec2::23]", ' ',
+                                    lii_slice(host, LI_Z)) >= 0 ||
                      (inet_pton(AF_INET, host, &address) == 1 && ntohl(address.s_addr) >> 24 == 127);
     curl_free(host);
     curl_url_cleanup(parsed);
@@ -192,7 +197,8 @@ static int is_container_url(const char *url)
 
 int lii_aws_from_container(lii_aws_fetch *f)
 {
-    const char *relative = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), *full = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+    const char *relative = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
+               *full = lii_aws_getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
                *path = lii_aws_getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     li_slice token = lii_slice(lii_aws_getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN"), LI_Z);
     char *file = NULL;
@@ -201,19 +207,25 @@ int lii_aws_from_container(lii_aws_fetch *f)
 
     call_begin(&c, f, "");
     snprintf(f->origin, sizeof f->origin, "the container's credential endpoint");
-    snprintf(c.url, sizeof c.url, "%s%s", relative ? "http://169.254.170.2" : "", relative ? relative : full ? full : "");
+    snprintf(c.url, sizeof c.url, "%s%s", relative ? "http://169.254.170.2" : "",
+             relative ? relative
+             : full   ? full
+                      : "");
     if (relative && (relative[0] != '/'))
         return call_end(&c, lii_aws_fetch_fail(f, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must begin with a slash"));
     if (!is_container_url(c.url))
-        return call_end(&c, lii_aws_fetch_fail(f, "AWS_CONTAINER_CREDENTIALS_FULL_URI must be an https URL, or an http URL of a loopback address "
-                                                  "or of the ECS or EKS agent"));
+        return call_end(
+            &c, lii_aws_fetch_fail(
+                    f, "AWS_CONTAINER_CREDENTIALS_FULL_URI must be an https URL, or an http URL of a loopback address "
+                       "or of the ECS or EKS agent"));
     if (path && !(file = read_token(f, path, &token)))
         return call_end(&c, 0);
     has_header = token.len == 0 || set_header(&c, "Authorization", token);
     free(file);
     if (!has_header)
         return call_end(&c, 0);
-    return call_end(&c, call_send(&c, "GET") ? lii_aws_fetch_set_json(f, &c.request.answer, "Token") : call_failed(&c, f->origin));
+    return call_end(&c, call_send(&c, "GET") ? lii_aws_fetch_set_json(f, &c.request.answer, "Token")
+                                             : call_failed(&c, f->origin));
 }
 
 /* ---- EC2 instances */
@@ -234,7 +246,8 @@ static int open_session(provider_call *c, li_slice base)
     if (ask_instance(c, base, "PUT", "api/token", LII_S("")))
         return set_header(c, "X-aws-ec2-metadata-token", lii_piece(r->answer.data, r->answer.len));
     c->request.header = NULL;
-    return ((r->status == LI_E_TIMEOUT || (r->http >= 403 && r->http <= 405)) && !lii_aws_is_true("AWS_EC2_METADATA_V1_DISABLED")) ||
+    return ((r->status == LI_E_TIMEOUT || (r->http >= 403 && r->http <= 405)) &&
+            !lii_aws_is_true("AWS_EC2_METADATA_V1_DISABLED")) ||
            call_failed(c, "the instance metadata service gave no session token");
 }
 
@@ -248,14 +261,16 @@ int lii_aws_from_instance(lii_aws_fetch *f, li_slice base, li_slice mode)
     if (lii_aws_is_true("AWS_EC2_METADATA_DISABLED"))
         return lii_aws_fetch_fail(f, "AWS_EC2_METADATA_DISABLED turns off the instance metadata service");
     if (base.len == 0)
-        base = mode.len == 4 && strncasecmp(mode.ptr, "IPv6", 4) == 0 ? LII_S("http://[fd00:ec2::254]") : LII_S("http://169.254.169.254");
+        base = mode.len == 4 && strncasecmp(mode.ptr, "IPv6", 4) == 0 ? LII_S("http://[fd00:ec2::254]")
+                                                                      : LII_S("http://169.254.169.254");
     base.len -= base.ptr[base.len - 1] == '/';
     call_begin(&c, f, "");
     response = &c.request.answer;
     if (!open_session(&c, base))
         return call_end(&c, 0);
     if (!ask_instance(&c, base, "GET", path, LII_S("")))
-        return call_end(&c, call_failed(&c, c.request.http == 404 ? "the instance has no IAM role" : "the instance metadata service named no role"));
+        return call_end(&c, call_failed(&c, c.request.http == 404 ? "the instance has no IAM role"
+                                                                  : "the instance metadata service named no role"));
     snprintf(role, sizeof role, "%.*s", LII_TEXT(lii_piece(response->data, response->len)));
     role[strspn(role, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_+=,.@-")] = '\0';
     snprintf(f->origin, sizeof f->origin, "the instance's role %s", role);

@@ -36,7 +36,8 @@ static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
  * caller frees the list. */
 static const char **environment_new(void)
 {
-    static const char secrets[] = "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN AWS_CONTAINER_AUTHORIZATION_TOKEN PGPASSWORD";
+    static const char secrets[] =
+        "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN AWS_CONTAINER_AUTHORIZATION_TOKEN PGPASSWORD";
     const char **list;
     size_t n = 0, i;
 
@@ -65,7 +66,8 @@ static int run_script(process_run *run, const char *script, const char *const *e
     options.on_end = on_end;
     options.user = run;
     f->is_done = 0;
-    is_started = li_processes_new(&processes, &err) == LI_OK && li_process_start(processes, &options, &process, &err) == LI_OK;
+    is_started = li_processes_new(&processes, &err) == LI_OK &&
+                 li_process_start(processes, &options, &process, &err) == LI_OK;
     has_ended = is_started && lii_aws_fetch_wait(f, PROCESS_MS);
     li_processes_free(processes);
     if (!is_started)

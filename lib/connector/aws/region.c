@@ -46,9 +46,11 @@ int lii_aws_base_url(const lii_aws_endpoint *e, const char *region, char url[LII
     else if (!partition)
         snprintf(why, LII_AWS_MESSAGE, "\"%s\" is not the name of an AWS region, such as eu-west-1", region);
     else if (e->partition && e->partition != partition)
-        snprintf(why, LII_AWS_MESSAGE, "the region %s is in the partition %s, but the ARN begins with arn:%s:", region, partition->name, e->partition->name);
+        snprintf(why, LII_AWS_MESSAGE, "the region %s is in the partition %s, but the ARN begins with arn:%s:", region,
+                 partition->name, e->partition->name);
     else
-        snprintf(url, LII_AWS_URL, "https://%s%s.%s.%s", strcmp(e->service, "dynamodb") == 0 ? "streams." : "", e->service, region, partition->domain);
+        snprintf(url, LII_AWS_URL, "https://%s%s.%s.%s", strcmp(e->service, "dynamodb") == 0 ? "streams." : "",
+                 e->service, region, partition->domain);
     return url[0] != '\0';
 }
 

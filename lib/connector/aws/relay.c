@@ -7,14 +7,14 @@
 
 #include "connector/aws/aws.h"
 
-enum { TIMEOUT_MS = 360000, HEADERS_MAX = 90, HEADER_BYTES_MAX = 65536 };        /* StartSyncExecution may take five minutes */
+enum { TIMEOUT_MS = 360000, HEADERS_MAX = 90, HEADER_BYTES_MAX = 65536 }; /* StartSyncExecution may take five minutes */
 
 typedef struct relayed {
     lii_aws_request request;
     lii_aws_endpoint *endpoint;
     struct curl_slist *headers;
-    lii_buf line;                /* the method and the URL, each ending in NUL */
-    lii_buf head;                /* the names and values of the response's headers, each ending in NUL */
+    lii_buf line; /* the method and the URL, each ending in NUL */
+    lii_buf head; /* the names and values of the response's headers, each ending in NUL */
     int32_t status;
     li_api_respond respond;
     void *user;
@@ -23,7 +23,8 @@ typedef struct relayed {
 /* These describe one connection, or one way to transfer the body. */
 static int is_of_connection(li_slice name)
 {
-    static const char *const names[] = { "Connection", "Keep-Alive", "Transfer-Encoding", "Expect", "Upgrade", "TE", "Trailer", "Proxy-Connection", NULL };
+    static const char *const names[] = { "Connection", "Keep-Alive", "Transfer-Encoding", "Expect", "Upgrade",
+                                         "TE",         "Trailer",    "Proxy-Connection",  NULL };
     size_t i;
 
     for (i = 0; names[i]; i++)
@@ -36,7 +37,8 @@ static size_t take_header(char *line, size_t size, size_t n, void *user)
 {
     relayed *r = user;
     size_t len = size * n;
-    const char *colon = memchr(line, ':', len), *space = memchr(line, ' ', len), *value = colon ? colon + 1 : NULL, *end = line + len;
+    const char *colon = memchr(line, ':', len), *space = memchr(line, ' ', len), *value = colon ? colon + 1 : NULL,
+               *end = line + len;
 
     /* an interim response may have come before */
     if (len > 5 && memcmp(line, "HTTP/", 5) == 0 && space && end - space > 4) {
@@ -60,7 +62,7 @@ static int configure(lii_aws_request *request)
     curl_easy_setopt(h, CURLOPT_HTTPHEADER, r->headers);
     curl_easy_setopt(h, CURLOPT_HEADERFUNCTION, take_header);
     curl_easy_setopt(h, CURLOPT_HEADERDATA, r);
-    curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L);         /* an S3 key may contain "/../" */
+    curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L); /* an S3 key may contain "/../" */
     if (strcmp(request->method, "HEAD") == 0)
         curl_easy_setopt(h, CURLOPT_NOBODY, 1L);
     return (int)curl_easy_setopt(h, CURLOPT_URL, r->line.data + strlen(r->line.data) + 1);
@@ -84,7 +86,8 @@ static void done(lii_aws_request *request)
     size_t at = 0;
 
     response.status = request->status == LI_OK || request->http ? r->status : 0;
-    response.body = response.status ? lii_slice(request->answer.data, request->answer.len) : lii_slice(request->message, LI_Z);
+    response.body = response.status ? lii_slice(request->answer.data, request->answer.len)
+                                    : lii_slice(request->message, LI_Z);
     for (; response.status && at < r->head.len && response.n_headers < HEADERS_MAX; response.n_headers++) {
         li_api_header *header = &headers[response.n_headers];
 
@@ -103,7 +106,8 @@ static int add_header(relayed *r, li_slice name, const char *separator, li_slice
     lii_buf line;
 
     lii_buf_init(&line, &lii_malloc_allocator);
-    if (lii_buf_addf(&line, "%.*s%s%.*s%c", (int)name.len, name.ptr, separator, (int)value.len, value.len ? value.ptr : "", '\0') == LI_OK)
+    if (lii_buf_addf(&line, "%.*s%s%.*s%c", (int)name.len, name.ptr, separator, (int)value.len,
+                     value.len ? value.ptr : "", '\0') == LI_OK)
         longer = strpbrk(line.data, "\r\n") ? r->headers : curl_slist_append(r->headers, line.data);
     r->headers = longer ? longer : r->headers;
     lii_buf_fini(&line);
@@ -112,7 +116,9 @@ static int add_header(relayed *r, li_slice name, const char *separator, li_slice
 
 static int copy_headers(relayed *r, const li_api_request *from)
 {
-    int is_copied = add_header(r, LII_S("Via"), ": ", LII_S(LI_AWS_RELAY_VIA)) && add_header(r, LII_S("Expect"), ":", LII_S("")), has_type = 0;
+    int is_copied = add_header(r, LII_S("Via"), ": ", LII_S(LI_AWS_RELAY_VIA)) &&
+                    add_header(r, LII_S("Expect"), ":", LII_S("")),
+        has_type = 0;
     li_slice name, value;
     size_t i;
 
@@ -126,7 +132,8 @@ static int copy_headers(relayed *r, const li_api_request *from)
     return is_copied && (has_type || add_header(r, LII_S("Content-Type"), ":", LII_S("")));
 }
 
-li_status li_aws_relay_send(li_aws_relay *relay, const char *uri, const li_api_request *request, li_api_respond respond, void *user, li_error *err)
+li_status li_aws_relay_send(li_aws_relay *relay, const char *uri, const li_api_request *request, li_api_respond respond,
+                            void *user, li_error *err)
 {
     const li_endpoint endpoint = { .size = sizeof endpoint, .service = li_z("an emulator"), .uri = li_z(uri) };
     li_slice method, target, body;
@@ -138,7 +145,7 @@ li_status li_aws_relay_send(li_aws_relay *relay, const char *uri, const li_api_r
     method = lii_measured(request->method);
     target = lii_measured(request->target);
     body = lii_measured(request->body);
-    if (target.len == 0 || target.ptr[0] != '/')         /* anything else could change the host of the URL */
+    if (target.len == 0 || target.ptr[0] != '/') /* anything else could change the host of the URL */
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the target of a request must begin with a slash");
     r = calloc(1, sizeof *r);
     if (!r)
@@ -152,8 +159,10 @@ li_status li_aws_relay_send(li_aws_relay *relay, const char *uri, const li_api_r
         return status;
     }
     lii_aws_request_begin(&r->request, r->endpoint, "");
-    lii_buf_addf(&r->line, "%.*s%c%s%.*s%c", (int)method.len, method.ptr, '\0', r->endpoint->uri, (int)target.len, target.ptr, '\0');
-    if (r->line.status != LI_OK || lii_buf_add(&r->request.body, body.ptr, body.len) != LI_OK || !copy_headers(r, request)) {
+    lii_buf_addf(&r->line, "%.*s%c%s%.*s%c", (int)method.len, method.ptr, '\0', r->endpoint->uri, (int)target.len,
+                 target.ptr, '\0');
+    if (r->line.status != LI_OK || lii_buf_add(&r->request.body, body.ptr, body.len) != LI_OK ||
+        !copy_headers(r, request)) {
         relayed_free(r);
         return lii_no_memory(err, "a request");
     }

@@ -76,11 +76,14 @@ size_t lii_shard_position(const lii_aws_shard *shard, char out[LII_POSITION_TEXT
 
     memcpy(out, shard->cursor, len + 1);
     if (shard->part.n_read > 0)
-        return len + 1 + (size_t)snprintf(out + len + 1, LII_POSITION_TEXT - len - 1, "%llu%c%u %u", (unsigned long long)shard->created_ms, '\0',
-                                          (unsigned)shard->part.n_read, (unsigned)shard->part.sum);
+        return len + 1 +
+               (size_t)snprintf(out + len + 1, LII_POSITION_TEXT - len - 1, "%llu%c%u %u",
+                                (unsigned long long)shard->created_ms, '\0', (unsigned)shard->part.n_read,
+                                (unsigned)shard->part.sum);
     if (shard->created_ms == 0)
         return len;
-    return len + 1 + (size_t)snprintf(out + len + 1, LII_POSITION_TEXT - len - 1, "%llu", (unsigned long long)shard->created_ms);
+    return len + 1 +
+           (size_t)snprintf(out + len + 1, LII_POSITION_TEXT - len - 1, "%llu", (unsigned long long)shard->created_ms);
 }
 
 /* A stream that was deleted and created again under the same name is read from its first record. */
@@ -89,7 +92,8 @@ static void check_stream_locked(lii_aws_shard *shard)
     if (shard->source->created_ms <= shard->created_ms)
         return;
     if (shard->created_ms > 0) {
-        lii_shard_log(shard->source, shard->id, "the stream has been created again, so the shard is read from TRIM_HORIZON");
+        lii_shard_log(shard->source, shard->id,
+                      "the stream has been created again, so the shard is read from TRIM_HORIZON");
         lii_buf_clear(&shard->iterator);
         shard->cursor[0] = '\0';
         shard->skip_ms = shard->part.n_read = 0;
@@ -112,7 +116,8 @@ static void add_position(lii_aws_shard *shard, lii_buf *text, lii_shards_record 
     char position[LII_POSITION_TEXT];
 
     if (r->sequence.len > 0 && text->status == LI_OK && shard->part.n_read == 0)
-        snprintf(shard->cursor, sizeof shard->cursor, "%.*s", (int)r->sequence.len, text->data + (uintptr_t)r->sequence.ptr);
+        snprintf(shard->cursor, sizeof shard->cursor, "%.*s", (int)r->sequence.len,
+                 text->data + (uintptr_t)r->sequence.ptr);
     r->position.ptr = (const char *)(uintptr_t)text->len;
     r->position.len = lii_shard_position(shard, position);
     lii_buf_add(text, position, r->position.len);
@@ -214,7 +219,7 @@ static void take_records_locked(lii_aws_shard *shard, lii_json_value all)
     shard->seen_ms = s->host->now_ms(s->host->host) - shard->behind_ms;
     lii_shards_keep(&shard->iterator, next);
     shard->is_ended = shard->iterator.len == 0 && is_whole;
-    if (!is_whole)                     /* a new iterator continues at the cursor */
+    if (!is_whole) /* a new iterator continues at the cursor */
         lii_buf_clear(&shard->iterator);
     if (!is_behind(shard, a, lag))
         shard->next_ms = lii_aws_now_ms() + CAUGHT_UP_MS;
@@ -247,7 +252,7 @@ static void take_answer_locked(lii_aws_shard *shard)
     lii_shards_keep(&shard->iterator, lii_json_get(all, "ShardIterator", LI_Z));
     if (shard->iterator.len > 0)
         shard->next_ms = 0;
-    else if (shard->is_closed)         /* ShardIterator is optional: a closed shard has no records left */
+    else if (shard->is_closed) /* ShardIterator is optional: a closed shard has no records left */
         shard->is_ended = 1;
     else
         shard->trouble = LI_E_JSON;
@@ -277,7 +282,7 @@ static void take_refusal_locked(lii_aws_shard *shard, li_status status)
             lii_shards_list_locked(shard->source);
             if (shard->iterator.len == 0 && !shard->is_missing)
                 shard->is_missing = status == LI_E_NOT_FOUND && shard->request.code[0];
-            lii_buf_clear(&shard->iterator);   /* a server that has restarted does not know old iterators */
+            lii_buf_clear(&shard->iterator); /* a server that has restarted does not know old iterators */
         }
         shard->trouble = status;
     }

@@ -16,9 +16,9 @@ static const char empty_body_hash[] = "e3b0c44298fc1c149afbf4c8996fb92427ae41e46
 typedef struct signer {
     const li_aws_credentials *keys;
     uint64_t now_ms;
-    char time[64];                     /* 20260131T120000Z */
-    char scope[120];                   /* 20260131/REGION/SERVICE/aws4_request */
-    lii_buf canonical;                 /* the canonical request */
+    char time[64];     /* 20260131T120000Z */
+    char scope[120];   /* 20260131/REGION/SERVICE/aws4_request */
+    lii_buf canonical; /* the canonical request */
 } signer;
 
 /* text has at most HMAC_TEXT_MOST bytes. out may be key. */
@@ -55,7 +55,8 @@ static void signer_begin(signer *s, const li_aws_credentials *keys, const char *
     s->keys = keys;
     s->now_ms = lii_aws_real_ms() / 1000 * 1000;
     lii_date_read(s->now_ms, &t);
-    snprintf(s->time, sizeof s->time, "%04d%02d%02dT%02d%02d%02dZ", t.year % 10000, t.month % 100, t.day % 100, t.hour % 100, t.minute % 100, t.second % 100);
+    snprintf(s->time, sizeof s->time, "%04d%02d%02dT%02d%02d%02dZ", t.year % 10000, t.month % 100, t.day % 100,
+             t.hour % 100, t.minute % 100, t.second % 100);
     snprintf(s->scope, sizeof s->scope, "%.8s/%.40s/%.40s/aws4_request", s->time, region, service);
     lii_buf_init(&s->canonical, &lii_malloc_allocator);
 }
@@ -67,7 +68,8 @@ static void signer_end(signer *s, lii_buf *out)
     uint8_t key[LII_SHA256_SIZE], digest[LII_SHA256_SIZE];
     const char *part = s->scope;
 
-    hmac_sha256(text, (size_t)snprintf(text, sizeof text, "AWS4%s", s->keys->secret), lii_piece(part, strcspn(part, "/")), key);
+    hmac_sha256(text, (size_t)snprintf(text, sizeof text, "AWS4%s", s->keys->secret),
+                lii_piece(part, strcspn(part, "/")), key);
     while ((part = strchr(part, '/')) != NULL) {
         part++;
         hmac_sha256(key, sizeof key, lii_piece(part, strcspn(part, "/")), key);
@@ -94,8 +96,9 @@ void lii_aws_sign_get(const li_aws_credentials *keys, const lii_aws_request *r, 
     if (keys->token[0])
         lii_buf_addf(&s.canonical, "x-amz-security-token:%s\n", keys->token);
     lii_buf_addf(&s.canonical, "\n%s\n%s", names, empty_body_hash);
-    lii_buf_addf(out, "Host: %s%cX-Amz-Date: %s%cAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=", host, '\0', s.time,
-                 '\0', keys->key, s.scope, names);
+    lii_buf_addf(
+        out, "Host: %s%cX-Amz-Date: %s%cAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=",
+        host, '\0', s.time, '\0', keys->key, s.scope, names);
     signer_end(&s, out);
     lii_buf_add_byte(out, '\0');
 }
@@ -127,16 +130,20 @@ void lii_aws_sign_msk_token(const li_aws_credentials *keys, const char *region, 
     lii_percent_encode(&url, lii_slice(keys->key, LI_Z), LII_UNRESERVED);
     lii_buf_add_z(&url, "%2F");
     lii_percent_encode(&url, lii_slice(s.scope, LI_Z), LII_UNRESERVED);
-    lii_buf_addf(&url, "&X-Amz-Date=%s&X-Amz-Expires=%d%s", s.time, MSK_TOKEN_S, keys->token[0] ? "&X-Amz-Security-Token=" : "");
+    lii_buf_addf(&url, "&X-Amz-Date=%s&X-Amz-Expires=%d%s", s.time, MSK_TOKEN_S,
+                 keys->token[0] ? "&X-Amz-Security-Token=" : "");
     lii_percent_encode(&url, lii_slice(keys->token, LI_Z), LII_UNRESERVED);
     if (lii_buf_add_z(&url, "&X-Amz-SignedHeaders=host") == LI_OK)
-        lii_buf_addf(&s.canonical, "GET\n/\n%.*s\nhost:kafka.%s.amazonaws.com\n\nhost\n%s", (int)(url.len - query), url.data + query, region, empty_body_hash);
+        lii_buf_addf(&s.canonical, "GET\n/\n%.*s\nhost:kafka.%s.amazonaws.com\n\nhost\n%s", (int)(url.len - query),
+                     url.data + query, region, empty_body_hash);
     lii_buf_add_z(&url, "&X-Amz-Signature=");
     signer_end(&s, &url);
     lii_buf_add_z(&url, "&User-Agent=lambdainvoke");
     expires_ms = s.now_ms + MSK_TOKEN_S * 1000;
     lii_buf_add_z(out, "{\"token\":\"");
     add_base64_url(out, &url);
-    lii_buf_addf(out, "\",\"expires_ms\":%llu}", (unsigned long long)(keys->expires_ms > 0 && keys->expires_ms < expires_ms ? keys->expires_ms : expires_ms));
+    lii_buf_addf(
+        out, "\",\"expires_ms\":%llu}",
+        (unsigned long long)(keys->expires_ms > 0 && keys->expires_ms < expires_ms ? keys->expires_ms : expires_ms));
     lii_buf_fini(&url);
 }

@@ -79,7 +79,8 @@ static void take_setup_locked(lii_sqs_source *s)
     }
     all = lii_json_root(answer->data, answer->len);
     if (!s->needs_url) {
-        lii_json_text(lii_json_get(lii_json_get(all, "Attributes", LI_Z), "VisibilityTimeout", LI_Z), seconds, sizeof seconds - 1);
+        lii_json_text(lii_json_get(lii_json_get(all, "Attributes", LI_Z), "VisibilityTimeout", LI_Z), seconds,
+                      sizeof seconds - 1);
         s->visibility_ms = seconds[0] ? strtoull(seconds, NULL, 10) * 1000 : VISIBILITY_MS;
         s->is_known = 1;
         if (s->host)
@@ -116,7 +117,7 @@ static void setup_done(lii_aws_request *r)
         return;
     }
     s->is_asking = 0;
-    if (was_url && s->trouble != LI_OK) {              /* the missing queue is the cause, whatever GetQueueUrl says */
+    if (was_url && s->trouble != LI_OK) { /* the missing queue is the cause, whatever GetQueueUrl says */
         r->action = "AmazonSQS.GetQueueAttributes";
         r->http = 400;
         snprintf(r->code, sizeof r->code, "QueueDoesNotExist");
@@ -154,7 +155,7 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
     lii_json_member_u64(&w, "WaitTimeSeconds", WAIT_S);
     if (s->longer_ms)
         lii_json_member_u64(&w, "VisibilityTimeout", s->longer_ms / 1000);
-    lii_json_key(&w, "AttributeNames");                    /* old servers know only this one */
+    lii_json_key(&w, "AttributeNames"); /* old servers know only this one */
     lii_json_raw(&w, "[\"All\"]", 7);
     lii_json_key(&w, "MessageSystemAttributeNames");
     lii_json_raw(&w, "[\"All\"]", 7);
@@ -251,8 +252,8 @@ static void give_back_locked(lii_sqs_source *s)
 
 static int is_same(const lii_sqs_source *one, const lii_sqs_source *other)
 {
-    return one->endpoint == other->endpoint && strcmp(one->name, other->name) == 0 && strcmp(one->account, other->account) == 0 &&
-           strcmp(one->setup.region, other->setup.region) == 0;
+    return one->endpoint == other->endpoint && strcmp(one->name, other->name) == 0 &&
+           strcmp(one->account, other->account) == 0 && strcmp(one->setup.region, other->setup.region) == 0;
 }
 
 /* What comes for nobody is for who reads the queue now, such as the mapping in the place of the one that was changed:
@@ -325,10 +326,12 @@ static li_status wait_for_queue(lii_sqs_source *s, li_error *err)
         ;
     if (s->trouble != LI_E_NOT_FOUND)
         return LI_OK;
-    return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->name, LI_Z,
-                    "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
-                    "The specified queue does not exist.%s%s%s", s->endpoint->uri ? "" : " (Check the ARN's name, account and region, ",
-                    s->endpoint->uri ? "" : s->setup.region, s->endpoint->uri ? "" : ".)");
+    return lii_fail(
+        err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->name, LI_Z,
+        "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: "
+        "The specified queue does not exist.%s%s%s",
+        s->endpoint->uri ? "" : " (Check the ARN's name, account and region, ", s->endpoint->uri ? "" : s->setup.region,
+        s->endpoint->uri ? "" : ".)");
 }
 
 static void sqs_close(void *self);
@@ -507,7 +510,8 @@ static void sqs_release(void *self, li_fetch *fetch)
 }
 
 /* It comes again when it was deleted or given back without success: to delete a message has no other end. */
-static li_status sqs_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status sqs_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms)
 {
     lii_sqs_source *s = self;
     li_status status = LI_OK;
@@ -534,7 +538,9 @@ static uint64_t sqs_next_ready_ms(void *self, const li_source_lane *lane)
     return ready;
 }
 
-static const li_source_traits fifo_traits = { .size = sizeof fifo_traits, .fetch_max = LII_SQS_AT_ONCE, .window_from = LI_WINDOW_FROM_RECORD };
+static const li_source_traits fifo_traits = { .size = sizeof fifo_traits,
+                                              .fetch_max = LII_SQS_AT_ONCE,
+                                              .window_from = LI_WINDOW_FROM_RECORD };
 
 #define METHODS                                                                                                                      \
     .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = sqs_open, .lanes = sqs_lanes, .start = sqs_start,             \
@@ -543,7 +549,8 @@ static const li_source_traits fifo_traits = { .size = sizeof fifo_traits, .fetch
     .data = &lii_sqs_data, .view = lii_sqs_view
 
 static const li_source_ops standard = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_STOPS };
-static const li_source_ops fifo = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS, .traits = &fifo_traits };
+static const li_source_ops fifo = { METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS,
+                                    .traits = &fifo_traits };
 
 static void begin(lii_sqs_source *s, const char *region)
 {

@@ -13,17 +13,17 @@
 enum { LII_SQS_AT_ONCE = 10, LII_SQS_RECEIVES = 10, LII_SQS_SENDINGS = 10 };
 
 typedef struct lii_sqs_received {
-    lii_sqs_record sqs;                /* first: the methods of event_sqs.h look for it */
-    li_slice id, receipt, group, trace, body;      /* unescaped, as long as the reception */
+    lii_sqs_record sqs;                       /* first: the methods of event_sqs.h look for it */
+    li_slice id, receipt, group, trace, body; /* unescaped, as long as the reception */
     uint64_t sent_ms;
-    uint64_t until_ms, valid_ms;       /* it is ours, by the engine's clock and by the client's */
+    uint64_t until_ms, valid_ms; /* it is ours, by the engine's clock and by the client's */
 } lii_sqs_received;
 
 /* The answer to one ReceiveMessage. */
 typedef struct lii_sqs_reception {
     struct lii_sqs_reception *next;
-    size_t n, n_given;                 /* messages, and those of them that were fetched */
-    size_t refs;                       /* fetches, and the list of those that wait */
+    size_t n, n_given; /* messages, and those of them that were fetched */
+    size_t refs;       /* fetches, and the list of those that wait */
     lii_buf text;
     lii_sqs_received messages[LII_SQS_AT_ONCE];
 } lii_sqs_reception;
@@ -31,7 +31,7 @@ typedef struct lii_sqs_reception {
 /* A message that is to be deleted, or to be visible again after a while. */
 typedef struct lii_sqs_change {
     struct lii_sqs_change *next;
-    uint64_t until_ms;                 /* then its receipt is of no use */
+    uint64_t until_ms; /* then its receipt is of no use */
     size_t len;
     uint32_t delay_s;
     char receipt[];
@@ -44,17 +44,17 @@ typedef struct lii_sqs_sending {
     lii_aws_request request;
     struct lii_sqs_source *source;
     struct lii_sqs_changes *all;
-    lii_sqs_change *sent;              /* the request's */
-    int32_t state;                     /* LII_SQS_*, source's lock */
-    uint32_t failures;                 /* in a row */
+    lii_sqs_change *sent; /* the request's */
+    int32_t state;        /* LII_SQS_*, source's lock */
+    uint32_t failures;    /* in a row */
 } lii_sqs_sending;
 
 /* Those of a kind that wait. Source's lock. */
 typedef struct lii_sqs_changes {
     lii_sqs_change *first, **last;
-    size_t n, n_called;                /* requests that are about to take ten of them each */
-    int32_t is_done;                   /* 1: they are deleted; 0: visible again */
-    uint32_t failure;                  /* for lii_aws_tell */
+    size_t n, n_called; /* requests that are about to take ten of them each */
+    int32_t is_done;    /* 1: they are deleted; 0: visible again */
+    uint32_t failure;   /* for lii_aws_tell */
     /* client's clock; the credentials lack the permission, so none is sent before. 0: they never did */
     uint64_t denied_until_ms;
     lii_sqs_sending sendings[LII_SQS_SENDINGS];
@@ -64,36 +64,36 @@ typedef struct lii_sqs_changes {
 typedef struct lii_sqs_receive {
     lii_aws_request request;
     struct lii_sqs_source *source;
-    size_t asked;                      /* source's lock: for so many messages; 0: it is idle */
-    uint64_t hidden_ms;                /* for so long what it brings is hidden */
-    char attempt[40];                  /* of one whose answer was lost: the same again is told the same (ESM-94) */
+    size_t asked;       /* source's lock: for so many messages; 0: it is idle */
+    uint64_t hidden_ms; /* for so long what it brings is hidden */
+    char attempt[40];   /* of one whose answer was lost: the same again is told the same (ESM-94) */
 } lii_sqs_receive;
 
 typedef struct lii_sqs_source {
     const li_allocator *allocator;
     const lii_aws_endpoint *endpoint;
-    struct lii_sqs_source *next_open;  /* client's readers */
-    pthread_mutex_t lock;              /* for all below */
+    struct lii_sqs_source *next_open; /* client's readers */
+    pthread_mutex_t lock;             /* for all below */
     pthread_cond_t known;
-    const li_source_host *host;        /* NULL: it is closed */
-    unsigned refs;                     /* the mapping's, and one a request that is under way */
-    int32_t is_fifo, is_known;         /* the queue was found */
-    int32_t is_asking;                 /* setup is under way */
-    int32_t needs_url;                 /* setup asks GetQueueUrl next */
+    const li_source_host *host; /* NULL: it is closed */
+    unsigned refs;              /* the mapping's, and one a request that is under way */
+    int32_t is_fifo, is_known;  /* the queue was found */
+    int32_t is_asking;          /* setup is under way */
+    int32_t needs_url;          /* setup asks GetQueueUrl next */
     int32_t has_asked_url;
-    int32_t is_stopped;                /* what receives bring goes back */
-    li_status trouble;                 /* for the next fetch */
+    int32_t is_stopped; /* what receives bring goes back */
+    li_status trouble;  /* for the next fetch */
     lii_aws_health health;
-    uint32_t failure;                  /* of setup and receives, for lii_aws_tell */
-    uint64_t visibility_ms;            /* for so long the queue hides messages */
-    uint64_t longer_ms;                /* that would be too short for their mapping: for so long; 0: it is not (ESM-82) */
+    uint32_t failure;       /* of setup and receives, for lii_aws_tell */
+    uint64_t visibility_ms; /* for so long the queue hides messages */
+    uint64_t longer_ms;     /* that would be too short for their mapping: for so long; 0: it is not (ESM-82) */
     char name[100], account[20];
     lii_buf url;
-    lii_sqs_reception *first, **last;  /* not all fetched */
-    size_t n_waiting;                  /* messages of theirs */
-    size_t most;                       /* that its mapping takes at once */
-    size_t n_asked;                    /* messages that receives may bring */
-    size_t n_receives, most_receives;  /* under way; and so many may be */
+    lii_sqs_reception *first, **last; /* not all fetched */
+    size_t n_waiting;                 /* messages of theirs */
+    size_t most;                      /* that its mapping takes at once */
+    size_t n_asked;                   /* messages that receives may bring */
+    size_t n_receives, most_receives; /* under way; and so many may be */
     lii_aws_request setup;
     lii_sqs_receive receives[LII_SQS_RECEIVES];
     lii_sqs_changes deletes, returns;
@@ -105,9 +105,10 @@ li_status lii_sqs_read(const lii_buf *answer, const li_source_host *host, lii_sq
 /* ---- sqs_change.c */
 void lii_sqs_changes_begin(lii_sqs_source *source, const char *region);
 void lii_sqs_changes_end(lii_sqs_source *source);
-li_status lii_sqs_change_locked(lii_sqs_source *source, const lii_sqs_received *message, int is_done, uint64_t delay_ms);
+li_status lii_sqs_change_locked(lii_sqs_source *source, const lii_sqs_received *message, int is_done,
+                                uint64_t delay_ms);
 
 /* ---- sqs.c */
-void lii_sqs_release_locked(lii_sqs_source *source);   /* unlocks it, and frees it when it was the last */
+void lii_sqs_release_locked(lii_sqs_source *source); /* unlocks it, and frees it when it was the last */
 
 #endif

@@ -99,7 +99,8 @@ static int is_settled(lii_json_value answer, int n)
 
     snprintf(id, sizeof id, "%d", n);
     return is_in(lii_json_get(answer, "Successful", LI_Z), id, &entry) ||
-           (is_in(lii_json_get(answer, "Failed", LI_Z), id, &entry) && lii_json_get(entry, "SenderFault", LI_Z).type == LII_JSON_TRUE);
+           (is_in(lii_json_get(answer, "Failed", LI_Z), id, &entry) &&
+            lii_json_get(entry, "SenderFault", LI_Z).type == LII_JSON_TRUE);
 }
 
 static void call_locked(lii_sqs_sending *x, uint64_t delay_ms)
@@ -148,8 +149,10 @@ static int is_return_denied_locked(lii_sqs_sending *x)
 
     if (x->all->is_done || !strstr(x->request.code, "AccessDenied"))
         return 0;
-    snprintf(text, sizeof text, "AWS credentials lack the optional IAM action sqs:ChangeMessageVisibility, so unprocessed messages return "
-                                "to the queue %s only after its visibility timeout", s->name);
+    snprintf(text, sizeof text,
+             "AWS credentials lack the optional IAM action sqs:ChangeMessageVisibility, so unprocessed messages return "
+             "to the queue %s only after its visibility timeout",
+             s->name);
     if (x->all->denied_until_ms == 0)
         li_part_log(s->endpoint->engine, LI_LOG_INFO, text);
     x->all->denied_until_ms = lii_aws_now_ms() + DENIED_MS;
@@ -165,7 +168,8 @@ static void done(lii_aws_request *r)
     lii_sqs_changes *all = x->all;
     lii_json_value answer = { NULL, 0, LII_JSON_NONE };
     lii_sqs_change *c, *next, *again = NULL, **end = &again;
-    int is_given_up = r->status == LI_E_NOT_FOUND || r->status == LI_E_INVALID, is_over = r->status == LI_E_CANCELLED && x->sent, n = 0;
+    int is_given_up = r->status == LI_E_NOT_FOUND || r->status == LI_E_INVALID,
+        is_over = r->status == LI_E_CANCELLED && x->sent, n = 0;
 
     if (r->status == LI_OK && lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) == 0)
         answer = lii_json_root(r->answer.data, r->answer.len);
@@ -186,7 +190,7 @@ static void done(lii_aws_request *r)
         }
     }
     x->sent = NULL;
-    all->n_called -= x->state == LII_SQS_CALLED;           /* it was cancelled before it began */
+    all->n_called -= x->state == LII_SQS_CALLED; /* it was cancelled before it began */
     x->state = LII_SQS_IDLE;
     x->failures = again ? x->failures + 1 : 0;
     if (again) {

@@ -27,9 +27,11 @@ static void member_or_empty(lii_json_writer *w, const char *name, lii_json_value
 /* Those that all messages have come first; what is of the queue and not of the message stays behind. */
 static void write_attributes(lii_json_writer *w, lii_json_value attributes)
 {
-    static const char *const order[] = { "ApproximateReceiveCount", "SentTimestamp", "SenderId", "ApproximateFirstReceiveTimestamp",
-                                         "SequenceNumber", "MessageGroupId", "MessageDeduplicationId", "AWSTraceHeader",
-                                         "DeadLetterQueueSourceArn" };
+    static const char *const order[] = {
+        "ApproximateReceiveCount",          "SentTimestamp",  "SenderId",
+        "ApproximateFirstReceiveTimestamp", "SequenceNumber", "MessageGroupId",
+        "MessageDeduplicationId",           "AWSTraceHeader", "DeadLetterQueueSourceArn"
+    };
     size_t i;
 
     lii_json_key(w, "attributes");

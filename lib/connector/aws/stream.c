@@ -61,9 +61,12 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
         s->host = NULL;
     pthread_mutex_unlock(&s->lock);
     if (s->is_consumer && !is_missing)
-        lii_shard_log(s, "enhanced fan-out is not supported",
-                      "the stream is polled with GetRecords, and shares each shard's 2 MB and five calls per second with its other readers");
-    return is_missing ? lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn) : LI_OK;
+        lii_shard_log(
+            s, "enhanced fan-out is not supported",
+            "the stream is polled with GetRecords, and shares each shard's 2 MB and five calls per second with its other readers");
+    return is_missing
+               ? lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn)
+               : LI_OK;
 }
 
 /* Until the first list is there it is an error: a mapping takes shards that come later for new ones. It asks again
@@ -80,7 +83,7 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
     status = s->is_listed ? LI_OK : s->is_listing || s->trouble == LI_OK ? LI_E_BUSY : s->trouble;
     s->was_awaited |= !s->is_listed;
     lii_shards_forget_locked(s);
-    if (max > 0 || !s->is_listed || !s->first)         /* a disabled mapping only asks how many there are */
+    if (max > 0 || !s->is_listed || !s->first) /* a disabled mapping only asks how many there are */
         lii_shards_resume_locked(s);
     for (shard = s->is_listed ? s->first : NULL; shard; shard = shard->next, ++*n) {
         if (*n >= max)
@@ -125,7 +128,7 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     shard = lii_shards_find_locked(s, lane->id);
     if (!shard)
         lii_shards_list_locked(s);
-    if (!shard || shard->is_busy) {                    /* it is still being stopped */
+    if (!shard || shard->is_busy) { /* it is still being stopped */
         pthread_mutex_unlock(&s->lock);
         return shard ? LI_E_BUSY : LI_E_NOT_FOUND;
     }
@@ -144,7 +147,9 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
         restore(shard, from->stored);
     else if (from->kind != LI_POSITION_TRIM_HORIZON)
         snprintf(shard->cursor, sizeof shard->cursor, "@%llu",
-                 (unsigned long long)(shard->is_latest ? lii_aws_real_ms() : shard->is_telling ? s->latest_ms : from->time_ms));
+                 (unsigned long long)(shard->is_latest    ? lii_aws_real_ms()
+                                      : shard->is_telling ? s->latest_ms
+                                                          : from->time_ms));
     if (shard->is_telling) {
         shard->told_len = lii_shard_position(shard, shard->told);
         lii_shard_read_locked(shard);
@@ -235,7 +240,7 @@ li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait
         shard->is_finished = 1;
         shard->told_len = lii_shard_position(shard, shard->told);
         fetch->position = lii_slice(shard->told, shard->told_len);
-        lii_shards_list_locked(s);                     /* to find its children */
+        lii_shards_list_locked(s); /* to find its children */
     } else if (!shard->first && status == LI_OK && fetch->n < fetch->max)
         lii_shard_read_locked(shard);
     pthread_mutex_unlock(&s->lock);
@@ -254,7 +259,8 @@ void lii_shards_release(void *self, li_fetch *fetch)
 }
 
 /* Nothing of a stream is settled. */
-li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
     return LI_OK;
@@ -311,41 +317,44 @@ li_status lii_shards_encode(void *self, const li_item *const *items, size_t n, c
     return status == LI_OK ? out->write(out->self, "]}", 2) : status;
 }
 
-li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *lane, const li_item *const *items, size_t n, int with_fraction,
-                              const li_writer *out)
+li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *lane, const li_item *const *items,
+                              size_t n, int with_fraction, const li_writer *out)
 {
     char first[LII_TIME_SIZE], last[LII_TIME_SIZE], text[1200];
     int len;
 
-    if (n == 0) {                                      /* of the last call of a tumbling window */
-        len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s\"", (int)lane->id.len, lane->id.ptr, s->arn);
+    if (n == 0) { /* of the last call of a tumbling window */
+        len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s\"", (int)lane->id.len, lane->id.ptr,
+                       s->arn);
         return out->write(out->self, text, (size_t)len);
     }
     lii_time_ms(items[0]->arrival_ms, first);
     lii_time_ms(items[n - 1]->arrival_ms, last);
-    if (!with_fraction) {                              /* 2019-11-14T00:38:06Z (ESM-111) */
+    if (!with_fraction) { /* 2019-11-14T00:38:06Z (ESM-111) */
         strcpy(first + strcspn(first, "."), "Z");
         strcpy(last + strcspn(last, "."), "Z");
     }
-    len = snprintf(text, sizeof text,
-                   "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%.*s\",\"endSequenceNumber\":\"%.*s\","
-                   "\"approximateArrivalOfFirstRecord\":\"%s\",\"approximateArrivalOfLastRecord\":\"%s\",\"batchSize\":%zu,\"streamArn\":\"%s\"",
-                   (int)lane->id.len, lane->id.ptr, LII_TEXT(items[0]->identifier), LII_TEXT(items[n - 1]->identifier),
-                   first, last, n, s->arn);
+    len = snprintf(
+        text, sizeof text,
+        "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%.*s\",\"endSequenceNumber\":\"%.*s\","
+        "\"approximateArrivalOfFirstRecord\":\"%s\",\"approximateArrivalOfLastRecord\":\"%s\",\"batchSize\":%zu,\"streamArn\":\"%s\"",
+        (int)lane->id.len, lane->id.ptr, LII_TEXT(items[0]->identifier), LII_TEXT(items[n - 1]->identifier), first,
+        last, n, s->arn);
     return out->write(out->self, text, (size_t)len);
 }
 
 /* ---- made */
 
-li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn, li_source *source)
+li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn,
+                                 li_source *source)
 {
     const li_allocator *allocator = lii_aws_allocator(endpoint->client);
     int is_table = lii_slice_is(arn->service, "dynamodb");
     const char *name = memchr(arn->resource.ptr, '/', arn->resource.len);
     lii_shard_source *s;
 
-    if (!name || strlen(whole) >= sizeof s->arn || arn->resource.len >= 2 * sizeof s->name + 100 || arn->account.len >= sizeof s->account ||
-        (is_table && !strstr(name, "/stream/")))
+    if (!name || strlen(whole) >= sizeof s->arn || arn->resource.len >= 2 * sizeof s->name + 100 ||
+        arn->account.len >= sizeof s->account || (is_table && !strstr(name, "/stream/")))
         return LI_E_NOT_FOUND;
     s = lii_calloc(allocator, 1, sizeof *s);
     if (!s)

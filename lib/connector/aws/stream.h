@@ -21,15 +21,15 @@ enum { LII_CURSOR_TEXT = 160, LII_POSITION_TEXT = LII_CURSOR_TEXT + 48 };
 
 /* How far an aggregated record has been read. */
 typedef struct lii_shards_part {
-    uint32_t n_read;                   /* user records; 0: the position is not inside a record */
-    uint32_t sum;                      /* the CRC of the record's sequence number */
+    uint32_t n_read; /* user records; 0: the position is not inside a record */
+    uint32_t sum;    /* the CRC of the record's sequence number */
 } lii_shards_part;
 
 typedef struct lii_shards_record {
-    li_slice sequence, key, data;      /* data: as filters have it */
-    li_slice position;                 /* where the shard continues after this record */
+    li_slice sequence, key, data; /* data: as filters have it */
+    li_slice position;            /* where the shard continues after this record */
     const char *json;
-    size_t len, data_at, data_end, inner_end;      /* places in it: the data's member, and the end of the object around it */
+    size_t len, data_at, data_end, inner_end; /* places in it: the data's member, and the end of the object around it */
     uint64_t arrival_ms;
 } lii_shards_record;
 
@@ -49,38 +49,38 @@ typedef struct lii_aws_shard {
     char id[80], parents[2][80];
     /* source's lock */
     lii_aws_request request;
-    char cursor[LII_CURSOR_TEXT];      /* read on behind it; "": from the first record on */
-    lii_shards_part part;              /* of the record after the cursor */
-    char told[LII_POSITION_TEXT];      /* the position of a fetch without records: the start at LATEST, or the end */
+    char cursor[LII_CURSOR_TEXT]; /* read on behind it; "": from the first record on */
+    lii_shards_part part;         /* of the record after the cursor */
+    char told[LII_POSITION_TEXT]; /* the position of a fetch without records: the start at LATEST, or the end */
     size_t told_len;
-    uint64_t created_ms;               /* the creation time of the stream that the cursor belongs to; 0 if unknown */
-    uint64_t skip_ms;                  /* records from before this time are skipped */
-    lii_buf iterator;                  /* empty: there is none */
-    int32_t is_latest;                 /* the next iterator begins at the latest record */
+    uint64_t created_ms; /* the creation time of the stream that the cursor belongs to; 0 if unknown */
+    uint64_t skip_ms;    /* records from before this time are skipped */
+    lii_buf iterator;    /* empty: there is none */
+    int32_t is_latest;   /* the next iterator begins at the latest record */
     int32_t was_started;
-    int32_t is_telling;                /* that is still to be told */
+    int32_t is_telling; /* that is still to be told */
     int32_t is_busy, is_stopped;
-    int32_t is_ended;                  /* the service has no more of it */
-    int32_t is_listed;                 /* in the list that is being read */
-    int32_t is_gone;                   /* it was not in the last one */
-    int32_t is_closed;                 /* the list gives it an EndingSequenceNumber */
-    int32_t has_child;                 /* a child of it has been listed */
-    int32_t is_finished;               /* a fetch has reported its end to the mapping */
-    int32_t is_missing;                /* 1: the service says that it does not exist; 2: and a list has begun since */
-    uint32_t refusals;                 /* throttled requests and lost iterators since the last successful GetRecords */
-    uint32_t failure;                  /* for lii_aws_tell */
-    li_status trouble;                 /* for the next fetch */
-    uint64_t behind_ms, seen_ms, next_ms;          /* next_ms: client's clock; not asked before */
+    int32_t is_ended;    /* the service has no more of it */
+    int32_t is_listed;   /* in the list that is being read */
+    int32_t is_gone;     /* it was not in the last one */
+    int32_t is_closed;   /* the list gives it an EndingSequenceNumber */
+    int32_t has_child;   /* a child of it has been listed */
+    int32_t is_finished; /* a fetch has reported its end to the mapping */
+    int32_t is_missing;  /* 1: the service says that it does not exist; 2: and a list has begun since */
+    uint32_t refusals;   /* throttled requests and lost iterators since the last successful GetRecords */
+    uint32_t failure;    /* for lii_aws_tell */
+    li_status trouble;   /* for the next fetch */
+    uint64_t behind_ms, seen_ms, next_ms; /* next_ms: client's clock; not asked before */
     lii_shards_answer *first, **last;
 } lii_aws_shard;
 
 /* What differs between services. */
 typedef struct lii_shards_service {
     const li_source_ops *ops;
-    const char *type, *list, *iterator, *records;  /* of the content; actions */
-    const char *summary;                           /* the action that returns the creation time; NULL if the list has it */
-    size_t at_once;                                /* records of a request */
-    int has_optional_records;                      /* GetRecords may omit Records */
+    const char *type, *list, *iterator, *records; /* of the content; actions */
+    const char *summary;      /* the action that returns the creation time; NULL if the list has it */
+    size_t at_once;           /* records of a request */
+    int has_optional_records; /* GetRecords may omit Records */
     /* the summary takes the same body as the first page */
     void (*ask_list)(const lii_shard_source *source, lii_buf *body);
     uint64_t (*created_ms)(lii_json_value answer); /* from the summary or a page of the list; 0 if it is not there */
@@ -90,7 +90,8 @@ typedef struct lii_shards_service {
     void (*ask_iterator)(const lii_aws_shard *shard, lii_buf *body);
     /* in GetRecords; NULL if the iterator is enough */
     void (*name_stream)(const lii_shard_source *source, lii_json_writer *w);
-    li_status (*write)(const lii_shard_source *source, const lii_aws_shard *shard, lii_json_value record, lii_buf *out, lii_shards_record *r);
+    li_status (*write)(const lii_shard_source *source, const lii_aws_shard *shard, lii_json_value record, lii_buf *out,
+                       lii_shards_record *r);
 } lii_shards_service;
 
 struct lii_shard_source {
@@ -98,54 +99,54 @@ struct lii_shard_source {
     const lii_aws_endpoint *endpoint;
     const lii_shards_service *service;
     char arn[520], name[130], region[LII_AWS_REGION], account[20], partition[20];
-    int32_t is_consumer;               /* the ARN is of an enhanced fan-out consumer, so aggregated records are unpacked */
-    pthread_mutex_t lock;              /* for all below */
+    int32_t is_consumer;  /* the ARN is of an enhanced fan-out consumer, so aggregated records are unpacked */
+    pthread_mutex_t lock; /* for all below */
     pthread_cond_t news;
-    const li_source_host *host;        /* NULL: it is closed */
-    unsigned refs;                     /* the mapping's, and one a request that is under way */
-    int32_t is_scheduled;              /* the client has the request `listing` */
-    int32_t is_listing;                /* the summary or a page of a list is being requested */
-    int32_t is_listed;                 /* a complete list has had a shard */
-    int32_t was_awaited;               /* the mapping asked for its lanes before that, or was created before it opened this source */
-    int32_t is_summary_throttled;      /* in the last list */
-    int32_t is_list_wanted;            /* the next list is needed soon, not after the usual interval */
-    int32_t is_paused;                 /* the mapping is disabled or has not started, so the list is not refreshed */
-    int32_t has_changed;               /* the mapping must be told to ask for its lanes again */
-    uint32_t n_lists, n_retries;       /* lists that have ended; consecutive ones that failed or lagged */
-    uint64_t list_ms, earliest_ms;     /* client's clock: when the next list is due, and how far it may be moved forward */
-    uint64_t created_ms;               /* the stream's creation time; 0 if unknown */
-    uint64_t latest_ms;                /* the Unix time that LATEST stands for */
-    li_status trouble;                 /* of the last list */
+    const li_source_host *host; /* NULL: it is closed */
+    unsigned refs;              /* the mapping's, and one a request that is under way */
+    int32_t is_scheduled;       /* the client has the request `listing` */
+    int32_t is_listing;         /* the summary or a page of a list is being requested */
+    int32_t is_listed;          /* a complete list has had a shard */
+    int32_t was_awaited; /* the mapping asked for its lanes before that, or was created before it opened this source */
+    int32_t is_summary_throttled;  /* in the last list */
+    int32_t is_list_wanted;        /* the next list is needed soon, not after the usual interval */
+    int32_t is_paused;             /* the mapping is disabled or has not started, so the list is not refreshed */
+    int32_t has_changed;           /* the mapping must be told to ask for its lanes again */
+    uint32_t n_lists, n_retries;   /* lists that have ended; consecutive ones that failed or lagged */
+    uint64_t list_ms, earliest_ms; /* client's clock: when the next list is due, and how far it may be moved forward */
+    uint64_t created_ms;           /* the stream's creation time; 0 if unknown */
+    uint64_t latest_ms;            /* the Unix time that LATEST stands for */
+    li_status trouble;             /* of the last list */
     lii_aws_health health;
     uint32_t failure, summary_failure; /* keys of the last failures */
     lii_aws_request listing;
-    lii_buf page;                      /* where the list goes on */
+    lii_buf page; /* where the list goes on */
     lii_aws_shard *first, **last;
-    lii_aws_shard *found;              /* by the last search; the next one starts there */
+    lii_aws_shard *found; /* by the last search; the next one starts there */
 };
 
 extern const lii_shards_service lii_kinesis, lii_dynamodb;
 
 /* ---- shard.c */
 void lii_shard_begin(lii_shard_source *source, lii_aws_shard *shard);
-void lii_shard_read_locked(lii_aws_shard *shard);      /* unless it is being read */
-void lii_shard_drop_locked(lii_aws_shard *shard);      /* what has arrived and was not fetched */
-void lii_shard_free_locked(lii_aws_shard *shard);      /* nobody reads it, and it is in no list */
+void lii_shard_read_locked(lii_aws_shard *shard); /* unless it is being read */
+void lii_shard_drop_locked(lii_aws_shard *shard); /* what has arrived and was not fetched */
+void lii_shard_free_locked(lii_aws_shard *shard); /* nobody reads it, and it is in no list */
 void lii_shards_answer_release(const lii_shard_source *source, lii_shards_answer *answer);
-void lii_shard_source_release_locked(lii_shard_source *source);  /* unlocks it, and frees it when it was the last */
-size_t lii_shard_position(const lii_aws_shard *shard, char out[LII_POSITION_TEXT]);    /* returns the length */
+void lii_shard_source_release_locked(lii_shard_source *source); /* unlocks it, and frees it when it was the last */
+size_t lii_shard_position(const lii_aws_shard *shard, char out[LII_POSITION_TEXT]); /* returns the length */
 void lii_shard_log(const lii_shard_source *source, const char *what, const char *text);
 
 /* ---- aggregate.c */
 /* Appends the list of records with its aggregates unpacked. Returns 0 if it stopped early, because there are too many
  * user records. */
 int lii_shard_unpack(const lii_aws_shard *shard, lii_json_value records, lii_buf *out);
-void lii_shard_read_part(lii_json_value record, lii_shards_part *part);    /* of an entry of that list */
+void lii_shard_read_part(lii_json_value record, lii_shards_part *part); /* of an entry of that list */
 
 /* ---- list.c */
 void lii_shards_list_begin(lii_shard_source *source);
-void lii_shards_list_locked(lii_shard_source *source);         /* as soon as the backoff allows */
-void lii_shards_resume_locked(lii_shard_source *source);       /* refresh the list from now on */
+void lii_shards_list_locked(lii_shard_source *source);   /* as soon as the backoff allows */
+void lii_shards_resume_locked(lii_shard_source *source); /* refresh the list from now on */
 void lii_shards_forget_locked(lii_shard_source *source);
 lii_aws_shard *lii_shards_find_locked(lii_shard_source *source, li_slice id);
 
@@ -156,18 +157,19 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
 li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch);
 size_t lii_shards_encoded_size(void *self, const li_item *item);
 li_status lii_shards_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);
-li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms);
+li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms);
 void lii_shards_release(void *self, li_fetch *fetch);
 void lii_shards_stop(void *self, const li_source_lane *lane);
 void lii_shards_close(void *self);
 void lii_shards_free(void *self);
 /* format: of a time */
-li_status lii_shards_describe(const lii_shard_source *source, const li_source_lane *lane, const li_item *const *items, size_t n,
-                              int with_fraction, const li_writer *out);
-uint64_t lii_shards_arrival_ms(lii_json_value seconds);        /* now, if the service omits the time */
-uint64_t lii_shards_time_ms(lii_json_value seconds);   /* 1.7e9, 1700000000.123 */
-void lii_shards_text(lii_json_value text, char *out, size_t size);     /* one that does not fit is empty */
-void lii_shards_keep(lii_buf *to, lii_json_value text);        /* empty: it is none */
+li_status lii_shards_describe(const lii_shard_source *source, const li_source_lane *lane, const li_item *const *items,
+                              size_t n, int with_fraction, const li_writer *out);
+uint64_t lii_shards_arrival_ms(lii_json_value seconds);            /* now, if the service omits the time */
+uint64_t lii_shards_time_ms(lii_json_value seconds);               /* 1.7e9, 1700000000.123 */
+void lii_shards_text(lii_json_value text, char *out, size_t size); /* one that does not fit is empty */
+void lii_shards_keep(lii_buf *to, lii_json_value text);            /* empty: it is none */
 
 #define LII_SHARDS_METHODS                                                                                                         \
     .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS, .open = lii_shards_open,             \

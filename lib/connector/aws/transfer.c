@@ -26,7 +26,7 @@ static int is_get(const lii_aws_request *r)
 static CURLcode set_headers(lii_aws_request *r, const li_aws_credentials *keys, const char *url)
 {
     char host[LII_AWS_URL];
-    lii_buf lines;                     /* each ends in NUL */
+    lii_buf lines; /* each ends in NUL */
     size_t at;
 
     lii_buf_init(&lines, &lii_malloc_allocator);
@@ -38,7 +38,7 @@ static CURLcode set_headers(lii_aws_request *r, const li_aws_credentials *keys, 
         lii_buf_addf(&lines, "%s%c", r->header, '\0');
     if (keys && keys->token[0])
         lii_buf_addf(&lines, "X-Amz-Security-Token: %s%c", keys->token, '\0');
-    if (strcmp(r->endpoint->service, "s3") == 0)           /* S3 requires this header */
+    if (strcmp(r->endpoint->service, "s3") == 0) /* S3 requires this header */
         lii_buf_addf(&lines, "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD%c", '\0');
     if (keys && is_get(r) && strcmp(r->endpoint->service, "kafka") == 0) {
         url = strstr(url, "//") + 2;
@@ -62,7 +62,7 @@ static CURLcode set_signature(lii_aws_request *r, const li_aws_credentials *keys
     CURLcode code;
 
     lii_aws_hide(r, lii_slice(keys->token, LI_Z));
-    if (strcmp(r->endpoint->service, "kafka") == 0)        /* set_headers has signed it */
+    if (strcmp(r->endpoint->service, "kafka") == 0) /* set_headers has signed it */
         return CURLE_OK;
     snprintf(scope, sizeof scope, "aws:amz:%s:%s", r->region, r->endpoint->service);
     code = curl_easy_setopt(r->easy, CURLOPT_AWS_SIGV4, scope);
@@ -83,7 +83,8 @@ static CURLcode set_route(const lii_aws_request *r, const lii_aws_network *netwo
     return code ? code : curl_easy_setopt(r->easy, CURLOPT_PROTOCOLS_STR, "http,https");
 }
 
-int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii_aws_network *network, const char *base_url)
+int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii_aws_network *network,
+                   const char *base_url)
 {
     /* an S3 key and a version ID have up to 1024 bytes each, before they are percent-encoded */
     char url[8 * LII_AWS_URL];
@@ -102,8 +103,8 @@ int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii
     code = code || !r->method ? code : curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, r->method);
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    curl_easy_setopt(h, CURLOPT_EXPECT_100_TIMEOUT_MS, 1L);    /* a long body waits for no 100, which may never come */
-    curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L);               /* an S3 key may contain "/../" */
+    curl_easy_setopt(h, CURLOPT_EXPECT_100_TIMEOUT_MS, 1L); /* a long body waits for no 100, which may never come */
+    curl_easy_setopt(h, CURLOPT_PATH_AS_IS, 1L);            /* an S3 key may contain "/../" */
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, keep);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, r);

@@ -16,8 +16,8 @@ li_status lii_kafka_set(rd_kafka_conf_t *conf, const char *name, const char *val
 /* A member of a secret, with room for one that is longer than a certificate chain should be. */
 enum { SECRET_MOST = 65536 };
 
-static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, const char *member, const char *name,
-                            int is_required, li_error *err)
+static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a,
+                            const char *member, const char *name, int is_required, li_error *err)
 {
     lii_json_value text;
     li_status status;
@@ -30,9 +30,8 @@ static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, co
     if (text.type != LII_JSON_STRING && !is_required)
         return LI_OK;
     if (text.type != LII_JSON_STRING || text.len > SECRET_MOST)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, member, LI_Z, "the secret for %.*s must have a string field \"%s\"",
-                        LII_TEXT(a->type),
-                        member);
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, member, LI_Z,
+                        "the secret for %.*s must have a string field \"%s\"", LII_TEXT(a->type), member);
     value = lii_alloc(o->allocator, text.len);
     if (!value)
         return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for an event source");
@@ -44,7 +43,8 @@ static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, co
     return status;
 }
 
-static li_status set_user(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, const char *mechanism, li_error *err)
+static li_status set_user(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a,
+                          const char *mechanism, li_error *err)
 {
     li_status status = mechanism ? lii_kafka_set(conf, "security.protocol", "sasl_ssl", err) : LI_OK;
 
@@ -65,7 +65,8 @@ static li_status set_tls(rd_kafka_conf_t *conf, li_error *err)
     return strcmp(now, "sasl_ssl") == 0 ? LI_OK : lii_kafka_set(conf, "security.protocol", "ssl", err);
 }
 
-static li_status set_certificate(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a, li_error *err)
+static li_status set_certificate(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a,
+                                 li_error *err)
 {
     li_status status = set_tls(conf, err);
 
@@ -89,9 +90,11 @@ static li_status set_access(rd_kafka_conf_t *conf, const li_kafka_options *o, co
     if (lii_slice_is(a->type, "CLIENT_CERTIFICATE_TLS_AUTH"))
         return set_certificate(conf, o, a, err);
     if (!lii_slice_is(a->type, "SERVER_ROOT_CA_CERTIFICATE"))
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, a->type.ptr, a->type.len,
-                        "the source access type must be BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, CLIENT_CERTIFICATE_TLS_AUTH "
-                        "or SERVER_ROOT_CA_CERTIFICATE, but is %.*s", LII_TEXT(a->type));
+        return lii_fail(
+            err, LI_E_NOTSUP, LI_DETAIL_NONE, a->type.ptr, a->type.len,
+            "the source access type must be BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, CLIENT_CERTIFICATE_TLS_AUTH "
+            "or SERVER_ROOT_CA_CERTIFICATE, but is %.*s",
+            LII_TEXT(a->type));
     status = set_tls(conf, err);
     return status == LI_OK ? set_member(conf, o, a, "certificate", "ssl.ca.pem", 1, err) : status;
 }
@@ -116,7 +119,8 @@ li_status lii_kafka_access(rd_kafka_conf_t *conf, const li_kafka_options *o, li_
         if (a.type.len > 4 && memcmp(a.type.ptr, "VPC_", 4) == 0)
             continue;
         if (lii_json_check(a.secret.ptr, a.secret.len, LII_JSON_DEPTH, NULL) != 0)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, a.type.ptr, a.type.len, "the secret for %.*s is not valid JSON", LII_TEXT(a.type));
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, a.type.ptr, a.type.len,
+                            "the secret for %.*s is not valid JSON", LII_TEXT(a.type));
         status = set_access(conf, o, &a, err);
     }
     return status;

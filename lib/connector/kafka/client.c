@@ -14,9 +14,9 @@
 /* The state of a client's token callback. It has one reference for the client and one for each lookup in progress. */
 struct lii_kafka_token {
     lii_kafka_iam iam;
-    pthread_mutex_t calling;          /* held while the provider is called; taken before lock */
+    pthread_mutex_t calling; /* held while the provider is called; taken before lock */
     pthread_mutex_t lock;
-    rd_kafka_t *client;               /* NULL once the client is being destroyed; changed under both locks */
+    rd_kafka_t *client; /* NULL once the client is being destroyed; changed under both locks */
     unsigned refs;
 };
 
@@ -52,8 +52,10 @@ static void token_attach(lii_kafka_token *t, rd_kafka_t *client)
 static void set_token(rd_kafka_t *client, li_status status, const char *text, size_t len)
 {
     int is_json = status == LI_OK && lii_json_check(text, len, LII_JSON_DEPTH, NULL) == 0;
-    lii_json_value root = is_json ? lii_json_root(text, len) : lii_json_root("{}", 2), token = lii_json_get(root, "token", LI_Z);
-    char why[700] = "the access provider returned no token", *value = token.type == LII_JSON_STRING ? calloc(1, token.len) : NULL;
+    lii_json_value root = is_json ? lii_json_root(text, len) : lii_json_root("{}", 2),
+                   token = lii_json_get(root, "token", LI_Z);
+    char why[700] = "the access provider returned no token",
+         *value = token.type == LII_JSON_STRING ? calloc(1, token.len) : NULL;
     int64_t expires_ms = 0;
 
     if (status != LI_OK && len > 0)
@@ -61,7 +63,8 @@ static void set_token(rd_kafka_t *client, li_status status, const char *text, si
     if (value)
         lii_json_text(token, value, token.len);
     lii_json_i64(lii_json_get(root, "expires_ms", LI_Z), &expires_ms);
-    if (!value || rd_kafka_oauthbearer_set_token(client, value, expires_ms, "lambdainvoke", NULL, 0, why, sizeof why) != RD_KAFKA_RESP_ERR_NO_ERROR)
+    if (!value || rd_kafka_oauthbearer_set_token(client, value, expires_ms, "lambdainvoke", NULL, 0, why, sizeof why) !=
+                      RD_KAFKA_RESP_ERR_NO_ERROR)
         rd_kafka_oauthbearer_set_token_failure(client, why);
     free(value);
 }
@@ -111,7 +114,8 @@ static lii_kafka_token *token_new(const lii_kafka_iam *iam, rd_kafka_conf_t *con
 
 /* ---- clients */
 
-lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, const lii_kafka_iam *iam, void *user, char *why, size_t size)
+lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, const lii_kafka_iam *iam,
+                                       void *user, char *why, size_t size)
 {
     lii_kafka_client *c = calloc(1, sizeof *c);
     rd_kafka_error_t *error;
@@ -224,7 +228,8 @@ static int wait_for_close(closing *c, unsigned wait_ms)
 
 void lii_kafka_consumer_close(const lii_kafka *k, unsigned wait_ms)
 {
-    closing given = { .client = k->consumer, .news = k->news, .commits = k->commits, .lanes = k->lanes }, *c = malloc(sizeof *c);
+    closing given = { .client = k->consumer, .news = k->news, .commits = k->commits, .lanes = k->lanes },
+            *c = malloc(sizeof *c);
     pthread_t thread;
 
     token_attach(k->consumer->token, NULL);

@@ -15,17 +15,20 @@
 
 __attribute__((target("avx2"))) static size_t write_many(const unsigned char *p, size_t len, char *to)
 {
-    const __m256i distances = BOTH('a' - 26, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52,
-                                   '+' - 62, '/' - 63, 'A', 0, 0);
+    const __m256i distances = BOTH('a' - 26, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52, '0' - 52,
+                                   '0' - 52, '0' - 52, '0' - 52, '+' - 62, '/' - 63, 'A', 0, 0);
     const __m256i threes = BOTH(1, 0, 2, 1, 4, 3, 5, 4, 7, 6, 8, 7, 10, 9, 11, 10);
     size_t at;
 
     for (at = 0; len - at >= 28; at += 24, to += 32) {
-        __m128i first = _mm_loadu_si128((const __m128i *)(const void *)(p + at)), second = _mm_loadu_si128((const __m128i *)(const void *)(p + at + 12));
-        __m256i v = _mm256_shuffle_epi8(_mm256_inserti128_si256(_mm256_castsi128_si256(first), second, 1), threes), kind;
+        __m128i first = _mm_loadu_si128((const __m128i *)(const void *)(p + at)),
+                second = _mm_loadu_si128((const __m128i *)(const void *)(p + at + 12));
+        __m256i v = _mm256_shuffle_epi8(_mm256_inserti128_si256(_mm256_castsi128_si256(first), second, 1), threes),
+                kind;
 
-        v = _mm256_or_si256(_mm256_mulhi_epu16(_mm256_and_si256(v, _mm256_set1_epi32(0x0fc0fc00)), _mm256_set1_epi32(0x04000040)),
-                            _mm256_mullo_epi16(_mm256_and_si256(v, _mm256_set1_epi32(0x003f03f0)), _mm256_set1_epi32(0x01000010)));
+        v = _mm256_or_si256(
+            _mm256_mulhi_epu16(_mm256_and_si256(v, _mm256_set1_epi32(0x0fc0fc00)), _mm256_set1_epi32(0x04000040)),
+            _mm256_mullo_epi16(_mm256_and_si256(v, _mm256_set1_epi32(0x003f03f0)), _mm256_set1_epi32(0x01000010)));
         kind = _mm256_or_si256(_mm256_subs_epu8(v, _mm256_set1_epi8(51)),
                                _mm256_and_si256(_mm256_cmpgt_epi8(_mm256_set1_epi8(26), v), _mm256_set1_epi8(13)));
         _mm256_storeu_si256((__m256i *)(void *)to, _mm256_add_epi8(v, _mm256_shuffle_epi8(distances, kind)));

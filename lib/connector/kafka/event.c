@@ -30,8 +30,8 @@ size_t lii_kafka_headers_size(const rd_kafka_headers_t *headers)
 
 size_t lii_kafka_size(void *self, const li_item *item)
 {
-    return RECORD_FIXED + strlen(((const lii_kafka *)self)->topic) + digits_of(item->group.len) + digits_of(item->data_len) +
-           ((const lii_kafka_record *)item->internal)->size;
+    return RECORD_FIXED + strlen(((const lii_kafka *)self)->topic) + digits_of(item->group.len) +
+           digits_of(item->data_len) + ((const lii_kafka_record *)item->internal)->size;
 }
 
 static char *put(char *at, const void *data, size_t len)
@@ -197,7 +197,8 @@ li_status lii_kafka_view(void *self, const li_item *item, const li_writer *out, 
     return flush(&k->text, out);
 }
 
-li_status lii_kafka_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+li_status lii_kafka_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                             const li_writer *out)
 {
     lii_kafka *k = self;
     lii_json_writer w;

@@ -21,37 +21,44 @@ static const struct trouble {
     { RD_KAFKA_RESP_ERR__TRANSPORT, LI_E_IO, "the Kafka cluster does not respond", NULL },
     { RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN, LI_E_IO, "the Kafka cluster does not respond", NULL },
     { RD_KAFKA_RESP_ERR__AUTHENTICATION, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed" },
-    { RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed" },
+    { RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR",
+      "SASL authentication failed" },
     { RD_KAFKA_RESP_ERR__SSL, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "Lambda failed to authenticate server" },
     { CERTIFICATE_REFUSED, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "Server failed to authenticate Lambda" },
-    { RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", "Cluster failed to authorize Lambda" },
-    { RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", "Cluster failed to authorize Lambda" },
-    { RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", "Cluster failed to authorize Lambda" },
+    { RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
+      "Cluster failed to authorize Lambda" },
+    { RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
+      "Cluster failed to authorize Lambda" },
+    { RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR",
+      "Cluster failed to authorize Lambda" },
     { RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", NULL },
     { RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL, LI_E_CONFLICT, "ESM_CONFIG_NOT_VALID", NULL },
 };
 
 static int is_login_failure(int32_t err)
 {
-    return err == RD_KAFKA_RESP_ERR__AUTHENTICATION || err == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED || err == RD_KAFKA_RESP_ERR__SSL ||
-           err == CERTIFICATE_REFUSED;
+    return err == RD_KAFKA_RESP_ERR__AUTHENTICATION || err == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED ||
+           err == RD_KAFKA_RESP_ERR__SSL || err == CERTIFICATE_REFUSED;
 }
 
 static int is_unreachable(int32_t err)
 {
-    return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN || err == RD_KAFKA_RESP_ERR__RESOLVE || is_login_failure(err);
+    return err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+           err == RD_KAFKA_RESP_ERR__RESOLVE || is_login_failure(err);
 }
 
 /* A failed login also brings all brokers down, which must not hide the cause. In TLS 1.3, a broker refuses a client
  * certificate only after the handshake, with an alert. */
 void lii_kafka_trouble(lii_kafka *k, rd_kafka_resp_err_t err, const char *text)
 {
-    int is_alert = text && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__SSL) && strstr(text, " alert ");
+    int is_alert = text && (err == RD_KAFKA_RESP_ERR__TRANSPORT || err == RD_KAFKA_RESP_ERR__SSL) &&
+                   strstr(text, " alert ");
     char detailed[800];
     size_t i = 0;
 
     err = is_alert ? CERTIFICATE_REFUSED : err;
-    if ((k->is_troubled == (int32_t)err && !k->is_result_stale) || (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && is_login_failure(k->is_troubled)))
+    if ((k->is_troubled == (int32_t)err && !k->is_result_stale) ||
+        (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && is_login_failure(k->is_troubled)))
         return;
     k->is_troubled = (int32_t)err;
     k->is_result_stale = 0;
@@ -99,7 +106,7 @@ static void on_records(rd_kafka_t *client, void *user)
 
 static lii_kafka_lane *lane_new(lii_kafka *k, int32_t partition)
 {
-    lii_kafka_lane *lane = calloc(1, sizeof *lane);        /* it can outlive the allocator (client.c) */
+    lii_kafka_lane *lane = calloc(1, sizeof *lane); /* it can outlive the allocator (client.c) */
 
     if (!lane)
         return NULL;
@@ -111,7 +118,7 @@ static lii_kafka_lane *lane_new(lii_kafka *k, int32_t partition)
         free(lane);
         return NULL;
     }
-    rd_kafka_queue_forward(lane->records, NULL);           /* and not to the member's own queue */
+    rd_kafka_queue_forward(lane->records, NULL); /* and not to the member's own queue */
     rd_kafka_queue_cb_event_enable(lane->records, on_records, k);
     return lane;
 }
@@ -286,7 +293,7 @@ static int may_commit(lii_kafka *k)
 {
     uint64_t now_ms = k->host->now_ms(k->host->host);
 
-    if (k->next_commit_ms <= now_ms || k->next_commit_ms > now_ms + COMMIT_EVERY_MS) {      /* or the clock was set back */
+    if (k->next_commit_ms <= now_ms || k->next_commit_ms > now_ms + COMMIT_EVERY_MS) { /* or the clock was set back */
         k->next_commit_ms = now_ms + COMMIT_EVERY_MS;
         k->is_asked = 0;
         return 1;
@@ -334,7 +341,8 @@ static void rebalance(lii_kafka *k, rd_kafka_event_t *event)
         revoke(k, partitions);
     else if (err != RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS)
         rd_kafka_assign(k->client, NULL);
-    else if (partitions->cnt == 0 || k->host->from->kind == LI_POSITION_TRIM_HORIZON || !lii_kafka_start_offset_begin(k, partitions))
+    else if (partitions->cnt == 0 || k->host->from->kind == LI_POSITION_TRIM_HORIZON ||
+             !lii_kafka_start_offset_begin(k, partitions))
         assign(k, partitions);
 }
 
@@ -349,13 +357,13 @@ static void take_news(lii_kafka *k, rd_kafka_event_t *event)
     case RD_KAFKA_EVENT_ERROR:
         lii_kafka_trouble(k, rd_kafka_event_error(event), rd_kafka_event_error_string(event));
         break;
-    case RD_KAFKA_EVENT_FETCH:                             /* no record, but what is wrong with a topic */
+    case RD_KAFKA_EVENT_FETCH: /* no record, but what is wrong with a topic */
         while ((message = rd_kafka_event_message_next(event)) != NULL)
             lii_kafka_trouble(k, message->err, rd_kafka_message_errstr(message));
         break;
     case RD_KAFKA_EVENT_STATS:
         if (is_unreachable(k->is_troubled) && strstr(rd_kafka_event_stats(event), "\"state\":\"UP\""))
-            lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);        /* though there is no record to show it */
+            lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL); /* though there is no record to show it */
         lii_kafka_commit(k, 0);
         break;
     default:
@@ -379,7 +387,7 @@ void lii_kafka_serve(lii_kafka *k)
         take_news(k, event);
         rd_kafka_event_destroy(event);
     }
-    lii_kafka_commit(k, 0);            /* one may have been refused while the group dealt */
+    lii_kafka_commit(k, 0); /* one may have been refused while the group dealt */
 }
 
 /* ---- in and out */

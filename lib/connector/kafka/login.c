@@ -17,9 +17,9 @@ enum { NO_ITEM = -1, SERVERS_SIZE = 4000 };
 enum { METHOD_USER, METHOD_CERTIFICATE, METHOD_CA, N_METHODS };
 
 typedef struct login_method {
-    char type[40];                    /* empty: the mapping does not have it */
+    char type[40]; /* empty: the mapping does not have it */
     char uri[LII_ACCESS_NAME];
-    int item;                         /* its index in access, or NO_ITEM */
+    int item; /* its index in access, or NO_ITEM */
 } login_method;
 
 struct lii_kafka_login {
@@ -27,7 +27,7 @@ struct lii_kafka_login {
     const li_access_provider *provider;
     lii_access *access;
     login_method methods[N_METHODS];
-    int brokers;                      /* the index in access, or NO_ITEM */
+    int brokers; /* the index in access, or NO_ITEM */
     int is_iam, has_items;
     char region[LII_KAFKA_REGION];
 };
@@ -64,15 +64,20 @@ static li_status read_methods(lii_kafka_login *l, lii_json_value properties, li_
         l->is_iam |= strcmp(type, "IAM_AUTH") == 0;
         if (strncmp(type, "VPC_", 4) == 0 || strcmp(type, "IAM_AUTH") == 0)
             continue;
-        kind = lii_word_place("BASIC_AUTH SASL_SCRAM_256_AUTH SASL_SCRAM_512_AUTH", ' ', lii_slice(type, LI_Z)) >= 0 ? METHOD_USER
-               : strcmp(type, "CLIENT_CERTIFICATE_TLS_AUTH") == 0 ? METHOD_CERTIFICATE : strcmp(type, "SERVER_ROOT_CA_CERTIFICATE") == 0 ? METHOD_CA : -1;
+        kind = lii_word_place("BASIC_AUTH SASL_SCRAM_256_AUTH SASL_SCRAM_512_AUTH", ' ', lii_slice(type, LI_Z)) >= 0
+                   ? METHOD_USER
+               : strcmp(type, "CLIENT_CERTIFICATE_TLS_AUTH") == 0 ? METHOD_CERTIFICATE
+               : strcmp(type, "SERVER_ROOT_CA_CERTIFICATE") == 0  ? METHOD_CA
+                                                                  : -1;
         if (kind < 0)
-            return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, type,
-                             "The source access type %s is not supported; use BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, IAM_AUTH, "
-                             "CLIENT_CERTIFICATE_TLS_AUTH or SERVER_ROOT_CA_CERTIFICATE.", type);
+            return lii_error(
+                err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, type,
+                "The source access type %s is not supported; use BASIC_AUTH, SASL_SCRAM_256_AUTH, SASL_SCRAM_512_AUTH, IAM_AUTH, "
+                "CLIENT_CERTIFICATE_TLS_AUTH or SERVER_ROOT_CA_CERTIFICATE.",
+                type);
         if (l->methods[kind].type[0])
-            return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, type, "SourceAccessConfigurations cannot have both %s and %s.",
-                             l->methods[kind].type, type);
+            return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, type,
+                             "SourceAccessConfigurations cannot have both %s and %s.", l->methods[kind].type, type);
         memcpy(l->methods[kind].type, type, sizeof type);
         copy_member(each, "URI", l->methods[kind].uri, sizeof l->methods[kind].uri);
     }
@@ -83,15 +88,17 @@ static li_status read_methods(lii_kafka_login *l, lii_json_value properties, li_
 static void drop_overridden(lii_kafka_login *l, const li_engine *engine)
 {
     const char *protocol = lii_kafka_setting(l->cluster, "security.protocol");
-    int has_sasl = !protocol || strncasecmp(protocol, "sasl_", 5) == 0, has_tls = !protocol || !strcasestr(protocol, "plaintext"), i;
+    int has_sasl = !protocol || strncasecmp(protocol, "sasl_", 5) == 0,
+        has_tls = !protocol || !strcasestr(protocol, "plaintext"), i;
     char text[300];
 
     l->is_iam &= has_sasl;
     for (i = 0; i < N_METHODS; i++) {
         if (!l->methods[i].type[0] || (i == METHOD_USER ? has_sasl : has_tls))
             continue;
-        snprintf(text, sizeof text, "a mapping's %.40s is not used, because the endpoint for %.100s sets security.protocol=%.20s", l->methods[i].type,
-                 l->cluster->target, protocol);
+        snprintf(text, sizeof text,
+                 "a mapping's %.40s is not used, because the endpoint for %.100s sets security.protocol=%.20s",
+                 l->methods[i].type, l->cluster->target, protocol);
         li_part_log(engine, LI_LOG_WARN, text);
         l->methods[i].type[0] = '\0';
     }
@@ -109,24 +116,30 @@ static int endpoint_has(const lii_kafka_cluster *c, int kind)
         return c->login_file || c->user || lii_kafka_setting(c, "sasl.username");
     if (kind == METHOD_CA)
         return lii_kafka_setting(c, "ssl.ca.location") || lii_kafka_setting(c, "ssl.ca.pem");
-    return lii_kafka_setting(c, "ssl.certificate.location") || lii_kafka_setting(c, "ssl.certificate.pem") || lii_kafka_setting(c, "ssl.keystore.location");
+    return lii_kafka_setting(c, "ssl.certificate.location") || lii_kafka_setting(c, "ssl.certificate.pem") ||
+           lii_kafka_setting(c, "ssl.keystore.location");
 }
 
 static li_status find_secrets(lii_kafka_login *l, li_error *err)
 {
-    static const char *const settings[N_METHODS] = { "loginfile=FILE", "ssl.certificate.location=FILE&ssl.key.location=FILE", "ssl.ca.location=FILE" };
+    static const char *const settings[N_METHODS] = { "loginfile=FILE",
+                                                     "ssl.certificate.location=FILE&ssl.key.location=FILE",
+                                                     "ssl.ca.location=FILE" };
     int i;
 
     for (i = 0; i < N_METHODS; i++) {
         login_method *m = &l->methods[i];
 
-        m->item = i == METHOD_USER && l->cluster->login_file ? add_item(l, LII_ACCESS_FILE, l->cluster->login_file) : NO_ITEM;
+        m->item = i == METHOD_USER && l->cluster->login_file ? add_item(l, LII_ACCESS_FILE, l->cluster->login_file)
+                                                             : NO_ITEM;
         if (!m->type[0] || endpoint_has(l->cluster, i))
             continue;
         if (!l->provider || !l->provider->has(l->provider->user, LI_ACCESS_SECRET, m->uri))
-            return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, m->type,
-                             "%s needs a secret. Give its ARN, and start lambdainvoked with --aws or --endpoint secretsmanager=URL; or add %s to "
-                             "the cluster's endpoint.", m->type, settings[i]);
+            return lii_error(
+                err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, m->type,
+                "%s needs a secret. Give its ARN, and start lambdainvoked with --aws or --endpoint secretsmanager=URL; or add %s to "
+                "the cluster's endpoint.",
+                m->type, settings[i]);
         m->item = add_item(l, LI_ACCESS_SECRET, m->uri);
     }
     return LI_OK;
@@ -148,7 +161,8 @@ static void find_region(lii_kafka_login *l, const li_engine *engine, const char 
     snprintf(l->region, sizeof l->region, "%.*s", LII_TEXT(region));
 }
 
-static li_status choose(lii_kafka_login *l, li_engine *engine, const char *arn, lii_json_value properties, li_error *err)
+static li_status choose(lii_kafka_login *l, li_engine *engine, const char *arn, lii_json_value properties,
+                        li_error *err)
 {
     li_status status = read_methods(l, properties, err);
 
@@ -163,14 +177,15 @@ static li_status choose(lii_kafka_login *l, li_engine *engine, const char *arn, 
     if (l->is_iam)
         l->methods[METHOD_USER].type[0] = '\0';
     if (l->is_iam && (!l->provider || !l->provider->has(l->provider->user, LI_ACCESS_MSK_TOKEN, l->region)))
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, "IAM_AUTH",
-                         "IAM authentication needs AWS credentials. Start lambdainvoked with --aws or --endpoint-keys FILE.");
+        return lii_error(
+            err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, "IAM_AUTH",
+            "IAM authentication needs AWS credentials. Start lambdainvoked with --aws or --endpoint-keys FILE.");
     l->brokers = l->cluster->is_looked_up ? add_item(l, LI_ACCESS_MSK_BROKERS, arn) : NO_ITEM;
     return find_secrets(l, err);
 }
 
-li_status lii_kafka_login_new(const lii_kafka_cluster *c, li_engine *engine, const char *arn, lii_json_value properties, lii_kafka_login **login,
-                              li_error *err)
+li_status lii_kafka_login_new(const lii_kafka_cluster *c, li_engine *engine, const char *arn, lii_json_value properties,
+                              lii_kafka_login **login, li_error *err)
 {
     lii_kafka_login *l = calloc(1, sizeof *l);
     li_status status;
@@ -205,8 +220,9 @@ lii_access *lii_kafka_login_access(const lii_kafka_login *l)
 /* Without a secret, Lambda uses the strongest method that the cluster offers: IAM, then TLS, then plain text. */
 static li_status set_brokers(const lii_kafka_login *l, rd_kafka_conf_t *conf, int *is_iam, int *is_tls, li_error *err)
 {
-    static const char *const members[] = { "bootstrapBrokerStringTls", "bootstrapBrokerStringSaslScram", "bootstrapBrokerStringSaslIam",
-                                           "bootstrapBrokerStringTls", "bootstrapBrokerString" };
+    static const char *const members[] = { "bootstrapBrokerStringTls", "bootstrapBrokerStringSaslScram",
+                                           "bootstrapBrokerStringSaslIam", "bootstrapBrokerStringTls",
+                                           "bootstrapBrokerString" };
     static const char *const methods[] = { "TLS client authentication", "SASL/SCRAM", "IAM authentication" };
     size_t first = l->methods[METHOD_CERTIFICATE].type[0] ? 0 : l->methods[METHOD_USER].type[0] ? 1 : 2, i;
     size_t last = first < 2 || l->is_iam ? first : l->methods[METHOD_CA].type[0] ? 3 : 4;
@@ -220,8 +236,10 @@ static li_status set_brokers(const lii_kafka_login *l, rd_kafka_conf_t *conf, in
             return lii_kafka_set(conf, "bootstrap.servers", servers, err);
         }
     }
-    return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "the cluster has no brokers for %s; check its access control methods and the "
-                     "mapping's SourceAccessConfigurations", methods[first]);
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL,
+                     "the cluster has no brokers for %s; check its access control methods and the "
+                     "mapping's SourceAccessConfigurations",
+                     methods[first]);
 }
 
 static li_status set_methods(const lii_kafka_login *l, rd_kafka_conf_t *conf, li_error *err)
@@ -235,7 +253,8 @@ static li_status set_methods(const lii_kafka_login *l, rd_kafka_conf_t *conf, li
         li_kafka_access a = { lii_slice(m->type, LI_Z), { NULL, 0 } };
 
         if (m->item != NO_ITEM)
-            a.secret = lii_piece(lii_access_value(l->access, (size_t)m->item).ptr, lii_access_value(l->access, (size_t)m->item).len);
+            a.secret = lii_piece(lii_access_value(l->access, (size_t)m->item).ptr,
+                                 lii_access_value(l->access, (size_t)m->item).len);
         if (m->type[0] || m->item != NO_ITEM)
             status = lii_kafka_set_login(conf, &a, err);
     }

@@ -11,23 +11,23 @@ enum { LII_KAFKA_SETTINGS_MOST = 32 };
 
 /* An endpoint. It lives longer than all sources. */
 typedef struct lii_kafka_cluster {
-    char *target, *servers, *text;    /* text: the settings, cut into names and values */
-    char *uri;                        /* to redact the messages of librdkafka */
+    char *target, *servers, *text; /* text: the settings, cut into names and values */
+    char *uri;                     /* to redact the messages of librdkafka */
     const char *settings[2 * LII_KAFKA_SETTINGS_MOST + 1];
-    const char *login_file;           /* NULL: none */
-    char *user, *password;            /* NULL: none */
-    int is_looked_up;                 /* the server list is an asterisk: MSK tells the brokers of each cluster */
+    const char *login_file; /* NULL: none */
+    char *user, *password;  /* NULL: none */
+    int is_looked_up;       /* the server list is an asterisk: MSK tells the brokers of each cluster */
     int is_iam;
 } lii_kafka_cluster;
 
 /* ---- login.c */
-const char *lii_kafka_setting(const lii_kafka_cluster *cluster, const char *name);     /* NULL: it is not set */
+const char *lii_kafka_setting(const lii_kafka_cluster *cluster, const char *name); /* NULL: it is not set */
 /* Chooses the login of a mapping. arn is that of an MSK cluster, or NULL. Errors: the mapping needs a secret that
  * nobody can supply. */
-li_status lii_kafka_login_new(const lii_kafka_cluster *cluster, li_engine *engine, const char *arn, lii_json_value properties, lii_kafka_login **login,
-                              li_error *err);
+li_status lii_kafka_login_new(const lii_kafka_cluster *cluster, li_engine *engine, const char *arn,
+                              lii_json_value properties, lii_kafka_login **login, li_error *err);
 void lii_kafka_login_free(lii_kafka_login *login);
-lii_access *lii_kafka_login_access(const lii_kafka_login *login);                      /* NULL: nothing is fetched. login may be NULL */
+lii_access *lii_kafka_login_access(const lii_kafka_login *login); /* NULL: nothing is fetched. login may be NULL */
 /* Adds the fetched login to conf. iam->provider.get is set if the client needs tokens. */
 li_status lii_kafka_login_apply(const lii_kafka_login *login, rd_kafka_conf_t *conf, lii_kafka_iam *iam, li_error *err);
 

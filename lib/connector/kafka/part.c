@@ -51,14 +51,16 @@ static li_status read_settings(cluster *c, li_error *err)
             *next++ = '\0';
         value = strchr(at, '=');
         if (!value || n == LII_KAFKA_SETTINGS_MOST)
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, c->target, LI_Z,
-                            "the query must have at most %d librdkafka settings as NAME=VALUE&…, but setting %zu for %.200s is invalid",
-                            LII_KAFKA_SETTINGS_MOST, n_read + 1, c->target);
+            return lii_fail(
+                err, LI_E_INVALID, LI_DETAIL_NONE, c->target, LI_Z,
+                "the query must have at most %d librdkafka settings as NAME=VALUE&…, but setting %zu for %.200s is invalid",
+                LII_KAFKA_SETTINGS_MOST, n_read + 1, c->target);
         *value++ = '\0';
         if (strcmp(at, "loginfile") == 0) {
             value[lii_percent_decode_in(lii_slice(value, LI_Z), 0, value)] = '\0';
             c->login_file = value;
-        } else if (lii_word_place("sasl.mechanism sasl.mechanisms", ' ', lii_slice(at, LI_Z)) >= 0 && strcmp(value, "AWS_MSK_IAM") == 0) {
+        } else if (lii_word_place("sasl.mechanism sasl.mechanisms", ' ', lii_slice(at, LI_Z)) >= 0 &&
+                   strcmp(value, "AWS_MSK_IAM") == 0) {
             c->is_iam = 1;
         } else {
             c->settings[2 * n] = at;
@@ -84,14 +86,16 @@ static li_status read_endpoint(cluster *c, const li_endpoint *e, li_error *err)
     if (len < sizeof scheme || memcmp(uri.ptr, scheme, sizeof scheme - 1) != 0 || memchr(uri.ptr, '@', len) ||
         memchr(uri.ptr + sizeof scheme - 1, '/', len - (sizeof scheme - 1)))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, target.ptr, target.len,
-                        "the endpoint for %.*s must have the form kafka://HOST:PORT,…[?SETTING=VALUE&…]", LII_TEXT(target));
+                        "the endpoint for %.*s must have the form kafka://HOST:PORT,…[?SETTING=VALUE&…]",
+                        LII_TEXT(target));
     c->target = strndup(target.ptr, target.len);
     c->servers = strndup(uri.ptr + sizeof scheme - 1, len - (sizeof scheme - 1));
     c->text = rest ? strndup(rest + 1, (size_t)(end - rest - 1)) : NULL;
     c->uri = strndup(uri.ptr, uri.len);
     c->user = lii_measured(e->key).len > 0 ? copy_slice(e->key) : NULL;
     c->password = copy_slice(e->secret);
-    if (!c->target || !c->servers || !c->uri || (rest && !c->text) || (!c->user && lii_measured(e->key).len > 0) || !c->password)
+    if (!c->target || !c->servers || !c->uri || (rest && !c->text) || (!c->user && lii_measured(e->key).len > 0) ||
+        !c->password)
         return lii_no_memory(err, "an endpoint");
     c->is_looked_up = strcmp(c->servers, "*") == 0;
     return read_settings(c, err);
@@ -110,8 +114,10 @@ static const cluster *cluster_of(const clusters *c, li_engine *engine, const cha
         const cluster *one = &c->all[i];
 
         len = strlen(one->target);
-        if ((strcmp(one->target, arn) == 0 || (len > 0 && one->target[len - 1] == ':' && strncmp(one->target, arn, len) == 0)) &&
-            (!best || len > strlen(best->target)) && (!one->is_looked_up || (provider && provider->has(provider->user, LI_ACCESS_MSK_BROKERS, arn))))
+        if ((strcmp(one->target, arn) == 0 ||
+             (len > 0 && one->target[len - 1] == ':' && strncmp(one->target, arn, len) == 0)) &&
+            (!best || len > strlen(best->target)) &&
+            (!one->is_looked_up || (provider && provider->has(provider->user, LI_ACCESS_MSK_BROKERS, arn))))
             best = one;
     }
     return best;
@@ -127,8 +133,10 @@ static li_slice text_of(lii_json_value value, char out[PROPERTY_MOST])
 /* "HOST:PORT,…" of SelfManagedEventSource. */
 static void read_servers(lii_json_value properties, char out[SERVERS_MOST])
 {
-    lii_json_value list = lii_json_get(lii_json_get(lii_json_get(properties, "SelfManagedEventSource", LI_Z), "Endpoints", LI_Z),
-                                       "KAFKA_BOOTSTRAP_SERVERS", LI_Z), each;
+    lii_json_value list = lii_json_get(
+                       lii_json_get(lii_json_get(properties, "SelfManagedEventSource", LI_Z), "Endpoints", LI_Z),
+                       "KAFKA_BOOTSTRAP_SERVERS", LI_Z),
+                   each;
     char one[PROPERTY_MOST];
     size_t at = 0, n = 0;
 
@@ -183,7 +191,8 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     li_status status;
     size_t at = 0;
 
-    if (wanted->properties.len == 0 || lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) != 0)
+    if (wanted->properties.len == 0 ||
+        lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) != 0)
         return LI_E_NOT_FOUND;
     properties = lii_json_root(wanted->properties.ptr, wanted->properties.len);
     topics = lii_json_get(properties, "Topics", LI_Z);
@@ -195,8 +204,12 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     o.shown_servers = lii_slice(servers, LI_Z);
     o.cluster_arn = lii_slice(servers[0] ? NULL : wanted->arn, LI_Z);
     o.topic = text_of(topic, name);
-    o.group = text_of(lii_json_get(lii_json_get(properties, servers[0] ? "SelfManagedKafkaEventSourceConfig" : "AmazonManagedKafkaEventSourceConfig",
-                                                LI_Z), "ConsumerGroupId", LI_Z), group);
+    o.group = text_of(lii_json_get(lii_json_get(properties,
+                                                servers[0] ? "SelfManagedKafkaEventSourceConfig"
+                                                           : "AmazonManagedKafkaEventSourceConfig",
+                                                LI_Z),
+                                   "ConsumerGroupId", LI_Z),
+                      group);
     o.settings = c->settings;
     status = lii_kafka_login_new(c, engine, servers[0] ? NULL : wanted->arn, properties, &login, err);
     if (status == LI_OK)
@@ -258,7 +271,7 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
         clusters_free(c);
         return status;
     }
-    status = li_destination_add(engine, "kafka:", LI_Z, &topics, err);        /* which has the clusters from here on */
+    status = li_destination_add(engine, "kafka:", LI_Z, &topics, err); /* which has the clusters from here on */
     return status == LI_OK ? li_source_finder_add(engine, &finder, err) : status;
 }
 

@@ -9,7 +9,8 @@ enum { REFETCH_MS = 1000, REFETCH_MOST_MS = 60000 };
 /* The mapping has one timer for this, which a pending commit needs sooner. */
 static void ask_again(const lii_kafka *k, uint64_t now_ms)
 {
-    uint64_t due_ms = k->next_commit_ms > now_ms && k->next_commit_ms < k->refetch_ms ? k->next_commit_ms : k->refetch_ms;
+    uint64_t due_ms = k->next_commit_ms > now_ms && k->next_commit_ms < k->refetch_ms ? k->next_commit_ms
+                                                                                      : k->refetch_ms;
 
     k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, due_ms);
 }
@@ -45,7 +46,7 @@ static int poll_access(lii_kafka *k, lii_access *access)
     if (status != LI_OK) {
         k->is_result_stale = 1;
         k->host->state(k->host->host, status, "EVENT_SOURCE_AUTHN_ERROR", why);
-        k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);      /* the next call schedules the retry */
+        k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0); /* the next call schedules the retry */
     } else if (k->is_unfetched && k->is_troubled == 0) {
         k->host->state(k->host->host, LI_OK, NULL, NULL);
     }

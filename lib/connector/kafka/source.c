@@ -16,7 +16,8 @@ static li_status kafka_open(void *self, const li_source_host *host, li_error *er
     struct timespec now;
 
     if (host->size < offsetof(li_source_host, from) + sizeof(void *) || !host->from)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "the Kafka source needs a li_source_host of release 0.2 or later");
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
+                        "the Kafka source needs a li_source_host of release 0.2 or later");
     k->host = host;
     clock_gettime(CLOCK_REALTIME, &now);
     k->latest_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
@@ -124,7 +125,7 @@ static void kafka_stop(void *self, const li_source_lane *like)
     else if (lane && lane->until_ms)
         lii_kafka_left(k, lane);
     else if (lane)
-        lane->is_given = 0;            /* the group may have it back without a word to the engine */
+        lane->is_given = 0; /* the group may have it back without a word to the engine */
     if (k->is_renewing)
         k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
 }
@@ -208,7 +209,7 @@ static li_status kafka_fetch(void *self, const li_source_lane *like, uint64_t wa
     if (fetch->n > 0)
         lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
     if (fetch->n > 0 && lane->first < 0)
-        lane->first = (int64_t)fetch->items[0].tag;        /* kafka_start goes back to it */
+        lane->first = (int64_t)fetch->items[0].tag; /* kafka_start goes back to it */
     return LI_OK;
 }
 
@@ -241,10 +242,11 @@ static li_status kafka_commit(void *self, const li_source_lane *like, const char
     return LI_OK;
 }
 
-static li_status kafka_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status kafka_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                              int32_t how, uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
-    return LI_OK;                      /* offsets say it */
+    return LI_OK; /* offsets say it */
 }
 
 /* ---- how it is made */
@@ -277,13 +279,13 @@ void lii_kafka_silent(const rd_kafka_t *client, int level, const char *facility,
 
 static li_status configure(lii_kafka *k, const li_kafka_options *o, li_slice servers, li_error *err)
 {
-    static const char *const ours[] = { "client.id", "lambdainvoke", "enable.auto.commit", "false", "enable.auto.offset.store", "false",
-                                        "auto.offset.reset", "earliest", "partition.assignment.strategy", "cooperative-sticky",
-                                        "max.poll.interval.ms", "900000", "statistics.interval.ms", "60000",
-                                        "queued.max.messages.kbytes", "65536",
+    static const char *const ours[] = { "client.id", "lambdainvoke", "enable.auto.commit", "false",
+                                        "enable.auto.offset.store", "false", "auto.offset.reset", "earliest",
+                                        "partition.assignment.strategy", "cooperative-sticky", "max.poll.interval.ms",
+                                        "900000", "statistics.interval.ms", "60000", "queued.max.messages.kbytes",
+                                        "65536",
                                         /* a tenth less work a record than with 1 MB, here and at the broker */
-                                        "fetch.message.max.bytes", "2000000",
-                                        NULL };
+                                        "fetch.message.max.bytes", "2000000", NULL };
     char *text = lii_copy_text(&k->allocator, servers.ptr, servers.len);
     const char *const *s;
     li_status status;
@@ -292,8 +294,8 @@ static li_status configure(lii_kafka *k, const li_kafka_options *o, li_slice ser
         return lii_no_memory(err, "a source");
     k->conf = rd_kafka_conf_new();
     rd_kafka_conf_set_log_cb(k->conf, lii_kafka_silent);
-    rd_kafka_conf_set_events(k->conf, RD_KAFKA_EVENT_REBALANCE | RD_KAFKA_EVENT_ERROR | RD_KAFKA_EVENT_FETCH | RD_KAFKA_EVENT_STATS |
-                                          RD_KAFKA_EVENT_OFFSET_COMMIT);
+    rd_kafka_conf_set_events(k->conf, RD_KAFKA_EVENT_REBALANCE | RD_KAFKA_EVENT_ERROR | RD_KAFKA_EVENT_FETCH |
+                                          RD_KAFKA_EVENT_STATS | RD_KAFKA_EVENT_OFFSET_COMMIT);
     status = lii_kafka_set(k->conf, "bootstrap.servers", text, err);
     lii_free(&k->allocator, text);
     for (s = ours; status == LI_OK && *s; s += 2)
@@ -338,7 +340,8 @@ li_status li_kafka_source_new(const li_kafka_options *options, li_source *source
     li_allocator allocator;
     li_slice servers;
     lii_kafka *k;
-    li_status status = source ? lii_options_read(&o, sizeof o, options, "li_kafka_options", err) : lii_is_null(err, "source");
+    li_status status = source ? lii_options_read(&o, sizeof o, options, "li_kafka_options", err)
+                              : lii_is_null(err, "source");
 
     if (status == LI_OK)
         status = lii_allocator_read(o.allocator, &allocator, err);
@@ -347,10 +350,12 @@ li_status li_kafka_source_new(const li_kafka_options *options, li_source *source
     servers = lii_measured(o.servers);
     o.topic = lii_measured(o.topic);
     if (servers.len == 0)
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "servers", LI_Z, "servers must have the form \"HOST:PORT,…\"");
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "servers", LI_Z,
+                        "servers must have the form \"HOST:PORT,…\"");
     if (!is_topic(o.topic))
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "topic", LI_Z,
-                        "a topic name must have 1 to 249 characters of [a-zA-Z0-9._-], but is \"%.*s\"", LII_TEXT(o.topic));
+                        "a topic name must have 1 to 249 characters of [a-zA-Z0-9._-], but is \"%.*s\"",
+                        LII_TEXT(o.topic));
     k = lii_calloc(&allocator, 1, sizeof *k);
     if (!k)
         return lii_no_memory(err, "a source");

@@ -33,7 +33,8 @@ static rd_kafka_resp_err_t ask(rd_kafka_t *client, rd_kafka_topic_partition_list
 
     for (i = 0; err == RD_KAFKA_RESP_ERR_NO_ERROR && i < list->cnt; i++) {
         err = list->elems[i].err;
-        rd_kafka_topic_partition_list_set_offset(all, list->elems[i].topic, list->elems[i].partition, list->elems[i].offset);
+        rd_kafka_topic_partition_list_set_offset(all, list->elems[i].topic, list->elems[i].partition,
+                                                 list->elems[i].offset);
     }
     rd_kafka_topic_partition_list_destroy(list);
     return err;
@@ -113,13 +114,14 @@ static rd_kafka_resp_err_t find(lii_kafka *k)
     fresh = list_new(all, RD_KAFKA_OFFSET_INVALID);
     start_new_partitions(k, all);
     err = ask(k->client, all, (int64_t)(from->kind == LI_POSITION_TIME ? from->time_ms : k->latest_ms));
-    if (err == RD_KAFKA_RESP_ERR_NO_ERROR)             /* where no record is that late, too */
+    if (err == RD_KAFKA_RESP_ERR_NO_ERROR) /* where no record is that late, too */
         err = ask(k->client, all, RD_KAFKA_OFFSET_END);
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR && fresh->cnt > 0) {
         int i;
 
         for (i = 0; i < fresh->cnt; i++)
-            fresh->elems[i].offset = rd_kafka_topic_partition_list_find(all, fresh->elems[i].topic, fresh->elems[i].partition)->offset;
+            fresh->elems[i].offset =
+                rd_kafka_topic_partition_list_find(all, fresh->elems[i].topic, fresh->elems[i].partition)->offset;
         err = commit(k->client, fresh);
     }
     rd_kafka_topic_partition_list_destroy(fresh);
@@ -131,9 +133,10 @@ static void *find_offsets(void *user)
     static const struct timespec pause = { 0, AGAIN_NS };
     lii_kafka *k = user;
 
-    while ((k->start_offset.err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR && !atomic_load_explicit(&k->start_offset.is_ended, memory_order_relaxed))
+    while ((k->start_offset.err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR &&
+           !atomic_load_explicit(&k->start_offset.is_ended, memory_order_relaxed))
         nanosleep(&pause, NULL);
-    atomic_store_explicit(&k->start_offset.is_done, 1, memory_order_release);     /* pairs with lii_kafka_serve's acquire */
+    atomic_store_explicit(&k->start_offset.is_done, 1, memory_order_release); /* pairs with lii_kafka_serve's acquire */
     k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
     return NULL;
 }

@@ -14,15 +14,15 @@ enum { PURGE_MS = 5000 };
 struct lii_kafka_producer {
     rd_kafka_conf_t *conf;
     lii_kafka_iam iam;
-    lii_kafka *source;                /* NULL: none */
-    lii_kafka_client *client;         /* NULL until the first record */
-    char last_error[300];             /* of a connection; used only on librdkafka's thread */
+    lii_kafka *source;        /* NULL: none */
+    lii_kafka_client *client; /* NULL until the first record */
+    char last_error[300];     /* of a connection; used only on librdkafka's thread */
 };
 
 typedef struct delivery {
     li_destination_done done;
     void *user;
-    char *error;                      /* li_record.error */
+    char *error; /* li_record.error */
     size_t error_size;
 } delivery;
 
@@ -50,8 +50,9 @@ static void deliver(const lii_kafka_producer *p, const rd_kafka_message_t *messa
     delivery *d = message->_private;
 
     if (message->err && d->error)
-        snprintf(d->error, d->error_size, "destination kafka://%s: %s%s%s", rd_kafka_topic_name(message->rkt), rd_kafka_err2str(message->err),
-                 p->last_error[0] ? "; the last connection error was: " : "", p->last_error);
+        snprintf(d->error, d->error_size, "destination kafka://%s: %s%s%s", rd_kafka_topic_name(message->rkt),
+                 rd_kafka_err2str(message->err), p->last_error[0] ? "; the last connection error was: " : "",
+                 p->last_error);
     d->done(d->user, status_of(message->err));
     lii_free(&lii_malloc_allocator, d);
 }
@@ -66,7 +67,8 @@ static void on_event(rd_kafka_t *client, rd_kafka_event_t *event, void *user)
     (void)client;
     while (rd_kafka_event_type(event) == RD_KAFKA_EVENT_DR && (message = rd_kafka_event_message_next(event)) != NULL)
         deliver(p, message);
-    if (rd_kafka_event_type(event) == RD_KAFKA_EVENT_ERROR && rd_kafka_event_error(event) != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {
+    if (rd_kafka_event_type(event) == RD_KAFKA_EVENT_ERROR &&
+        rd_kafka_event_error(event) != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {
         snprintf(p->last_error, sizeof p->last_error, "%s", rd_kafka_event_error_string(event));
         if (p->source && !atomic_exchange(&p->source->is_producer_refused, 1))
             p->source->host->post_event(p->source->host->host, LI_SOURCE_LANES, NULL, 0);
@@ -154,11 +156,15 @@ static li_status produce(rd_kafka_t *client, const char *topic, const li_record 
     for (i = 0; i < record->n_attributes && !key; i++)
         key = lii_slice_is(record->attributes[i].name, "key") ? &record->attributes[i].value : NULL;
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wpedantic"   /* the macros of librdkafka use statement expressions */
-    sent = rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_VALUE((void *)(uintptr_t)record->body.ptr, record->body.len),
-                             RD_KAFKA_V_KEY((void *)(uintptr_t)(key ? key->ptr : NULL), key ? key->len : 0), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_OPAQUE(d), RD_KAFKA_V_END);
+#pragma GCC diagnostic ignored "-Wpedantic" /* the macros of librdkafka use statement expressions */
+    sent = rd_kafka_producev(client, RD_KAFKA_V_TOPIC(topic),
+                             RD_KAFKA_V_VALUE((void *)(uintptr_t)record->body.ptr, record->body.len),
+                             RD_KAFKA_V_KEY((void *)(uintptr_t)(key ? key->ptr : NULL), key ? key->len : 0),
+                             RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_OPAQUE(d), RD_KAFKA_V_END);
 #pragma GCC diagnostic pop
-    return sent == RD_KAFKA_RESP_ERR_NO_ERROR ? LI_OK : lii_fail(err, status_of(sent), LI_DETAIL_NONE, topic, LI_Z, "%s", rd_kafka_err2str(sent));
+    return sent == RD_KAFKA_RESP_ERR_NO_ERROR
+               ? LI_OK
+               : lii_fail(err, status_of(sent), LI_DETAIL_NONE, topic, LI_Z, "%s", rd_kafka_err2str(sent));
 }
 
 static lii_kafka_producer *producer_of_locked(const lii_kafka_topics *t, const li_record *record)
@@ -170,7 +176,8 @@ static lii_kafka_producer *producer_of_locked(const lii_kafka_topics *t, const l
     return k ? k->producer : t->usual;
 }
 
-li_status lii_kafka_topics_put(lii_kafka_topics *t, const li_record *record, li_destination_done done, void *user, li_error *err)
+li_status lii_kafka_topics_put(lii_kafka_topics *t, const li_record *record, li_destination_done done, void *user,
+                               li_error *err)
 {
     static const char scheme[] = "kafka://";
     int has_error = record->size >= offsetof(li_record, error_size) + sizeof record->error_size;
@@ -180,7 +187,8 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, const li_record *record, li_
     li_status status;
     delivery *d;
 
-    if (len < sizeof scheme || len - (sizeof scheme - 1) >= sizeof topic || memcmp(record->target.ptr, scheme, sizeof scheme - 1) != 0)
+    if (len < sizeof scheme || len - (sizeof scheme - 1) >= sizeof topic ||
+        memcmp(record->target.ptr, scheme, sizeof scheme - 1) != 0)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, record->target.ptr, len,
                         "a Kafka destination must have the form kafka://TOPIC, but is %.*s", LII_TEXT(record->target));
     snprintf(topic, sizeof topic, "%.*s", (int)(len - (sizeof scheme - 1)), record->target.ptr + sizeof scheme - 1);
@@ -191,7 +199,8 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, const li_record *record, li_
     pthread_mutex_lock(&t->lock);
     p = producer_of_locked(t, record);
     if (!p)
-        status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, topic, "no Kafka cluster is configured for the destination kafka://%.200s", topic);
+        status = lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, topic,
+                           "no Kafka cluster is configured for the destination kafka://%.200s", topic);
     else if (p->client || (status = start_client(p, err)) == LI_OK)
         status = produce(p->client->handle, topic, record, d, err);
     pthread_mutex_unlock(&t->lock);

@@ -8,7 +8,8 @@
 static int ask_log(const lii_mongo *s, int order, uint32_t *seconds, uint32_t *increment, bson_error_t *error)
 {
     mongoc_collection_t *log = mongoc_client_get_collection(s->server->client, "local", "oplog.rs");
-    bson_t *options = BCON_NEW("sort", "{", "$natural", BCON_INT32(order), "}", "limit", BCON_INT64(1)), all = BSON_INITIALIZER;
+    bson_t *options = BCON_NEW("sort", "{", "$natural", BCON_INT32(order), "}", "limit", BCON_INT64(1)),
+           all = BSON_INITIALIZER;
     mongoc_cursor_t *found = mongoc_collection_find_with_opts(log, &all, options, NULL);
     const bson_t *entry;
     bson_iter_t at;

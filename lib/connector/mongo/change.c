@@ -5,8 +5,9 @@
 #include "connector/mongo/mongo.h"
 
 enum {
-    EVENT_MOST = 6291456, ENVELOPE = 2300,      /* of all events together, and what stands around them */
-    CHECKPOINT_MOST = 4096,                        /* what the engine keeps */
+    EVENT_MOST = 6291456,
+    ENVELOPE = 2300,        /* of all events together, and what stands around them */
+    CHECKPOINT_MOST = 4096, /* what the engine keeps */
 };
 
 /* libbson writes a blank around everything. */
@@ -38,7 +39,8 @@ static char *text_of(const bson_t *document, size_t *len)
     return text;
 }
 
-static lii_mongo_change *change_new(const li_allocator *allocator, const char *event, size_t len, const char *checkpoint)
+static lii_mongo_change *change_new(const li_allocator *allocator, const char *event, size_t len,
+                                    const char *checkpoint)
 {
     size_t checkpoint_len = strlen(checkpoint);
     lii_mongo_change *c = lii_alloc(allocator, sizeof *c + len + checkpoint_len);
@@ -81,7 +83,8 @@ char *lii_mongo_checkpoint_of(const li_allocator *allocator, const char *option,
 char *lii_mongo_checkpoint_at(const li_allocator *allocator, uint32_t seconds, uint32_t increment)
 {
     char text[100];
-    int len = snprintf(text, sizeof text, "{\"startAtOperationTime\":{\"$timestamp\":{\"t\":%u,\"i\":%u}}}", seconds, increment);
+    int len = snprintf(text, sizeof text, "{\"startAtOperationTime\":{\"$timestamp\":{\"t\":%u,\"i\":%u}}}", seconds,
+                       increment);
 
     return lii_copy_text(allocator, text, (size_t)len);
 }
@@ -92,8 +95,10 @@ static const char *option_behind(const bson_t *change)
 {
     bson_iter_t type;
 
-    return bson_iter_init_find(&type, change, "operationType") && BSON_ITER_HOLDS_UTF8(&type) && strcmp(bson_iter_utf8(&type, NULL), "invalidate") == 0
-               ? "startAfter" : "resumeAfter";
+    return bson_iter_init_find(&type, change, "operationType") && BSON_ITER_HOLDS_UTF8(&type) &&
+                   strcmp(bson_iter_utf8(&type, NULL), "invalidate") == 0
+               ? "startAfter"
+               : "resumeAfter";
 }
 
 lii_mongo_change *lii_mongo_change_new(const lii_mongo *s, const bson_t *change)

@@ -10,7 +10,7 @@
 #define LII_CONNECTOR_MONGO_MONGO_H
 
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wsign-conversion"     /* libbson's inline functions */
+#pragma GCC diagnostic ignored "-Wsign-conversion" /* libbson's inline functions */
 #include <mongoc/mongoc.h>
 #pragma GCC diagnostic pop
 #include <pthread.h>
@@ -29,8 +29,8 @@ enum { LII_MONGO_FETCH_MOST = 1000 };
 typedef struct lii_mongo_change {
     struct lii_mongo_change *next;
     uint64_t arrival_ms;
-    size_t len, checkpoint_len;            /* of text: the event's object, and behind it the checkpoint; len 0: no event */
-    int32_t is_dropped;               /* 1: there was one, which is larger than an event may be */
+    size_t len, checkpoint_len; /* of text: the event's object, and behind it the checkpoint; len 0: no event */
+    int32_t is_dropped;         /* 1: there was one, which is larger than an event may be */
     int32_t reserved;
     char text[];
 } lii_mongo_change;
@@ -41,56 +41,56 @@ typedef struct lii_mongo lii_mongo;
 typedef struct lii_mongo_server {
     struct lii_mongo_server *next;
     const li_allocator *allocator;
-    char *target;                     /* of which ARNs: as li_endpoint has it */
-    mongoc_uri_t *uri;                /* never changes */
-    char *secret;                     /* the URI of a copy's secret; NULL: this is the endpoint itself */
-    lii_access *access;               /* the thread's own; NULL: the login is in uri */
-    char user[LII_ACCESS_LOGIN], password[LII_ACCESS_LOGIN];       /* the thread's own: what access has fetched */
-    mongoc_client_t *client;          /* the thread's own */
+    char *target;       /* of which ARNs: as li_endpoint has it */
+    mongoc_uri_t *uri;  /* never changes */
+    char *secret;       /* the URI of a copy's secret; NULL: this is the endpoint itself */
+    lii_access *access; /* the thread's own; NULL: the login is in uri */
+    char user[LII_ACCESS_LOGIN], password[LII_ACCESS_LOGIN]; /* the thread's own: what access has fetched */
+    mongoc_client_t *client;                                 /* the thread's own */
     pthread_t thread;
-    pthread_mutex_t lock;             /* for what follows, and what sources say is under it */
+    pthread_mutex_t lock; /* for what follows, and what sources say is under it */
     pthread_cond_t news;
     lii_mongo *first, **last;
     size_t n;
     int32_t has_thread, is_ending;
-    int32_t is_broken;                /* its connection */
+    int32_t is_broken; /* its connection */
     int32_t reserved;
 } lii_mongo_server;
 
 /* The source of a mapping. */
 struct lii_mongo {
-    struct lii_mongo *next;           /* the server's, until it is freed */
+    struct lii_mongo *next; /* the server's, until it is freed */
     lii_mongo_server *server;
-    char *arn, *database, *collection;             /* collection NULL: all of the database */
-    int32_t has_lookup;               /* updates come with the whole document */
-    int32_t position;                 /* LI_POSITION_*: the server's lock, as all that follows */
-    const li_source_host *host;       /* NULL: it is closed */
-    char *from;                       /* where the stream is to be opened anew; NULL: position says it */
-    int32_t is_new;                   /* and it was not yet */
-    int32_t is_placing;               /* it begins at the latest change, and has not heard yet where that is */
-    int32_t is_late;                  /* LATEST means latest_ms, because the server was not asked at that time */
-    uint64_t latest_ms;               /* Unix time */
+    char *arn, *database, *collection; /* collection NULL: all of the database */
+    int32_t has_lookup;                /* updates come with the whole document */
+    int32_t position;                  /* LI_POSITION_*: the server's lock, as all that follows */
+    const li_source_host *host;        /* NULL: it is closed */
+    char *from;                        /* where the stream is to be opened anew; NULL: position says it */
+    int32_t is_new;                    /* and it was not yet */
+    int32_t is_placing;                /* it begins at the latest change, and has not heard yet where that is */
+    int32_t is_late;                   /* LATEST means latest_ms, because the server was not asked at that time */
+    uint64_t latest_ms;                /* Unix time */
     int32_t is_started, is_freed;
-    int32_t is_lost;                  /* the server has forgotten its checkpoint */
+    int32_t is_lost; /* the server has forgotten its checkpoint */
     lii_mongo_change *changes, **last;
-    size_t n, wanted;                 /* changes that wait, and that were asked for and are not there */
-    uint64_t due_ms;                  /* not read before */
+    size_t n, wanted; /* changes that wait, and that were asked for and are not there */
+    uint64_t due_ms;  /* not read before */
     const char *told_reason;
-    li_status told;                   /* how it does, as the mapping knows */
-    mongoc_change_stream_t *stream;   /* the thread's own, as all that follows; NULL: to be opened */
-    int32_t is_at_horizon;            /* it begins at the oldest change, as the server told it, and has read none */
-    char *checkpoint;                      /* behind what was read last */
-    uint64_t placed_ms;               /* that was told then */
-    uint32_t n_failed, n_empty;       /* in a row */
+    li_status told;                 /* how it does, as the mapping knows */
+    mongoc_change_stream_t *stream; /* the thread's own, as all that follows; NULL: to be opened */
+    int32_t is_at_horizon;          /* it begins at the oldest change, as the server told it, and has read none */
+    char *checkpoint;               /* behind what was read last */
+    uint64_t placed_ms;             /* that was told then */
+    uint32_t n_failed, n_empty;     /* in a row */
 };
 
 /* ---- reader.c: the thread of a server */
-uint64_t lii_mongo_now_ms(void);                                   /* never goes back */
-int lii_mongo_run_locked(lii_mongo_server *server);                /* 0: it has a thread, or an errno */
-void lii_mongo_stop(lii_mongo_server *server);                     /* waits for its thread */
-void lii_mongo_drop_locked(lii_mongo *source);                     /* what has arrived and was not fetched */
+uint64_t lii_mongo_now_ms(void);                    /* never goes back */
+int lii_mongo_run_locked(lii_mongo_server *server); /* 0: it has a thread, or an errno */
+void lii_mongo_stop(lii_mongo_server *server);      /* waits for its thread */
+void lii_mongo_drop_locked(lii_mongo *source);      /* what has arrived and was not fetched */
 void lii_mongo_add_locked(lii_mongo *source, lii_mongo_change *change);
-void lii_mongo_release(lii_mongo *source);                         /* its memory; nobody reads it any more */
+void lii_mongo_release(lii_mongo *source); /* its memory; nobody reads it any more */
 
 /* ---- change.c: what a server says, as text */
 lii_mongo_change *lii_mongo_change_new(const lii_mongo *source, const bson_t *change);
@@ -103,7 +103,8 @@ char *lii_mongo_begin(lii_mongo *source, bson_error_t *error);
 char *lii_mongo_end(const lii_mongo *source, bson_error_t *error);
 
 /* ---- source.c */
-li_status lii_mongo_source_make(lii_mongo_server *server, li_slice arn, li_slice database, li_slice collection, int has_lookup, li_source *source);
+li_status lii_mongo_source_make(lii_mongo_server *server, li_slice arn, li_slice database, li_slice collection,
+                                int has_lookup, li_source *source);
 
 /* ---- part.c */
 li_status lii_mongo_server_new(const li_endpoint *endpoint, lii_mongo_server **server, li_error *err);

@@ -6,7 +6,15 @@
 #include "connector/mongo/mongo.h"
 #include "json/scan.h"
 
-enum { SELECT_MS = 5000, CONNECT_MS = 5000, ANSWER_MS = 10000, DATABASE_MOST = 63, COLLECTION_MOST = 57, NAME_SIZE = 256, SERVERS_MOST = 256 };
+enum {
+    SELECT_MS = 5000,
+    CONNECT_MS = 5000,
+    ANSWER_MS = 10000,
+    DATABASE_MOST = 63,
+    COLLECTION_MOST = 57,
+    NAME_SIZE = 256,
+    SERVERS_MOST = 256
+};
 
 /* Of one engine. It ends with the engine's destinations, of which it is one: sources are gone then. */
 typedef struct servers {
@@ -32,7 +40,8 @@ static void begin(void)
 static char *copy_target(const li_allocator *allocator, const li_endpoint *e)
 {
     li_slice target = lii_measured(e->target);
-    char *copy = lii_copy_text(allocator, target.ptr ? target.ptr : "", target.len), *service = copy ? strstr(copy, ":docdb:") : NULL;
+    char *copy = lii_copy_text(allocator, target.ptr ? target.ptr : "", target.len),
+         *service = copy ? strstr(copy, ":docdb:") : NULL;
 
     if (service)
         strcpy(service, ":rds:");
@@ -49,13 +58,16 @@ static void set_default(mongoc_uri_t *uri, const char *option, int32_t value)
 static li_status take_login_file(lii_mongo_server *server, char *uri, li_error *err)
 {
     static const char name[] = "loginfile=";
-    char *at = strstr(uri, "?loginfile=") ? strstr(uri, "?loginfile=") : strstr(uri, "&loginfile="), *end, path[LII_ACCESS_NAME];
+    char *at = strstr(uri, "?loginfile=") ? strstr(uri, "?loginfile=") : strstr(uri, "&loginfile="), *end,
+         path[LII_ACCESS_NAME];
 
     if (!at)
         return LI_OK;
     end = at + 1 + strcspn(at + 1, "&");
     if (lii_percent_decode(lii_piece(at + sizeof name, (size_t)(end - at) - sizeof name), 0, path, sizeof path) < 0)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "loginfile", "the path in loginfile is too long, or has a %% that is not followed by two hexadecimal digits");
+        return lii_error(
+            err, LI_E_INVALID, LI_DETAIL_NONE, "loginfile",
+            "the path in loginfile is too long, or has a %% that is not followed by two hexadecimal digits");
     memmove(at + (*end != '\0'), end + (*end != '\0'), strlen(end + (*end != '\0')) + 1);
     server->access = lii_access_new(NULL);
     if (!server->access)
@@ -103,7 +115,8 @@ static li_status read_uri(lii_mongo_server *server, const li_endpoint *e, li_err
     if (!server->uri)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->service.ptr, e->service.len,
                         "the endpoint for %.*s must be a URI such as mongodb://127.0.0.1:27017 or "
-                        "mongodb://HOST:27017/?tls=true&tlsCAFile=FILE", LII_TEXT(lii_measured(e->service)));
+                        "mongodb://HOST:27017/?tls=true&tlsCAFile=FILE",
+                        LII_TEXT(lii_measured(e->service)));
     set_default(server->uri, MONGOC_URI_SERVERSELECTIONTIMEOUTMS, SELECT_MS);
     set_default(server->uri, MONGOC_URI_CONNECTTIMEOUTMS, CONNECT_MS);
     set_default(server->uri, MONGOC_URI_SOCKETTIMEOUTMS, ANSWER_MS);
@@ -184,7 +197,8 @@ static lii_mongo_server *server_of(const servers *all, const char *arn)
 
     for (server = all->first; server; server = server->next) {
         len = strlen(server->target);
-        if (!server->secret && len > best_len && strncmp(arn, server->target, len) == 0 && (server->target[len - 1] == ':' || arn[len] == '\0')) {
+        if (!server->secret && len > best_len && strncmp(arn, server->target, len) == 0 &&
+            (server->target[len - 1] == ':' || arn[len] == '\0')) {
             best = server;
             best_len = len;
         }
@@ -193,17 +207,22 @@ static lii_mongo_server *server_of(const servers *all, const char *arn)
 }
 
 /* A client has one login, so the mappings with the same endpoint and secret share a copy of that endpoint. */
-static li_status find_copy_locked(servers *all, const li_access_provider *provider, const char *secret, lii_mongo_server **server, li_error *err)
+static li_status find_copy_locked(servers *all, const li_access_provider *provider, const char *secret,
+                                  lii_mongo_server **server, li_error *err)
 {
-    li_endpoint e = { .size = sizeof e, .target = lii_slice((*server)->target, LI_Z), .uri = lii_slice(mongoc_uri_get_string((*server)->uri), LI_Z) };
+    li_endpoint e = { .size = sizeof e,
+                      .target = lii_slice((*server)->target, LI_Z),
+                      .uri = lii_slice(mongoc_uri_get_string((*server)->uri), LI_Z) };
     lii_mongo_server *copy = all->first;
     li_status status;
 
     while (copy && !(copy->secret && strcmp(copy->secret, secret) == 0 && strcmp(copy->target, (*server)->target) == 0))
         copy = copy->next;
     if (!copy) {
-        status = all->n < SERVERS_MOST ? lii_mongo_server_new(&e, &copy, err)
-                                       : lii_error(err, LI_E_FULL, LI_DETAIL_NONE, secret, "DocumentDB mappings have used the maximum of %d secrets", SERVERS_MOST);
+        status = all->n < SERVERS_MOST
+                     ? lii_mongo_server_new(&e, &copy, err)
+                     : lii_error(err, LI_E_FULL, LI_DETAIL_NONE, secret,
+                                 "DocumentDB mappings have used the maximum of %d secrets", SERVERS_MOST);
         if (status != LI_OK || !copy)
             return status;
         copy->secret = strdup(secret);
@@ -222,7 +241,8 @@ static li_status find_copy_locked(servers *all, const li_access_provider *provid
 }
 
 /* The endpoint's own login takes precedence over the mapping's secret. */
-static li_status find_server(servers *all, li_engine *engine, const char *arn, lii_json_value properties, lii_mongo_server **server, li_error *err)
+static li_status find_server(servers *all, li_engine *engine, const char *arn, lii_json_value properties,
+                             lii_mongo_server **server, li_error *err)
 {
     const li_access_provider *provider = li_access_provider_get(engine);
     char secret[LII_ACCESS_NAME];
@@ -254,8 +274,10 @@ static li_status wrong(li_error *err, const char *member, const char *right)
 
 static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
 {
-    int has_properties = wanted->properties.len > 0 && lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) == 0;
-    lii_json_value properties = has_properties ? lii_json_root(wanted->properties.ptr, wanted->properties.len) : lii_json_root("null", 4);
+    int has_properties = wanted->properties.len > 0 &&
+                         lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) == 0;
+    lii_json_value properties = has_properties ? lii_json_root(wanted->properties.ptr, wanted->properties.len)
+                                               : lii_json_root("null", 4);
     lii_json_value config = lii_json_get(properties, "DocumentDBEventSourceConfig", LI_Z);
     char database[NAME_SIZE], collection[NAME_SIZE], document[NAME_SIZE];
     lii_mongo_server *server;
@@ -267,10 +289,11 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
         return wrong(err, "DatabaseName", "a name of 1 to 63 bytes in DocumentDBEventSourceConfig");
     if (!read_name(config, "CollectionName", COLLECTION_MOST, collection))
         return wrong(err, "CollectionName", "at most 57 bytes");
-    if (!read_name(config, "FullDocument", NAME_SIZE, document) || (document[0] && strcmp(document, "Default") != 0 && strcmp(document, "UpdateLookup") != 0))
+    if (!read_name(config, "FullDocument", NAME_SIZE, document) ||
+        (document[0] && strcmp(document, "Default") != 0 && strcmp(document, "UpdateLookup") != 0))
         return wrong(err, "FullDocument", "UpdateLookup or Default");
-    status = lii_mongo_source_make(server, lii_slice(wanted->arn, LI_Z), lii_slice(database, LI_Z), lii_slice(collection, LI_Z),
-                                   document[0] == 'U', source);
+    status = lii_mongo_source_make(server, lii_slice(wanted->arn, LI_Z), lii_slice(database, LI_Z),
+                                   lii_slice(collection, LI_Z), document[0] == 'U', source);
     return status == LI_OK ? LI_OK : lii_no_memory(err, "a source");
 }
 
@@ -313,7 +336,9 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
 
 const li_part *li_part_mongo(void)
 {
-    static const li_part part = { sizeof part, 1, 0, "mongo", "libmongoc", NULL, 0, "docdb rds", connect_endpoints, NULL };
+    static const li_part part = {
+        sizeof part, 1, 0, "mongo", "libmongoc", NULL, 0, "docdb rds", connect_endpoints, NULL
+    };
 
     return &part;
 }

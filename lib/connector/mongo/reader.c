@@ -7,8 +7,17 @@
 #include "base/os.h"
 #include "connector/mongo/mongo.h"
 
-enum { LOOK_FIRST_MS = 5, LOOK_MOST_MS = 250, LOOK_EACH_MS = 5, AGAIN_MS = 100, AGAIN_MOST_MS = 25600, BYTES_MOST = 16777216,
-       LOGIN_LOOK_MS = 20, PLACE_EACH_MS = 60000, IDLE_MS = 60000 };
+enum {
+    LOOK_FIRST_MS = 5,
+    LOOK_MOST_MS = 250,
+    LOOK_EACH_MS = 5,
+    AGAIN_MS = 100,
+    AGAIN_MOST_MS = 25600,
+    BYTES_MOST = 16777216,
+    LOGIN_LOOK_MS = 20,
+    PLACE_EACH_MS = 60000,
+    IDLE_MS = 60000
+};
 
 uint64_t lii_mongo_now_ms(void)
 {
@@ -67,7 +76,8 @@ static int is_not_enabled(const bson_error_t *e)
 /* The server's codes for a checkpoint that it does not have any more, or never had. */
 static int is_lost(const bson_error_t *e)
 {
-    return e->domain == MONGOC_ERROR_SERVER && (e->code == 286 || e->code == 280 || e->code == 260 || e->code == 136) && !is_not_enabled(e);
+    return e->domain == MONGOC_ERROR_SERVER && (e->code == 286 || e->code == 280 || e->code == 260 || e->code == 136) &&
+           !is_not_enabled(e);
 }
 
 /* libmongoc has no code for a certificate that does not fit, only these words. */
@@ -89,9 +99,9 @@ static li_status status_of(const bson_error_t *e, const char **reason)
     *reason = "ESM_CONFIG_NOT_VALID";
     if (is_not_enabled(e))
         return LI_E_STATE;
-    *reason = is_lost(e) ?
-        "the change stream no longer contains the resume position; create a new event "
-        "source mapping" : "the server sent an unexpected response";
+    *reason = is_lost(e) ? "the change stream no longer contains the resume position; create a new event "
+                           "source mapping"
+                         : "the server sent an unexpected response";
     return is_lost(e) ? LI_E_PRECONDITION : LI_E_IO;
 }
 
@@ -102,12 +112,18 @@ static void tell_locked(lii_mongo *s, const bson_error_t *e)
     li_status status = e ? status_of(e, &reason) : LI_OK;
     char text[sizeof e->message + 200];
 
-    snprintf(text, sizeof text, "%s%s", e && is_not_enabled(e) ? "PROBLEM: Change streams are not enabled yet. Run modifyChangeStreams for this "
-             "database or collection; the mapping keeps trying. The server said: " : "", e ? e->message : "");
+    snprintf(text, sizeof text, "%s%s",
+             e && is_not_enabled(e) ? "PROBLEM: Change streams are not enabled yet. Run modifyChangeStreams for this "
+                                      "database or collection; the mapping keeps trying. The server said: "
+                                    : "",
+             e ? e->message : "");
     li_uri_redact(text, sizeof text, mongoc_uri_get_string(s->server->uri), LI_Z);
     s->is_lost = e && is_lost(e);
     if (status != s->told || reason != s->told_reason)
-        s->host->state(s->host->host, status, reason, e && is_strange(e) ? "Lambda failed to authenticate server" : e ? text : NULL);
+        s->host->state(s->host->host, status, reason,
+                       e && is_strange(e) ? "Lambda failed to authenticate server"
+                       : e                ? text
+                                          : NULL);
     s->told = status;
     s->told_reason = reason;
     if (s->is_lost)
@@ -132,7 +148,8 @@ static void put_checkpoint(lii_mongo *s, char *checkpoint)
 /* Changes are asked for without waiting at the server, where others of this thread have their turn. */
 static int open_stream(lii_mongo *s, bson_error_t *error)
 {
-    bson_t *options = BCON_NEW("batchSize", BCON_INT32(LII_MONGO_FETCH_MOST), "maxAwaitTimeMS", BCON_INT64(1)), all = BSON_INITIALIZER;
+    bson_t *options = BCON_NEW("batchSize", BCON_INT32(LII_MONGO_FETCH_MOST), "maxAwaitTimeMS", BCON_INT64(1)),
+           all = BSON_INITIALIZER;
     bson_t *checkpoint = bson_new_from_json((const uint8_t *)s->checkpoint, -1, error);
     mongoc_client_t *client = s->server->client;
 
@@ -168,7 +185,7 @@ static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
 {
     char *checkpoint = c ? lii_copy_text(s->server->allocator, c->text + c->len, c->checkpoint_len) : NULL;
 
-    if (!checkpoint) {                      /* without memory it is read again from where it stood */
+    if (!checkpoint) { /* without memory it is read again from where it stood */
         lii_free(s->server->allocator, c);
         end_stream(s);
         return 0;
@@ -223,7 +240,8 @@ static void read_stream(lii_mongo *s, size_t most, round_of *r)
 static void begin_checkpoint(lii_mongo *s, int32_t position, uint64_t late_ms, round_of *r)
 {
     char *checkpoint = position != LI_POSITION_LATEST ? lii_mongo_begin(s, &r->error)
-                       : late_ms > 0 ? lii_mongo_checkpoint_at(s->server->allocator, (uint32_t)(late_ms / 1000), 1) : lii_mongo_end(s, &r->error);
+                       : late_ms > 0 ? lii_mongo_checkpoint_at(s->server->allocator, (uint32_t)(late_ms / 1000), 1)
+                                     : lii_mongo_end(s, &r->error);
 
     r->is_failed = !checkpoint;
     if (checkpoint)
@@ -265,7 +283,7 @@ static void take_round_locked(lii_mongo *s, round_of *r)
     s->server->is_broken |= r->is_failed && r->error.domain != MONGOC_ERROR_SERVER;
     s->is_late |= r->is_failed;
     tell_locked(s, r->is_failed ? &r->error : NULL);
-    if (s->told == LI_E_DENIED && s->server->access) {         /* the password may have been rotated */
+    if (s->told == LI_E_DENIED && s->server->access) { /* the password may have been rotated */
         lii_access_expire(s->server->access);
         s->server->is_broken = 1;
     }
@@ -294,7 +312,8 @@ static int has_login_locked(lii_mongo *s)
 {
     lii_mongo_server *server = s->server;
     char why[LII_ACCESS_WHY];
-    li_status status = server->access ? lii_access_poll_login(server->access, server->user, server->password, why) : LI_OK;
+    li_status status = server->access ? lii_access_poll_login(server->access, server->user, server->password, why)
+                                      : LI_OK;
 
     if (status == LI_E_BUSY) {
         s->due_ms = lii_mongo_now_ms() + LOGIN_LOOK_MS;
@@ -327,7 +346,8 @@ static void read_locked(lii_mongo *s)
     pthread_mutex_unlock(&server->lock);
     if (is_new)
         end_stream(s);
-    r.is_failed = (!server->client && !connect_to(server, &r.error)) || (s->checkpoint && !s->stream && !open_stream(s, &r.error));
+    r.is_failed = (!server->client && !connect_to(server, &r.error)) ||
+                  (s->checkpoint && !s->stream && !open_stream(s, &r.error));
     if (!r.is_failed && !s->checkpoint) {
         begin_checkpoint(s, position, late_ms, &r);
     } else {
@@ -464,7 +484,7 @@ void lii_mongo_stop(lii_mongo_server *server)
     pthread_mutex_unlock(&server->lock);
     if (server->has_thread)
         pthread_join(server->thread, NULL);
-    while (server->first) {            /* made, and never opened */
+    while (server->first) { /* made, and never opened */
         lii_mongo *s = server->first;
 
         server->first = s->next;

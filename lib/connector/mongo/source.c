@@ -17,7 +17,8 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
     int failed;
 
     if (host->size < offsetof(li_source_host, measure) + sizeof(void *) || !host->state)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a change stream needs a li_source_host of release 0.2 or later");
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
+                        "a change stream needs a li_source_host of release 0.2 or later");
     pthread_mutex_lock(&server->lock);
     s->host = host;
     s->told = LI_OK;
@@ -76,7 +77,8 @@ static li_status checkpoint_of(const lii_mongo *s, const li_source_position *fro
         *checkpoint = lii_copy_text(allocator, from->stored.ptr ? from->stored.ptr : "", from->stored.len);
     else if (from->kind == LI_POSITION_TIME)
         *checkpoint = lii_mongo_checkpoint_at(allocator, (uint32_t)((from->time_ms + 999) / 1000), 1);
-    return *checkpoint || from->kind == LI_POSITION_LATEST || from->kind == LI_POSITION_TRIM_HORIZON ? LI_OK : LI_E_NOMEM;
+    return *checkpoint || from->kind == LI_POSITION_LATEST || from->kind == LI_POSITION_TRIM_HORIZON ? LI_OK
+                                                                                                     : LI_E_NOMEM;
 }
 
 static li_status mongo_start(void *self, const li_source_lane *lane, const li_source_position *from)
@@ -90,7 +92,7 @@ static li_status mongo_start(void *self, const li_source_lane *lane, const li_so
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&s->server->lock);
-    if (from->kind == LI_POSITION_LATEST && s->is_late) {      /* this needs no server, so the mapping does not wait */
+    if (from->kind == LI_POSITION_LATEST && s->is_late) { /* this needs no server, so the mapping does not wait */
         checkpoint = lii_mongo_checkpoint_at(s->server->allocator, (uint32_t)(s->latest_ms / 1000), 1);
         first = checkpoint ? lii_mongo_checkpoint_new(s->server->allocator, checkpoint) : NULL;
     }
@@ -205,10 +207,11 @@ static void mongo_release(void *self, li_fetch *fetch)
     fetch->n = 0;
 }
 
-static li_status mongo_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status mongo_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                              int32_t how, uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
-    return LI_OK;                      /* checkpoints say it */
+    return LI_OK; /* checkpoints say it */
 }
 
 /* ---- the event */
@@ -248,7 +251,8 @@ static li_status mongo_encode(void *self, const li_item *const *items, size_t n,
 
 static const li_source_traits traits = { .size = sizeof traits,
                                          .features = LI_TRAIT_KEEPS,
-                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON | 1u << LI_POSITION_TIME,
+                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON |
+                                                      1u << LI_POSITION_TIME,
                                          .fetch_max = LII_MONGO_FETCH_MOST,
                                          .window_from = LI_WINDOW_FROM_RECORD };
 
@@ -268,7 +272,8 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .free = mongo_free,
                                    .traits = &traits };
 
-li_status lii_mongo_source_make(lii_mongo_server *server, li_slice arn, li_slice database, li_slice collection, int has_lookup, li_source *source)
+li_status lii_mongo_source_make(lii_mongo_server *server, li_slice arn, li_slice database, li_slice collection,
+                                int has_lookup, li_source *source)
 {
     const li_allocator *allocator = server->allocator;
     lii_mongo *s = lii_calloc(allocator, 1, sizeof *s);

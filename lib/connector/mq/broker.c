@@ -6,7 +6,14 @@
 #include "base/backoff.h"
 #include "base/error.h"
 
-enum { CONNECT_MS = 10000, FETCH_MOST = 10000, NAME_MOST = 255, AGAIN_FIRST_MS = 250, AGAIN_MOST_MS = 4000, DENIED_MOST_MS = 60000 };
+enum {
+    CONNECT_MS = 10000,
+    FETCH_MOST = 10000,
+    NAME_MOST = 255,
+    AGAIN_FIRST_MS = 250,
+    AGAIN_MOST_MS = 4000,
+    DENIED_MOST_MS = 60000
+};
 
 const li_source_data lii_broker_data = { sizeof lii_broker_data, { "data", NULL }, LI_FILTER_LENIENT, 0u };
 
@@ -38,7 +45,8 @@ static li_status check(const lii_broker_options *o, li_error *err)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "host", LI_Z,
                         "a broker address must have a host and a port between 1 and 65535");
     if (queue.len == 0 || queue.len > NAME_MOST || memchr(queue.ptr, '\0', queue.len))
-        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "queue", LI_Z, "the queue name must have 1 to %d bytes", NAME_MOST);
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "queue", LI_Z, "the queue name must have 1 to %d bytes",
+                        NAME_MOST);
     return LI_OK;
 }
 
@@ -61,7 +69,8 @@ static void turn(lii_broker *b)
     b->port = (int32_t)port;
 }
 
-void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broker_options *o, li_status *status, li_error *err)
+void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broker_options *o, li_status *status,
+                     li_error *err)
 {
     li_allocator memory;
     lii_broker *b;
@@ -91,7 +100,8 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
     b->password = copy(b, o->password);
     b->arn = copy(b, o->arn);
     b->ca_file = copy(b, o->ca_file);
-    if (!b->address || !b->queue || !b->virtual_host || !b->user || !b->password || !b->arn || !b->ca_file || !b->hosts) {
+    if (!b->address || !b->queue || !b->virtual_host || !b->user || !b->password || !b->arn || !b->ca_file ||
+        !b->hosts) {
         lii_broker_free(b);
         lii_no_memory(err, "a source");
         return NULL;
@@ -105,7 +115,8 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
 li_status lii_broker_open(void *self, const li_source_host *host, li_error *err)
 {
     if (host->size < offsetof(li_source_host, uuid) + sizeof host->uuid || !host->state)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0, "a broker source needs a li_source_host of release 0.2 or later");
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
+                        "a broker source needs a li_source_host of release 0.2 or later");
     ((lii_broker *)self)->host = host;
     lii_access_watch(((lii_broker *)self)->access, host, LI_SOURCE_READY);
     return LI_OK;
@@ -183,7 +194,8 @@ static int has_login(lii_broker *b)
 
 int lii_broker_may_connect(lii_broker *b)
 {
-    return b->state == LII_BROKER_IDLE && (b->is_fetching || b->again_ms <= lii_broker_now_ms(b)) && (!b->access || has_login(b));
+    return b->state == LII_BROKER_IDLE && (b->is_fetching || b->again_ms <= lii_broker_now_ms(b)) &&
+           (!b->access || has_login(b));
 }
 
 void lii_broker_opened(lii_broker *b)
@@ -204,7 +216,7 @@ void lii_broker_failed(lii_broker *b, li_status status, const char *reason, cons
     snprintf(uri, sizeof uri, "%s:%s@%s/%s", b->user, b->password, b->hosts, b->virtual_host);
     snprintf(text, sizeof text, "%s", why ? why : "");
     li_uri_redact(text, sizeof text, uri, LI_Z);
-    if (status == LI_E_DENIED && b->access)            /* the password may have been rotated */
+    if (status == LI_E_DENIED && b->access) /* the password may have been rotated */
         lii_access_expire(b->access);
     turn(b);
     b->troubles++;

@@ -108,7 +108,9 @@ static int read_uri(li_slice rest, endpoint *p)
     }
     while (query.len > 0) {
         li_slice value = cut(&query, '&'), name = cut(&value, '=');
-        char *file = lii_slice_is(name, "cacertfile") ? p->ca_file : lii_slice_is(name, "loginfile") ? p->login_file : NULL;
+        char *file = lii_slice_is(name, "cacertfile")  ? p->ca_file
+                     : lii_slice_is(name, "loginfile") ? p->login_file
+                                                       : NULL;
 
         if (!file || !keep(value, file))
             return 0;
@@ -127,7 +129,8 @@ static int has_scheme(li_slice uri, const char *name, li_slice *rest)
     return 1;
 }
 
-static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *scheme, li_slice rest, endpoint *p, li_error *err)
+static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *scheme, li_slice rest, endpoint *p,
+                               li_error *err)
 {
     p->port = scheme->port;
     p->is_tls = scheme->is_tls;
@@ -135,16 +138,18 @@ static li_status read_endpoint(const li_endpoint *e, const lii_broker_scheme *sc
     if (!p->target)
         return lii_no_memory(err, "an endpoint");
     if (!read_uri(rest, p))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len,
-                        "a broker endpoint must have the form %s://[USER:PASSWORD@]HOST[:PORT][,HOST...][/VIRTUAL_HOST][?cacertfile=FILE&loginfile=FILE], "
-                        "but the endpoint for %.*s does not", scheme->name,
-                        LII_TEXT(e->target));
+        return lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len,
+            "a broker endpoint must have the form %s://[USER:PASSWORD@]HOST[:PORT][,HOST...][/VIRTUAL_HOST][?cacertfile=FILE&loginfile=FILE], "
+            "but the endpoint for %.*s does not",
+            scheme->name, LII_TEXT(e->target));
     if (p->login_file[0])
         return lii_access_check_file(p->login_file, err);
     if (p->user[0] || e->key.len == 0)
         return LI_OK;
     if (e->key.len >= TEXT || e->secret.len >= TEXT)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len, "the user or password of %.*s is too long", LII_TEXT(e->target));
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->target.ptr, e->target.len,
+                        "the user or password of %.*s is too long", LII_TEXT(e->target));
     memcpy(p->user, e->key.ptr, e->key.len);
     if (e->secret.len > 0)
         memcpy(p->password, e->secret.ptr, e->secret.len);
@@ -193,7 +198,8 @@ static li_slice text_of(lii_json_value value, char out[TEXT])
 
 /* The endpoint's own login takes precedence over the mapping's secret. *access stays NULL if nothing has to be
  * fetched. */
-static li_status find_login(const endpoint *p, li_engine *engine, lii_json_value properties, lii_access **access, li_error *err)
+static li_status find_login(const endpoint *p, li_engine *engine, lii_json_value properties, lii_access **access,
+                            li_error *err)
 {
     const li_access_provider *provider = li_access_provider_get(engine);
     char uri[LII_ACCESS_NAME];
@@ -203,7 +209,8 @@ static li_status find_login(const endpoint *p, li_engine *engine, lii_json_value
     *access = lii_access_new(provider);
     if (!*access)
         return lii_no_memory(err, "a source");
-    lii_access_add(*access, p->login_file[0] ? LII_ACCESS_FILE : LI_ACCESS_SECRET, p->login_file[0] ? p->login_file : uri);
+    lii_access_add(*access, p->login_file[0] ? LII_ACCESS_FILE : LI_ACCESS_SECRET,
+                   p->login_file[0] ? p->login_file : uri);
     return LI_OK;
 }
 
@@ -217,7 +224,8 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     li_status status;
     size_t at = 0;
 
-    if (!p || wanted->properties.len == 0 || lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) != 0)
+    if (!p || wanted->properties.len == 0 ||
+        lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) != 0)
         return LI_E_NOT_FOUND;
     root = lii_json_root(wanted->properties.ptr, wanted->properties.len);
     each = lii_json_get(root, "Queues", LI_Z);
@@ -254,7 +262,8 @@ static li_endpoint measured(const li_endpoint *given)
     return e;
 }
 
-static li_status read_endpoints(const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, endpoint_list *all, li_error *err)
+static li_status read_endpoints(const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours,
+                                endpoint_list *all, li_error *err)
 {
     li_status status = LI_OK;
     const lii_broker_scheme *scheme;
@@ -270,15 +279,17 @@ static li_status read_endpoints(const li_endpoint *endpoints, size_t n, const li
                 break;
             }
         if (!scheme->name && !is_known(e.uri))
-            status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e.target.ptr, e.target.len,
-                              "the endpoint for %.*s must be amqp://HOST or amqps://HOST (RabbitMQ), or activemq://HOST or amqp+ssl://HOST "
-                              "(ActiveMQ over AMQP)", LII_TEXT(e.target));
+            status = lii_fail(
+                err, LI_E_INVALID, LI_DETAIL_NONE, e.target.ptr, e.target.len,
+                "the endpoint for %.*s must be amqp://HOST or amqps://HOST (RabbitMQ), or activemq://HOST or amqp+ssl://HOST "
+                "(ActiveMQ over AMQP)",
+                LII_TEXT(e.target));
     }
     return status;
 }
 
-li_status lii_broker_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours, lii_broker_make *make,
-                             lii_broker_add *add, li_error *err)
+li_status lii_broker_connect(li_engine *engine, const li_endpoint *endpoints, size_t n, const lii_broker_scheme *ours,
+                             lii_broker_make *make, lii_broker_add *add, li_error *err)
 {
     endpoint_list *all = calloc(1, sizeof *all + n * sizeof all->all[0]);
     li_source_finder finder = { .size = sizeof finder, .find = find, .user = all, .free = endpoints_free };

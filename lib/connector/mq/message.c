@@ -45,7 +45,10 @@ size_t lii_broker_number(double value, int is_float, char out[LII_BROKER_NUMBER]
     char *point;
 
     if (!isfinite(value))
-        return (size_t)snprintf(out, LII_BROKER_NUMBER, "%s", isnan(value) ? "NaN" : value < 0 ? "-Infinity" : "Infinity");
+        return (size_t)snprintf(out, LII_BROKER_NUMBER, "%s",
+                                isnan(value) ? "NaN"
+                                : value < 0  ? "-Infinity"
+                                             : "Infinity");
     do
         snprintf(out, LII_BROKER_NUMBER, "%.*e", digits, value);
     while (++digits < most && (is_float ? (double)strtof(out, NULL) : strtod(out, NULL)) != value);
@@ -70,7 +73,8 @@ static li_status flush(lii_buf *text, const li_writer *out)
     return status;
 }
 
-li_status lii_messages_write(lii_buf *scratch, const li_item *const *items, size_t n, const char *tail, const li_writer *out)
+li_status lii_messages_write(lii_buf *scratch, const li_item *const *items, size_t n, const char *tail,
+                             const li_writer *out)
 {
     li_status status = LI_OK;
     size_t i;

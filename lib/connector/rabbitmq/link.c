@@ -43,17 +43,20 @@ static int is_done(lii_rabbit *r, amqp_rpc_reply_t reply)
         return end->reply_code == AMQP_ACCESS_REFUSED
                    ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", end->reply_text.bytes, end->reply_text.len)
                    : fail(r, end->reply_code == AMQP_NOT_ALLOWED ? LI_E_NOT_FOUND : LI_E_IO,
-                          end->reply_code == AMQP_NOT_ALLOWED ? "ESM_CONFIG_NOT_VALID" : NULL, end->reply_text.bytes, end->reply_text.len);
+                          end->reply_code == AMQP_NOT_ALLOWED ? "ESM_CONFIG_NOT_VALID" : NULL, end->reply_text.bytes,
+                          end->reply_text.len);
     if (reply.reply.id != AMQP_CHANNEL_CLOSE_METHOD)
         return fail(r, LI_E_IO, NULL, "the broker sent an unexpected response", LI_Z);
-    return no->reply_code == AMQP_ACCESS_REFUSED ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", no->reply_text.bytes, no->reply_text.len)
-                                                 : fail(r, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", no->reply_text.bytes, no->reply_text.len);
+    return no->reply_code == AMQP_ACCESS_REFUSED
+               ? fail(r, LI_E_DENIED, "EVENT_SOURCE_AUTHZ_ERROR", no->reply_text.bytes, no->reply_text.len)
+               : fail(r, LI_E_NOT_FOUND, "ESM_CONFIG_NOT_VALID", no->reply_text.bytes, no->reply_text.len);
 }
 
 /* librabbitmq does not know whom the system trusts: these are the places where systems have it. */
 static const char *trusted(const lii_rabbit *r)
 {
-    static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem" };
+    static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                                         "/etc/ssl/cert.pem" };
     const char *own = getenv("SSL_CERT_FILE");
     size_t i;
 
@@ -101,8 +104,13 @@ static int open_socket(lii_rabbit *r)
     amqp_set_rpc_timeout(r->connection, &most);
     error = amqp_socket_open_noblock(socket, r->broker.address, r->broker.port, &most);
     if (error != AMQP_STATUS_OK)
-        return failed(r, error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED ? LI_E_DENIED : LI_E_IO,
-                      error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED ? "EVENT_SOURCE_AUTHN_ERROR" : NULL,
+        return failed(r,
+                      error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED
+                          ? LI_E_DENIED
+                          : LI_E_IO,
+                      error == AMQP_STATUS_SSL_HOSTNAME_VERIFY_FAILED || error == AMQP_STATUS_SSL_PEER_VERIFY_FAILED
+                          ? "EVENT_SOURCE_AUTHN_ERROR"
+                          : NULL,
                       error);
     keep_alive(amqp_get_sockfd(r->connection));
     atomic_store(&r->fd, amqp_get_sockfd(r->connection));
@@ -111,14 +119,16 @@ static int open_socket(lii_rabbit *r)
 
 static int open_queue(lii_rabbit *r)
 {
-    const char *user = r->broker.user[0] ? r->broker.user : "guest", *password = r->broker.user[0] ? r->broker.password : "guest";
+    const char *user = r->broker.user[0] ? r->broker.user : "guest",
+               *password = r->broker.user[0] ? r->broker.password : "guest";
     /* Without this a broker says nothing when it deletes the queue. */
     amqp_table_entry_t tells = { amqp_cstring_bytes("consumer_cancel_notify"), { AMQP_FIELD_KIND_BOOLEAN, { 1 } } };
-    amqp_table_entry_t can = { amqp_cstring_bytes("capabilities"), { AMQP_FIELD_KIND_TABLE, { .table = { 1, &tells } } } };
+    amqp_table_entry_t can = { amqp_cstring_bytes("capabilities"),
+                               { AMQP_FIELD_KIND_TABLE, { .table = { 1, &tells } } } };
     amqp_table_t client = { 1, &can };
 
-    if (!is_done(r, amqp_login_with_properties(r->connection, r->broker.virtual_host[0] ? r->broker.virtual_host : "/", 0, FRAME_MOST, 0, &client,
-                                               AMQP_SASL_METHOD_PLAIN, user, password)))
+    if (!is_done(r, amqp_login_with_properties(r->connection, r->broker.virtual_host[0] ? r->broker.virtual_host : "/",
+                                               0, FRAME_MOST, 0, &client, AMQP_SASL_METHOD_PLAIN, user, password)))
         return 0;
     amqp_channel_open(r->connection, CHANNEL);
     if (!is_done(r, amqp_get_rpc_reply(r->connection)))
@@ -126,7 +136,8 @@ static int open_queue(lii_rabbit *r)
     amqp_basic_qos(r->connection, CHANNEL, 0, (uint16_t)r->prefetch, 0);
     if (!is_done(r, amqp_get_rpc_reply(r->connection)))
         return 0;
-    amqp_basic_consume(r->connection, CHANNEL, amqp_cstring_bytes(r->broker.queue), amqp_cstring_bytes(r->broker.host->uuid), 0, 0, 0, amqp_empty_table);
+    amqp_basic_consume(r->connection, CHANNEL, amqp_cstring_bytes(r->broker.queue),
+                       amqp_cstring_bytes(r->broker.host->uuid), 0, 0, 0, amqp_empty_table);
     return is_done(r, amqp_get_rpc_reply(r->connection));
 }
 
@@ -137,7 +148,7 @@ static void *connect_thread(void *user)
     r->status = LI_OK;
     if (open_socket(r))
         open_queue(r);
-    atomic_store_explicit(&r->is_done, 1, memory_order_release);           /* pairs with lii_rabbit_connected's acquire */
+    atomic_store_explicit(&r->is_done, 1, memory_order_release); /* pairs with lii_rabbit_connected's acquire */
     r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
     return NULL;
 }
@@ -265,12 +276,13 @@ static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
         const amqp_basic_deliver_t *delivery = f->payload.method.decoded;
 
         if (f->payload.method.id != AMQP_BASIC_DELIVER_METHOD)
-            return f->payload.method.id != AMQP_CHANNEL_CLOSE_METHOD && f->payload.method.id != AMQP_CONNECTION_CLOSE_METHOD &&
+            return f->payload.method.id != AMQP_CHANNEL_CLOSE_METHOD &&
+                   f->payload.method.id != AMQP_CONNECTION_CLOSE_METHOD &&
                    f->payload.method.id != AMQP_BASIC_CANCEL_METHOD;
         if (m || !(m = r->half = message_new(r)))
             return 0;
         m->tag = delivery->delivery_tag;
-        m->body_size = SIZE_MAX;       /* until the header is there */
+        m->body_size = SIZE_MAX; /* until the header is there */
         m->is_again = delivery->redelivered != 0;
     } else if (f->frame_type == AMQP_FRAME_HEADER && m) {
         m->body_size = f->payload.properties.body_size;

@@ -6,9 +6,10 @@
 #include "connector/rabbitmq/rabbit.h"
 #include "json/write.h"
 
-enum { DEPTH = 16 };                   /* of lists and tables in headers */
+enum { DEPTH = 16 }; /* of lists and tables in headers */
 
-static void text(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag, amqp_bytes_t value)
+static void text(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag,
+                 amqp_bytes_t value)
 {
     lii_json_key(w, name);
     if (p->_flags & flag)
@@ -17,7 +18,8 @@ static void text(lii_json_writer *w, const char *name, const amqp_basic_properti
         lii_json_null(w);
 }
 
-static void number(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag, uint64_t value)
+static void number(lii_json_writer *w, const char *name, const amqp_basic_properties_t *p, amqp_flags_t flag,
+                   uint64_t value)
 {
     lii_json_key(w, name);
     if (p->_flags & flag)
@@ -34,8 +36,8 @@ static void date(lii_json_writer *w, uint64_t seconds)
     lii_date d;
 
     lii_date_read(seconds * 1000, &d);
-    snprintf(out, sizeof out, "%.3s %d, %d, %d:%02d:%02d %s", months + 3 * (d.month - 1), d.day, d.year, d.hour % 12 ? d.hour % 12 : 12,
-             d.minute, d.second, d.hour < 12 ? "AM" : "PM");
+    snprintf(out, sizeof out, "%.3s %d, %d, %d:%02d:%02d %s", months + 3 * (d.month - 1), d.day, d.year,
+             d.hour % 12 ? d.hour % 12 : 12, d.minute, d.second, d.hour < 12 ? "AM" : "PM");
     lii_json_string(w, out, LI_Z);
 }
 

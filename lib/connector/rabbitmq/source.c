@@ -40,7 +40,7 @@ static void give_back(lii_rabbit *r)
     uint64_t tag = r->failed_tag;
 
     r->broker.return_ms = 0;
-    lii_rabbit_read(r);                /* what is on its way goes back with it */
+    lii_rabbit_read(r); /* what is on its way goes back with it */
     for (m = r->first; m; m = m->next)
         tag = m->tag > tag ? m->tag : tag;
     lii_rabbit_drop_all(r);
@@ -62,7 +62,7 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
     if (fetch->max == 0)
         return LI_OK;
     if (lii_broker_may_connect(&r->broker)) {
-        r->prefetch = (uint32_t)fetch->max;            /* of an empty lane: a batch */
+        r->prefetch = (uint32_t)fetch->max; /* of an empty lane: a batch */
         lii_rabbit_connect(r);
     }
     lii_rabbit_connected(r);
@@ -72,14 +72,16 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
         give_back(r);
     if (r->broker.state == LII_BROKER_OPEN)
         lii_rabbit_read(r);
-    if (r->back_ms <= lii_broker_now_ms(&r->broker) || r->n_out >= r->prefetch)           /* or no more can come */
+    if (r->back_ms <= lii_broker_now_ms(&r->broker) || r->n_out >= r->prefetch) /* or no more can come */
         r->n_back = 0;
     while (r->broker.state == LII_BROKER_OPEN && r->n_back == 0 && r->first && fetch->n < fetch->max) {
         lii_message_give(&r->first->event, &r->broker, &fetch->items[fetch->n++]);
         r->first = r->first->next;
         r->last = r->first ? r->last : &r->first;
     }
-    r->look_ms = fetch->n > 0 || r->look_ms == 0 ? LOOK_FIRST_MS : r->look_ms * 2 < LOOK_MOST_MS ? r->look_ms * 2 : LOOK_MOST_MS;
+    r->look_ms = fetch->n > 0 || r->look_ms == 0 ? LOOK_FIRST_MS
+                 : r->look_ms * 2 < LOOK_MOST_MS ? r->look_ms * 2
+                                                 : LOOK_MOST_MS;
     return LI_OK;
 }
 
@@ -90,7 +92,9 @@ static uint64_t rabbit_next_ready_ms(void *self, const li_source_lane *lane)
     (void)lane;
     if (r->broker.state == LII_BROKER_IDLE)
         return r->broker.again_ms;
-    return r->broker.state != LII_BROKER_OPEN ? UINT64_MAX : r->broker.return_ms ? r->broker.return_ms : lii_broker_now_ms(&r->broker) + r->look_ms;
+    return r->broker.state != LII_BROKER_OPEN ? UINT64_MAX
+           : r->broker.return_ms              ? r->broker.return_ms
+                                              : lii_broker_now_ms(&r->broker) + r->look_ms;
 }
 
 static void rabbit_release(void *self, li_fetch *fetch)
@@ -104,12 +108,14 @@ static void rabbit_release(void *self, li_fetch *fetch)
 
 static void ack(lii_rabbit *r, uint64_t tag, int is_multiple)
 {
-    if (r->broker.state == LII_BROKER_OPEN && amqp_basic_ack(r->connection, CHANNEL, tag, is_multiple) != AMQP_STATUS_OK)
+    if (r->broker.state == LII_BROKER_OPEN &&
+        amqp_basic_ack(r->connection, CHANNEL, tag, is_multiple) != AMQP_STATUS_OK)
         lii_broker_lost(&r->broker);
 }
 
 /* One answer for all that follow each other, and one each for the others (ESM-300). */
-static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                               int32_t how, uint64_t delay_ms)
 {
     lii_rabbit *r = self;
     uint64_t before = r->settled_tag;
@@ -121,7 +127,7 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
         const lii_rabbit_message *m = items[i]->internal;
 
         if (r->broker.state != LII_BROKER_OPEN || m->event.generation != r->broker.generation)
-            continue;                  /* the broker has it back already */
+            continue; /* the broker has it back already */
         if (how == LI_SETTLE_RETRY) {
             r->broker.return_ms = until_ms > r->broker.return_ms ? until_ms : r->broker.return_ms;
             r->failed_tag = m->tag > r->failed_tag ? m->tag : r->failed_tag;
@@ -163,9 +169,16 @@ static li_status rabbit_encode(void *self, const li_item *const *items, size_t n
 
 /* ---- how it is made */
 
-static const li_source_ops ops = { LII_BROKER_METHODS, .name = "rabbitmq", .fetch = rabbit_fetch, .encode = rabbit_encode, .settle = rabbit_settle,
-                                   .release = rabbit_release, .next_ready_ms = rabbit_next_ready_ms, .stop = rabbit_stop,
-                                   .close = rabbit_close, .free = rabbit_free };
+static const li_source_ops ops = { LII_BROKER_METHODS,
+                                   .name = "rabbitmq",
+                                   .fetch = rabbit_fetch,
+                                   .encode = rabbit_encode,
+                                   .settle = rabbit_settle,
+                                   .release = rabbit_release,
+                                   .next_ready_ms = rabbit_next_ready_ms,
+                                   .stop = rabbit_stop,
+                                   .close = rabbit_close,
+                                   .free = rabbit_free };
 
 li_status li_amqp_options_init(li_amqp_options *options, size_t size)
 {
@@ -174,7 +187,8 @@ li_status li_amqp_options_init(li_amqp_options *options, size_t size)
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-static li_status make(const li_allocator *allocator, const lii_broker_options *options, li_source *source, li_error *err)
+static li_status make(const li_allocator *allocator, const lii_broker_options *options, li_source *source,
+                      li_error *err)
 {
     li_status status;
     lii_rabbit *r = lii_broker_new(sizeof *r, allocator, options, &status, err);
@@ -190,7 +204,8 @@ li_status li_amqp_source_new(const li_amqp_options *options, li_source *source, 
 {
     li_amqp_options o = LI_AMQP_OPTIONS_INIT;
     li_status status = lii_options_read(&o, sizeof o, options, "li_amqp_options", err);
-    lii_broker_options like = { o.host, o.queue, o.virtual_host, o.user, o.password, o.broker_arn, o.ca_file, o.port, o.is_tls, { NULL, 0 }, NULL };
+    lii_broker_options like = { o.host,    o.queue, o.virtual_host, o.user,      o.password, o.broker_arn,
+                                o.ca_file, o.port,  o.is_tls,       { NULL, 0 }, NULL };
 
     if (!source)
         return lii_is_null(err, "source");

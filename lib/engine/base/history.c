@@ -8,15 +8,19 @@
 #include "base/lock.h"
 #include "base/utf8.h"
 
-enum { HISTORY_BLOCK = 65536, HISTORY_STRINGS = 10, HISTORY_STRING_MAX = 1100,
-       HISTORY_SHARE = 8 };      /* one block, or one entry's text, takes at most this fraction of the limit */
+enum {
+    HISTORY_BLOCK = 65536,
+    HISTORY_STRINGS = 10,
+    HISTORY_STRING_MAX = 1100,
+    HISTORY_SHARE = 8
+}; /* one block, or one entry's text, takes at most this fraction of the limit */
 
 struct lii_history_block {
     struct lii_history_block *next;
-    uint64_t first, last;        /* sequences */
+    uint64_t first, last; /* sequences */
     size_t used, capacity;
     size_t n_readers;
-    uint64_t is_deleted;         /* it has left the list, and its last reader frees it */
+    uint64_t is_deleted; /* it has left the list, and its last reader frees it */
     char data[];
 };
 
@@ -30,10 +34,11 @@ typedef struct stored_entry {
 } stored_entry;
 
 static const size_t string_offsets[HISTORY_STRINGS] = {
-    offsetof(li_history_entry, function),     offsetof(li_history_entry, qualifier),  offsetof(li_history_entry, version),
-    offsetof(li_history_entry, log_group),    offsetof(li_history_entry, log_stream), offsetof(li_history_entry, trace),
-    offsetof(li_history_entry, parent_trace), offsetof(li_history_entry, what),       offsetof(li_history_entry, resource),
-    offsetof(li_history_entry, tenant)
+    offsetof(li_history_entry, function),     offsetof(li_history_entry, qualifier),
+    offsetof(li_history_entry, version),      offsetof(li_history_entry, log_group),
+    offsetof(li_history_entry, log_stream),   offsetof(li_history_entry, trace),
+    offsetof(li_history_entry, parent_trace), offsetof(li_history_entry, what),
+    offsetof(li_history_entry, resource),     offsetof(li_history_entry, tenant)
 };
 
 li_status lii_history_new(li_engine *engine)
@@ -103,7 +108,8 @@ static struct lii_history_block *block_for_locked(li_engine *engine, size_t size
 
 static size_t kept_length(const li_engine *engine, int32_t kind, li_slice text)
 {
-    uint64_t most = (uint64_t)LII_CONFIG(engine, history_bytes) / HISTORY_SHARE, payload = (uint64_t)LII_CONFIG(engine, history_payload_bytes);
+    uint64_t most = (uint64_t)LII_CONFIG(engine, history_bytes) / HISTORY_SHARE,
+             payload = (uint64_t)LII_CONFIG(engine, history_payload_bytes);
 
     if (kind != LI_HISTORY_LOG && kind != LI_HISTORY_STEP && payload < most)
         most = payload;
@@ -113,9 +119,15 @@ static size_t kept_length(const li_engine *engine, int32_t kind, li_slice text)
 uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
 {
     li_slice text = lii_measured(entry->text);
-    stored_entry stored = { .time_ms = li_engine_now_ms(engine), .invocation = entry->invocation, .duration_ns = entry->duration_ns,
-                            .init_ns = entry->init_ns, .id = entry->id, .text_len = (uint32_t)kept_length(engine, entry->kind, text),
-                            .full_len = (uint32_t)text.len, .attempt = (uint16_t)entry->attempt, .kind = (uint8_t)entry->kind,
+    stored_entry stored = { .time_ms = li_engine_now_ms(engine),
+                            .invocation = entry->invocation,
+                            .duration_ns = entry->duration_ns,
+                            .init_ns = entry->init_ns,
+                            .id = entry->id,
+                            .text_len = (uint32_t)kept_length(engine, entry->kind, text),
+                            .full_len = (uint32_t)text.len,
+                            .attempt = (uint16_t)entry->attempt,
+                            .kind = (uint8_t)entry->kind,
                             .type = (uint8_t)entry->type };
     size_t size = sizeof stored + stored.text_len, i;
     const char *strings[HISTORY_STRINGS];
@@ -134,7 +146,8 @@ uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
         char *at = block->data + block->used + sizeof stored;
 
         /* A client that follows a log asks for what is newer than the last time that it has seen. */
-        stored.time_ms = engine->history.time_ms = stored.time_ms > engine->history.time_ms ? stored.time_ms : engine->history.time_ms;
+        stored.time_ms = engine->history.time_ms = stored.time_ms > engine->history.time_ms ? stored.time_ms
+                                                                                            : engine->history.time_ms;
         memcpy(at - sizeof stored, &stored, sizeof stored);
         for (i = 0; i < HISTORY_STRINGS; i++) {
             memcpy(at, strings[i], stored.lengths[i]);
@@ -152,7 +165,8 @@ uint64_t lii_history_add(li_engine *engine, const li_history_entry *entry)
 
 li_status li_history_add(li_engine *engine, const li_history_entry *entry)
 {
-    if (!engine || !entry || entry->size < sizeof *entry || (entry->kind != LI_HISTORY_CAUSE && entry->kind != LI_HISTORY_SEND))
+    if (!engine || !entry || entry->size < sizeof *entry ||
+        (entry->kind != LI_HISTORY_CAUSE && entry->kind != LI_HISTORY_SEND))
         return LI_E_INVALID;
     if (lii_is_forked(engine))
         return LI_E_FORKED;
@@ -161,7 +175,8 @@ li_status li_history_add(li_engine *engine, const li_history_entry *entry)
     return LI_OK;
 }
 
-void lii_history_step(li_engine *engine, int32_t step, const li_id *id, const char *function, const char *why, const char *resource)
+void lii_history_step(li_engine *engine, int32_t step, const li_id *id, const char *function, const char *why,
+                      const char *resource)
 {
     li_history_entry entry = { .kind = LI_HISTORY_STEP, .id = *id, .function = function, .resource = resource };
 
@@ -204,7 +219,8 @@ static const char *read_stored(const char *at, li_history_entry *entry)
     return at + stored.text_len;
 }
 
-uint64_t li_history_each(li_engine *engine, uint64_t after, int32_t (*each)(void *user, const li_history_entry *entry), void *user)
+uint64_t li_history_each(li_engine *engine, uint64_t after, int32_t (*each)(void *user, const li_history_entry *entry),
+                         void *user)
 {
     li_history_entry entry = { .size = sizeof entry };
     struct lii_history_block *block, *next;
@@ -221,7 +237,8 @@ uint64_t li_history_each(li_engine *engine, uint64_t after, int32_t (*each)(void
         if (last > after) {
             block->n_readers++;
             pthread_mutex_unlock(&engine->history.lock);
-            for (at = block->data, entry.sequence = block->first; entry.sequence <= last && !is_stopped; entry.sequence++) {
+            for (at = block->data, entry.sequence = block->first; entry.sequence <= last && !is_stopped;
+                 entry.sequence++) {
                 at = read_stored(at, &entry);
                 is_stopped = entry.sequence > after && each(user, &entry);
             }

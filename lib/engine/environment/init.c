@@ -11,7 +11,7 @@
 /* When it begins: with the first invocation; once more inside of that one, under its time-out; or ahead of any. */
 enum { ON_DEMAND, IN_INVOKE, AHEAD };
 
-enum { OVERRAN = -1 };           /* a verdict beside LI_DONE, _PENDING and _FAILED */
+enum { OVERRAN = -1 }; /* a verdict beside LI_DONE, _PENDING and _FAILED */
 
 /* ---- what an init says */
 
@@ -113,9 +113,10 @@ const char *lii_env_log_stream(lii_env *env)
     is_custom = lii_log_group_add(env->code, env->function->name, &group);
     lii_buf_fini(&group);
     lii_date_read(li_engine_now_ms(engine), &date);
-    snprintf(env->log_stream, sizeof env->log_stream, "%04u/%02u/%02u/%.64s[%.15s]%016llx%016llx", (unsigned)date.year % 10000,
-             (unsigned)date.month % 100, (unsigned)date.day % 100, is_custom ? env->function->name : "", env->code->version,
-             (unsigned long long)lii_scramble(env->ids[0]), (unsigned long long)lii_scramble(env->ids[1]));
+    snprintf(env->log_stream, sizeof env->log_stream, "%04u/%02u/%02u/%.64s[%.15s]%016llx%016llx",
+             (unsigned)date.year % 10000, (unsigned)date.month % 100, (unsigned)date.day % 100,
+             is_custom ? env->function->name : "", env->code->version, (unsigned long long)lii_scramble(env->ids[0]),
+             (unsigned long long)lii_scramble(env->ids[1]));
     return env->log_stream;
 }
 
@@ -156,12 +157,14 @@ static LII_COLD int32_t judge(li_invocation *inv, int32_t verdict)
     }
     lii_journal(inv->engine, LI_STEP_INIT_END, init->phase == AHEAD ? NULL : &inv->id, inv->function->name,
                 init->phase == AHEAD ? 0 : inv->attempt,
-                verdict == LI_DONE ? "ok" : verdict == OVERRAN ? "timeout" : "error");
+                verdict == LI_DONE   ? "ok"
+                : verdict == OVERRAN ? "timeout"
+                                     : "error");
     if (init->phase != IN_INVOKE) {
         inv->init_ns = took > 0 ? took : 1;
         inv->lead_ns = init->simulated_ns;
     } else if (verdict == LI_DONE) {
-        inv->simulated_ns += init->simulated_ns;        /* now under the function's own time-out */
+        inv->simulated_ns += init->simulated_ns; /* now under the function's own time-out */
     }
     if (verdict == LI_DONE) {
         inv->env->is_initialised = 1;
@@ -298,7 +301,7 @@ int32_t li_init_complete(li_init *init, int32_t verdict)
         }
     }
     lii_fd_signal_locked(engine);
-    pthread_mutex_unlock(&engine->lock);         /* from here on it may be freed */
+    pthread_mutex_unlock(&engine->lock); /* from here on it may be freed */
     return is_in_time;
 }
 
@@ -307,7 +310,7 @@ LII_COLD int32_t lii_init_end_locked(li_invocation *inv)
     li_engine *engine = inv->engine;
     int32_t verdict = inv->init.verdict;
 
-    if (verdict == LI_PENDING) {         /* at its limit: told by the timekeeper, goes on by a worker */
+    if (verdict == LI_PENDING) { /* at its limit: told by the timekeeper, goes on by a worker */
         inv->init.verdict = OVERRAN;
         pthread_mutex_unlock(&engine->lock);
         cancel(inv);

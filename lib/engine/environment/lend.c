@@ -14,7 +14,8 @@ LII_COLD int lii_credits_borrow(li_function *function)
     pthread_mutex_unlock(&engine->lock);
     if (lent >= reserved)
         return 0;
-    engine->queue_ops.borrow(engine->queue, function->name, reserved, atomic_load_explicit(&engine->longest_ms, memory_order_relaxed));
+    engine->queue_ops.borrow(engine->queue, function->name, reserved,
+                             atomic_load_explicit(&engine->longest_ms, memory_order_relaxed));
     pthread_mutex_lock(&engine->lock);
     now_lent = function->locked.lent;
     pthread_mutex_unlock(&engine->lock);
@@ -33,7 +34,7 @@ LII_COLD uint64_t lii_credits_lend(void *user, const char *name, uint64_t n)
     if (function) {
         if (n < function->locked.lent) {
             function->locked.lent = n;
-            lii_function_changed_locked(function, &retired);     /* what is idle gives its credit back */
+            lii_function_changed_locked(function, &retired); /* what is idle gives its credit back */
         } else if (n > function->locked.lent) {
             function->locked.lent = n;
             if (atomic_load_explicit(&engine->n_blocked, memory_order_relaxed) > 0)

@@ -19,7 +19,7 @@ lii_env *lii_idle_pop_locked(lii_version *version, int which, li_slice tenant);
 /* unlinks and returns the tenants' environments beyond env.idle_tenants */
 lii_env *lii_idle_evict_locked(lii_version *version);
 void lii_idle_push_locked(lii_version *version, lii_env *env);
-void lii_idle_gather_locked(lii_version *version);   /* idle slots into the list, so that all are in one place */
+void lii_idle_gather_locked(lii_version *version); /* idle slots into the list, so that all are in one place */
 /* A released environment becomes the slot's of this thread, instead of an idle older one. 0: another is out of it. */
 int lii_idle_enter_locked(lii_env *env);
 /* retire what has been idle long enough; the newest stay. One timer a version */

@@ -27,7 +27,8 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
         return 1;
     lii_code_retain(code);
     pthread_mutex_unlock(&engine->lock);
-    can_run = code->handler.executor.can_run(code->handler.user, &info, code->attributes ? code->attributes->json : "{}",
+    can_run = code->handler.executor.can_run(code->handler.user, &info,
+                                             code->attributes ? code->attributes->json : "{}",
                                              code->attributes ? code->attributes->len : 2, &why) != 0;
     pthread_mutex_lock(&engine->lock);
     version = version_or_latest_locked(function, number);
@@ -40,7 +41,8 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
     pthread_mutex_unlock(&engine->lock);
     lii_closures_end(engine);
     if (is_news)
-        lii_log(engine->logger, LI_LOG_WARN, "%s: this server cannot run the function, so its events stay queued for a server that can: %s",
+        lii_log(engine->logger, LI_LOG_WARN,
+                "%s: this server cannot run the function, so its events stay queued for a server that can: %s",
                 function->name, why.text);
     pthread_mutex_lock(&engine->lock);
     return can_run;
@@ -69,6 +71,7 @@ int lii_function_is_for_others(li_engine *engine, const char *name)
     const li_slice none = { NULL, 0 };
     lii_target_ref target;
 
-    return (engine->queue_ops.caps & LI_QUEUE_SHARED) && lii_function_find(engine, name, LI_Z, none, &target, NULL) == LI_OK &&
+    return (engine->queue_ops.caps & LI_QUEUE_SHARED) &&
+           lii_function_find(engine, name, LI_Z, none, &target, NULL) == LI_OK &&
            !lii_function_is_runnable(target.function, target.qualifier);
 }

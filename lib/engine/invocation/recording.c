@@ -36,8 +36,12 @@ void lii_recording_open(li_invocation *inv, const char *log_stream)
 
 void lii_recording_begin(li_invocation *inv, const char *log_stream, const char *tenant)
 {
-    li_history_entry entry = { .kind = LI_HISTORY_INVOKE, .function = inv->function->name, .qualifier = inv->qualifier,
-                               .version = inv->code->version, .type = inv->lane ? LI_EVENT : LI_REQUEST_RESPONSE, .attempt = inv->attempt };
+    li_history_entry entry = { .kind = LI_HISTORY_INVOKE,
+                               .function = inv->function->name,
+                               .qualifier = inv->qualifier,
+                               .version = inv->code->version,
+                               .type = inv->lane ? LI_EVENT : LI_REQUEST_RESPONSE,
+                               .attempt = inv->attempt };
     char parent[sizeof inv->trace] = "";
 
     lii_recording_open(inv, log_stream);
@@ -59,7 +63,9 @@ void lii_recording_begin(li_invocation *inv, const char *log_stream, const char 
 
 void lii_recording_log(li_invocation *inv, const char *text, size_t len)
 {
-    li_history_entry entry = { .kind = LI_HISTORY_LOG, .function = inv->function->name, .invocation = inv->recording.invocation };
+    li_history_entry entry = { .kind = LI_HISTORY_LOG,
+                               .function = inv->function->name,
+                               .invocation = inv->recording.invocation };
     const char *end;
     size_t n;
 
@@ -94,8 +100,11 @@ void lii_recording_start(li_invocation *inv)
 
 void lii_recording_end(li_invocation *inv)
 {
-    li_history_entry entry = { .kind = LI_HISTORY_RESULT, .function = inv->function->name, .invocation = inv->recording.invocation,
-                               .duration_ns = inv->answer.duration_ns, .init_ns = inv->answer.init_ns };
+    li_history_entry entry = { .kind = LI_HISTORY_RESULT,
+                               .function = inv->function->name,
+                               .invocation = inv->recording.invocation,
+                               .duration_ns = inv->answer.duration_ns,
+                               .init_ns = inv->answer.init_ns };
 
     if (entry.invocation != 0 && inv->attempt != 0) {
         record_lines(inv, lii_log_report);

@@ -10,7 +10,7 @@ typedef struct row_change {
     li_engine *engine;
     lii_settings_row row;
     int is_removal;
-    li_function *function;       /* NULL: its name is unknown */
+    li_function *function; /* NULL: its name is unknown */
     lii_env *retired;
 } row_change;
 
@@ -44,8 +44,9 @@ static lii_code *bound_code_locked(const row_change *c)
         return code;
     symbol = lii_handler_symbol(code);
     handler = lii_table_get(&c->engine->locked.known.handlers, symbol.ptr, symbol.len);
-    if (!handler && latest && latest->binding == LII_BIND_EXECUTOR && strcmp(latest->binding_text, code->binding_text) == 0)
-        handler = &latest->handler;      /* an executor that came with the function's spec */
+    if (!handler && latest && latest->binding == LII_BIND_EXECUTOR &&
+        strcmp(latest->binding_text, code->binding_text) == 0)
+        handler = &latest->handler; /* an executor that came with the function's spec */
     if (handler)
         lii_handler_bind(code, handler);
     code->is_parked = !handler;
@@ -63,7 +64,8 @@ static void replace_code_locked(row_change *c, lii_code *code)
     if (old)
         code->active_ns = old->active_ns;
     else if (pending_ms > 0)
-        code->active_ns = lii_engine_ns_of_ms(c->engine, (uint64_t)lii_row_integer(&c->row, "modifiedMs", 0) + pending_ms);
+        code->active_ns =
+            lii_engine_ns_of_ms(c->engine, (uint64_t)lii_row_integer(&c->row, "modifiedMs", 0) + pending_ms);
     c->engine->locked.known.n_existing += old == NULL;
     function->latest.locked.code = code;
     function->was_removed = 0;
@@ -92,7 +94,8 @@ static li_status set_function_locked(row_change *c)
     int is_new_code = !lii_function_exists_locked(function) || has_new_code_locked(c);
     lii_code *code = is_new_code ? bound_code_locked(c) : NULL;
     lii_attributes *annotations;
-    li_status status = is_new_code && !code ? LI_E_NOMEM : lii_row_attributes(c->engine, &c->row, "annotations", &annotations);
+    li_status status = is_new_code && !code ? LI_E_NOMEM
+                                            : lii_row_attributes(c->engine, &c->row, "annotations", &annotations);
 
     if (status != LI_OK) {
         lii_code_release(c->engine, code);
@@ -123,7 +126,7 @@ static li_status change_function_locked(row_change *c)
     c->function->is_stored = 1;
     if (!c->is_removal && !c->row.is_removed)
         return set_function_locked(c);
-    if (!lii_function_exists_locked(c->function)) {      /* its events have waited for it so far */
+    if (!lii_function_exists_locked(c->function)) { /* its events have waited for it so far */
         c->function->was_removed = 1;
         lii_wake_lanes_locked(c->function, 0);
     }
@@ -317,5 +320,7 @@ li_status lii_local_queue_follow(void *engine, const li_store_change *change)
 
     if (!change->is_removal)
         return lii_row_to_queue(engine, change->key, change->value, NULL);
-    return li_local_queue_find(engine, change->key.ptr, change->key.len, &queue) == LI_OK ? li_local_queue_remove(engine, queue) : LI_OK;
+    return li_local_queue_find(engine, change->key.ptr, change->key.len, &queue) == LI_OK
+               ? li_local_queue_remove(engine, queue)
+               : LI_OK;
 }

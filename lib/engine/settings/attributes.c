@@ -14,9 +14,10 @@ li_status lii_attributes_read(li_engine *engine, li_slice json, lii_attributes *
     if (json.len == 0)
         return LI_OK;
     if (json.len > ATTRIBUTES_MAX)
-        return lii_error(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "attributes", "attributes must have at most %d bytes, but has %zu",
-                         ATTRIBUTES_MAX, json.len);
-    if (lii_json_check(json.ptr, json.len, LII_JSON_DEPTH / 2, NULL) != 0 || lii_json_root(json.ptr, json.len).type != LII_JSON_OBJECT)
+        return lii_error(err, LI_E_TOO_LARGE, LI_DETAIL_NONE, "attributes",
+                         "attributes must have at most %d bytes, but has %zu", ATTRIBUTES_MAX, json.len);
+    if (lii_json_check(json.ptr, json.len, LII_JSON_DEPTH / 2, NULL) != 0 ||
+        lii_json_root(json.ptr, json.len).type != LII_JSON_OBJECT)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "attributes", "attributes must be a JSON object");
     made = lii_alloc(&engine->allocator, sizeof *made + json.len + 1);
     if (!made)
@@ -38,14 +39,16 @@ void lii_attributes_write(lii_json_writer *w, const char *name, const lii_attrib
 }
 
 /* Tell one that was retained under the lock. */
-static void tell(li_engine *engine, lii_attributes *attributes, void (*told)(void *user, const char *json, size_t len), void *user)
+static void tell(li_engine *engine, lii_attributes *attributes, void (*told)(void *user, const char *json, size_t len),
+                 void *user)
 {
     told(user, attributes ? attributes->json : "{}", attributes ? attributes->len : 2);
     lii_attributes_release(engine, attributes);
 }
 
-li_status li_function_get_attributes(li_engine *engine, const char *name, size_t name_len, const char *qualifier, size_t qualifier_len,
-                                     void (*told)(void *user, const char *json, size_t len), void *user, li_error *err)
+li_status li_function_get_attributes(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
+                                     size_t qualifier_len, void (*told)(void *user, const char *json, size_t len),
+                                     void *user, li_error *err)
 {
     lii_attributes *attributes = NULL;
     const lii_code *code;

@@ -14,12 +14,12 @@ typedef struct table_watcher {
 typedef struct lii_follower {
     /* recursive; its owner holds the store's lock, or waits for it. It is taken before `lock` */
     pthread_mutex_t writer;
-    unsigned depth;              /* writer: how often its owner has taken it */
-    atomic_ullong n_begun;       /* refreshes */
-    pthread_mutex_t lock;        /* held during a refresh, and taken before the locks of all registries */
+    unsigned depth;        /* writer: how often its owner has taken it */
+    atomic_ullong n_begun; /* refreshes */
+    pthread_mutex_t lock;  /* held during a refresh, and taken before the locks of all registries */
     struct {
         table_watcher *watchers;
-        li_status status;        /* of the last refresh */
+        li_status status; /* of the last refresh */
         li_error error;
     } locked;
 } lii_follower;
@@ -84,10 +84,10 @@ typedef struct follow_pass {
     li_engine *engine;
     const li_store_change *changes;
     size_t n;
-    int is_removal;              /* which of them it applies */
+    int is_removal; /* which of them it applies */
     int is_last;
     int has_skipped;
-    li_status status;            /* of an error that is worth another refresh */
+    li_status status; /* of an error that is worth another refresh */
 } follow_pass;
 
 static void apply_table(follow_pass *p, const char *table, li_settings_changed changed, void *user)
@@ -101,8 +101,8 @@ static void apply_table(follow_pass *p, const char *table, li_settings_changed c
         if (status == LI_E_NOMEM || status == LI_E_IO)
             p->status = status;
         else if (status != LI_OK && p->is_last)
-            lii_log(p->engine->logger, LI_LOG_WARN, "cannot apply another server's change of the %s %.*s: %s", table, LII_TEXT(c->key),
-                    li_strerror(status));
+            lii_log(p->engine->logger, LI_LOG_WARN, "cannot apply another server's change of the %s %.*s: %s", table,
+                    LII_TEXT(c->key), li_strerror(status));
         else if (status != LI_OK)
             p->has_skipped = 1;
     }
@@ -160,7 +160,8 @@ li_status li_settings_refresh(li_engine *engine, li_error *err)
     }
     status = f->locked.status;
     if (status != LI_OK)
-        lii_error(err, status, LI_DETAIL_NONE, NULL, "%s", f->locked.error.text[0] ? f->locked.error.text : li_strerror(status));
+        lii_error(err, status, LI_DETAIL_NONE, NULL, "%s",
+                  f->locked.error.text[0] ? f->locked.error.text : li_strerror(status));
     pthread_mutex_unlock(&f->lock);
     return status;
 }
@@ -175,9 +176,11 @@ li_status li_settings_lock(li_engine *engine, li_error *err)
     if (!f)
         return status;
     if (lii_settings_is_applying(engine))
-        return lii_error(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, "li_settings_lock must not be called while changes are being applied");
+        return lii_error(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL,
+                         "li_settings_lock must not be called while changes are being applied");
     pthread_mutex_lock(&f->writer);
-    if (f->depth == 0 && (status = engine->store_ops.lock(engine->store, err)) == LI_OK && (status = li_settings_refresh(engine, err)) != LI_OK)
+    if (f->depth == 0 && (status = engine->store_ops.lock(engine->store, err)) == LI_OK &&
+        (status = li_settings_refresh(engine, err)) != LI_OK)
         engine->store_ops.unlock(engine->store);
     if (status == LI_OK)
         f->depth++;
@@ -231,10 +234,13 @@ static li_status report_existing(li_engine *engine, const table_watcher *w, li_e
     }
     lii_applying_engine = outer;
     lii_buf_fini(&rows);
-    return status == LI_OK ? LI_OK : lii_error(err, status, LI_DETAIL_NONE, w->table, "cannot read the table \"%s\": %s", w->table, li_strerror(status));
+    return status == LI_OK ? LI_OK
+                           : lii_error(err, status, LI_DETAIL_NONE, w->table, "cannot read the table \"%s\": %s",
+                                       w->table, li_strerror(status));
 }
 
-li_status li_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user, li_error *err)
+li_status li_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user,
+                            li_error *err)
 {
     table_watcher given = { NULL, table, changed, user }, **link;
     li_status status;

@@ -23,17 +23,20 @@ li_status li_local_fifo_options_init(li_local_fifo_options *options, size_t size
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **fifo, li_error *err)
+li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **fifo,
+                            li_error *err)
 {
     li_local_fifo_options given = LI_LOCAL_FIFO_OPTIONS_INIT;
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    li_status status = engine ? lii_options_read(&given, sizeof given, options, "li_local_fifo_options", err) : lii_is_null(err, "engine");
+    li_status status = engine ? lii_options_read(&given, sizeof given, options, "li_local_fifo_options", err)
+                              : lii_is_null(err, "engine");
     li_local_queue *queue = NULL;
 
     if (status != LI_OK)
         return status;
     if (given.visibility_timeout_ms == 0)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "visibility_timeout_ms", "visibility_timeout_ms must be at least 1");
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "visibility_timeout_ms",
+                         "visibility_timeout_ms must be at least 1");
     o.is_fifo = 1;
     o.name = given.name;
     o.visibility_timeout_ms = given.visibility_timeout_ms;
@@ -70,12 +73,14 @@ static void collect(void *list, li_local_queue *queue, const char *name)
 
 static int newest_first(const void *a, const void *b)
 {
-    uint64_t x = lii_local_queue_number(*(li_local_queue *const *)a), y = lii_local_queue_number(*(li_local_queue *const *)b);
+    uint64_t x = lii_local_queue_number(*(li_local_queue *const *)a),
+             y = lii_local_queue_number(*(li_local_queue *const *)b);
 
     return (x < y) - (x > y);
 }
 
-size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name), void *user)
+size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name),
+                          void *user)
 {
     li_local_queue **queues;
     lii_buf list;
@@ -99,7 +104,8 @@ li_status li_local_fifo_put(li_local_fifo *fifo, const li_local_fifo_message *me
 {
     li_local_fifo_message given = { .size = sizeof given };
     li_local_send send = LI_LOCAL_SEND_INIT;
-    li_status status = message ? lii_options_read(&given, sizeof given, message, "li_local_fifo_message", NULL) : LI_E_INVALID;
+    li_status status = message ? lii_options_read(&given, sizeof given, message, "li_local_fifo_message", NULL)
+                               : LI_E_INVALID;
 
     send.body = given.body;
     send.attributes = given.attributes;
@@ -110,13 +116,13 @@ li_status li_local_fifo_put(li_local_fifo *fifo, const li_local_fifo_message *me
         status = li_local_queue_send_message(queue_of(fifo), &send);
     if (status == LI_OK && id) {
         *id = send.id;
-        id->bytes[15] ^= send.is_duplicate ? 0xff : 0;       /* this function gives a duplicate an ID that no message has */
+        id->bytes[15] ^= send.is_duplicate ? 0xff : 0; /* this function gives a duplicate an ID that no message has */
     }
     return status;
 }
 
-li_status li_local_fifo_send(li_local_fifo *fifo, const char *group, size_t group_len, const char *duplicate, size_t duplicate_len,
-                             const char *body, size_t body_len)
+li_status li_local_fifo_send(li_local_fifo *fifo, const char *group, size_t group_len, const char *duplicate,
+                             size_t duplicate_len, const char *body, size_t body_len)
 {
     li_local_send send = LI_LOCAL_SEND_INIT;
 

@@ -28,9 +28,9 @@ typedef struct polled_queue {
     struct polls *all;
     li_local_queue *queue;
     lii_timer timer;
-    long_poll *first, *last;     /* the oldest first */
-    size_t n;                    /* including those that the timer has taken off the list */
-    int is_woken;                /* the timer is set to run now */
+    long_poll *first, *last; /* the oldest first */
+    size_t n;                /* including those that the timer has taken off the list */
+    int is_woken;            /* the timer is set to run now */
 } polled_queue;
 
 typedef struct polls {
@@ -120,7 +120,7 @@ static void serve(lii_timer *timer)
         }
     }
     ready_ms = lii_local_queue_next_ready_ms(q->queue);
-    ready_ms = ready_ms > now_ms ? ready_ms : now_ms + 1;        /* a receive that runs out of memory must not loop */
+    ready_ms = ready_ms > now_ms ? ready_ms : now_ms + 1; /* a receive that runs out of memory must not loop */
     pthread_mutex_lock(&q->all->lock);
     q->n -= n_ended;
     if (first) {
@@ -215,7 +215,7 @@ static li_status add(li_engine *engine, li_local_queue *queue, const long_poll *
         return LI_E_NOMEM;
     *p = *given;
     pthread_mutex_lock(&all->lock);
-    status = q->n < POLLS_MAX ? wake_locked(q) : LI_E_FULL;      /* a message may have arrived since the first try */
+    status = q->n < POLLS_MAX ? wake_locked(q) : LI_E_FULL; /* a message may have arrived since the first try */
     if (status == LI_OK) {
         LII_LIST_ADD(q->first, q->last, p);
         q->n++;
@@ -226,8 +226,9 @@ static li_status add(li_engine *engine, li_local_queue *queue, const long_poll *
     return status;
 }
 
-li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t visibility_timeout_ms, size_t max, uint64_t wait_ms,
-                              li_local_queue_received done, int32_t (*is_abandoned)(void *user), void *user)
+li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t visibility_timeout_ms, size_t max,
+                              uint64_t wait_ms, li_local_queue_received done, int32_t (*is_abandoned)(void *user),
+                              void *user)
 {
     long_poll p = { NULL, visibility_timeout_ms, 0, max, done, is_abandoned, user };
     int result;
@@ -245,7 +246,9 @@ li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t
 
 void li_local_queue_end_polls(li_engine *engine)
 {
-    polls *all = engine && lii_engine_check_fork(engine, NULL) == LI_OK ? lii_engine_registry(engine, LII_REGISTRY_POLLS, NULL, NULL) : NULL;
+    polls *all = engine && lii_engine_check_fork(engine, NULL) == LI_OK
+                     ? lii_engine_registry(engine, LII_REGISTRY_POLLS, NULL, NULL)
+                     : NULL;
 
     if (all)
         end_all(all);

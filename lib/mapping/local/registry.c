@@ -17,13 +17,13 @@ enum { FINDERS_MAX = 16 };
 typedef struct registry {
     const li_allocator *allocator;
     pthread_mutex_t lock;
-    li_local_stream *streams;          /* the newest first */
+    li_local_stream *streams; /* the newest first */
     lii_table by_name;
     li_source_finder finders[FINDERS_MAX];
     size_t n_finders;
-    li_schema_decoder decoder;         /* does not change once has_decoder is set */
+    li_schema_decoder decoder; /* does not change once has_decoder is set */
     atomic_int has_decoder;
-    li_access_provider provider;       /* does not change once has_provider is set */
+    li_access_provider provider; /* does not change once has_provider is set */
     atomic_int has_provider;
 } registry;
 
@@ -74,7 +74,8 @@ static li_status check_count(li_engine *engine, int64_t count, li_error *err)
     li_config_get(engine, limit, &most);
     if (count < most)
         return LI_OK;
-    return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, limit, LI_Z, "the limit of %lld is reached; raise %s to create more", (long long)most, limit);
+    return lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, limit, LI_Z,
+                    "the limit of %lld is reached; raise %s to create more", (long long)most, limit);
 }
 
 /* ---- source finders */
@@ -90,7 +91,8 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
         return engine ? lii_no_memory(err, "a source finder") : lii_is_null(err, "engine");
     status = lii_ops_read(&f, sizeof f, finder, "li_source_finder", err);
     if (status == LI_OK && !f.find)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "find", LI_Z, "li_source_finder.find must not be NULL");
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "find", LI_Z,
+                          "li_source_finder.find must not be NULL");
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&all->lock);
@@ -98,7 +100,8 @@ li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder
         all->finders[all->n_finders++] = f;
     else
         status = lii_fail(err, LI_E_FULL, LI_DETAIL_NONE, NULL, 0,
-                        "cannot add another event source connector: the engine already has the maximum of %d", FINDERS_MAX);
+                          "cannot add another event source connector: the engine already has the maximum of %d",
+                          FINDERS_MAX);
     pthread_mutex_unlock(&all->lock);
     if (status == LI_OK)
         lii_wake_waiting_mappings(engine);
@@ -113,7 +116,7 @@ li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_
 
     if (all) {
         pthread_mutex_lock(&all->lock);
-        n = all->n_finders;            /* finders are never removed */
+        n = all->n_finders; /* finders are never removed */
         pthread_mutex_unlock(&all->lock);
     }
     for (i = 0; status == LI_E_NOT_FOUND && i < n; i++)
@@ -133,7 +136,8 @@ li_status li_access_provider_set(li_engine *engine, const li_access_provider *pr
         return engine ? lii_no_memory(err, "an access provider") : lii_is_null(err, "engine");
     status = lii_ops_read(&p, sizeof p, provider, "li_access_provider", err);
     if (status == LI_OK && (!p.has || !p.get))
-        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, p.has ? "get" : "has", "an access provider must implement has and get");
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, p.has ? "get" : "has",
+                           "an access provider must implement has and get");
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&all->lock);
@@ -167,7 +171,8 @@ li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *deco
         return engine ? lii_no_memory(err, "a schema decoder") : lii_is_null(err, "engine");
     status = lii_ops_read(&d, sizeof d, decoder, "li_schema_decoder", err);
     if (status == LI_OK && !d.decode)
-        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "decode", LI_Z, "li_schema_decoder.decode must not be NULL");
+        status = lii_fail(err, LI_E_INVALID, LI_DETAIL_BACKEND_METHOD, "decode", LI_Z,
+                          "li_schema_decoder.decode must not be NULL");
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&all->lock);
@@ -249,12 +254,13 @@ static li_status begin_generation(li_local_stream *s, li_error *err)
     li_status status = lii_store_get(s->engine, LII_S("stream"), lii_slice(s->name, LI_Z), read_generation, &l);
 
     if (status != LI_OK && status != LI_E_NOT_FOUND)
-        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot read stream %s from the store: %s", s->name, li_strerror(status));
+        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot read stream %s from the store: %s", s->name,
+                        li_strerror(status));
     memset(&change, 0, sizeof change);
     change.table = LII_S("stream");
     change.key = lii_slice(s->name, LI_Z);
-    change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"life\":%lld,\"shards\":%zu}", (long long)++l.number,
-                                                             s->n_shards));
+    change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"life\":%lld,\"shards\":%zu}",
+                                                     (long long)++l.number, s->n_shards));
     s->sequence = (uint64_t)l.number << GENERATION_SHIFT;
     return lii_store_write(s->engine, &change, 1, err);
 }
@@ -266,11 +272,14 @@ static li_status refuse_in_cluster(const li_local_stream *s, li_error *err)
 
     if (!lii_engine_cluster(s->engine)->ops)
         return LI_OK;
-    return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_MAPPING_SOURCE, s->name, LI_Z,
-                    "cannot create the local %s %s, because the servers of a cluster cannot share it. Use %s, with --aws or --endpoint %s=URI",
-                    s->kind->is_topic ? "Kafka topic" : "stream", s->name,
-                    s->kind->is_topic ? "Amazon MSK or Apache Kafka" : strcmp(service, "dynamodb") == 0 ? "DynamoDB Streams" : "Kinesis Data Streams",
-                    service);
+    return lii_fail(
+        err, LI_E_VALIDATION, LI_DETAIL_MAPPING_SOURCE, s->name, LI_Z,
+        "cannot create the local %s %s, because the servers of a cluster cannot share it. Use %s, with --aws or --endpoint %s=URI",
+        s->kind->is_topic ? "Kafka topic" : "stream", s->name,
+        s->kind->is_topic                  ? "Amazon MSK or Apache Kafka"
+        : strcmp(service, "dynamodb") == 0 ? "DynamoDB Streams"
+                                           : "Kinesis Data Streams",
+        service);
 }
 
 li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_error *err)
@@ -301,15 +310,17 @@ li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_e
     if (stream && (there || status == LI_OK))
         *stream = there ? there : s;
     if (there)
-        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, s->name, LI_Z, "a local stream or topic named %s already exists", s->name);
+        lii_fail(err, LI_E_CONFLICT, LI_DETAIL_NONE, s->name, LI_Z, "a local stream or topic named %s already exists",
+                 s->name);
     if (status != LI_OK) {
         lii_stream_release(s);
         return status;
     }
-    if (!s->table[0] && lii_engine_is_shared(s->engine))     /* its queue is in a database, so users expect the same here */
-        lii_log(lii_engine_logger(s->engine), LI_LOG_WARN,
-                "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
-                s->kind->is_topic ? "Kafka topic" : "stream", s->name);
+    if (!s->table[0] && lii_engine_is_shared(s->engine)) /* its queue is in a database, so users expect the same here */
+        lii_log(
+            lii_engine_logger(s->engine), LI_LOG_WARN,
+            "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
+            s->kind->is_topic ? "Kafka topic" : "stream", s->name);
     lii_wake_waiting_mappings(s->engine);
     return LI_OK;
 }
@@ -348,7 +359,7 @@ size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li
     if (!all || !each)
         return 0;
     pthread_mutex_lock(&all->lock);
-    s = all->streams;                  /* new streams are prepended, and none is removed before the engine is freed */
+    s = all->streams; /* new streams are prepended, and none is removed before the engine is freed */
     pthread_mutex_unlock(&all->lock);
     for (; s; s = s->next, n++) {
         info.size = sizeof info;

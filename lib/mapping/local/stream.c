@@ -58,7 +58,8 @@ void lii_stream_release(li_local_stream *s)
 }
 
 /* Append an open shard. After LI_E_NOMEM, the stream is unchanged. */
-li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other)
+li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high, const lii_shard *parent,
+                                const lii_shard *other)
 {
     lii_shard *shard = &s->shards[s->n_shards];
     char id[STREAM_NAME_MAX + 16];
@@ -91,7 +92,8 @@ static li_status check(const li_local_stream_options *o, li_error *err)
 {
     if (!lii_stream_is_name(o->name, STREAM_NAME_MAX))
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
-                        "a stream's name must be 1 to 128 characters of [a-zA-Z0-9_.-], not \"%.*s\"", LII_TEXT(o->name));
+                        "a stream's name must be 1 to 128 characters of [a-zA-Z0-9_.-], not \"%.*s\"",
+                        LII_TEXT(o->name));
     if (o->n_shards > LII_SHARDS_MAX || o->retention_ms == 0 || o->max_bytes == 0)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "n_shards", LI_Z,
                         "n_shards must be at most 1000, and retention_ms and max_bytes must be at least 1");
@@ -122,15 +124,19 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
     s->max_bytes = o->max_bytes;
     s->created_ms = li_engine_now_ms(engine);
     s->setting = o->max_bytes == defaults.max_bytes ? lii_engine_setting(engine, "limits.local_stream_bytes") : NULL;
-    s->name = s->arn + snprintf(s->arn, sizeof s->arn, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(engine), kind->service,
-                                li_engine_get_region(engine), li_engine_get_account(engine), kind->arn);
+    s->name = s->arn + snprintf(s->arn, sizeof s->arn, "arn:%s:%s:%s:%s:%s", li_engine_get_partition(engine),
+                                kind->service, li_engine_get_region(engine), li_engine_get_account(engine), kind->arn);
     snprintf(s->arn + strlen(s->arn), sizeof s->arn - strlen(s->arn), "%.*s", (int)o->name.len, o->name.ptr);
     if (kind == &lii_kind_stream)
-        snprintf(s->end, sizeof s->end,
-                 "\",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
-                 "\"eventSourceARN\":\"%s\"}", li_engine_get_partition(engine), li_engine_get_account(engine), li_engine_get_region(engine), s->arn);
+        snprintf(
+            s->end, sizeof s->end,
+            "\",\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:%s:iam::%s:role/lambda-role\",\"awsRegion\":\"%s\","
+            "\"eventSourceARN\":\"%s\"}",
+            li_engine_get_partition(engine), li_engine_get_account(engine), li_engine_get_region(engine), s->arn);
     for (i = 0; i < o->n_shards; i++)
-        if (lii_stream_open_shard(s, (uint32_t)(i * part), i + 1 < o->n_shards ? (uint32_t)((i + 1) * part - 1) : UINT32_MAX, NULL, NULL) != LI_OK) {
+        if (lii_stream_open_shard(s, (uint32_t)(i * part),
+                                  i + 1 < o->n_shards ? (uint32_t)((i + 1) * part - 1) : UINT32_MAX, NULL,
+                                  NULL) != LI_OK) {
             lii_stream_release(s);
             return NULL;
         }
@@ -142,16 +148,18 @@ li_status li_local_stream_options_init(li_local_stream_options *options, size_t 
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **stream, li_error *err)
+li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **stream,
+                              li_error *err)
 {
     return lii_stream_create(engine, options, &lii_kind_stream, stream, err);
 }
 
-li_status lii_stream_create(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream,
-                          li_error *err)
+li_status lii_stream_create(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind,
+                            li_local_stream **stream, li_error *err)
 {
     li_local_stream_options o = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_status status = engine ? lii_options_read(&o, sizeof o, options, "li_local_stream_options", err) : lii_is_null(err, "engine");
+    li_status status = engine ? lii_options_read(&o, sizeof o, options, "li_local_stream_options", err)
+                              : lii_is_null(err, "engine");
 
     o.name = lii_measured(o.name);
     if (status == LI_OK)
@@ -163,7 +171,8 @@ li_status lii_stream_create(li_engine *engine, const li_local_stream_options *op
     return lii_stream_add(engine, &o, kind, stream, err);
 }
 
-li_status lii_stream_add(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream, li_error *err)
+li_status lii_stream_add(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind,
+                         li_local_stream **stream, li_error *err)
 {
     li_local_stream *s = stream_new(engine, options, kind);
 
@@ -185,8 +194,8 @@ size_t lii_write_digits(uint64_t number, char out[24])
     return sizeof digits - n;
 }
 
-static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard, li_slice key, li_slice data, uint64_t sequence,
-                                     uint64_t arrival_ms)
+static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *shard, li_slice key, li_slice data,
+                                     uint64_t sequence, uint64_t arrival_ms)
 {
     lii_stream_record head, *r = NULL;
     lii_buf json;
@@ -251,7 +260,8 @@ static void append(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
     s->bytes += size_of(r);
 }
 
-li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms)
+li_status lii_stream_restore_record(li_local_stream *s, lii_shard *shard, li_slice key, li_slice data,
+                                    uint64_t sequence, uint64_t arrival_ms)
 {
     lii_stream_record *r = reserve(s, shard) == LI_OK ? record_new(s, shard, key, data, sequence, arrival_ms) : NULL;
 
@@ -390,7 +400,9 @@ static li_status put(li_local_stream *s, li_local_record *given)
     if (data.len > LII_STREAM_DATA_MAX)
         return LI_E_TOO_LARGE;
     pthread_mutex_lock(&s->lock);
-    status = lii_stream_put(s, given->hash_key < 0 ? lii_stream_shard_of(s, key) : shard_of_hash(s, (uint32_t)given->hash_key), key, data, &r);
+    status = lii_stream_put(
+        s, given->hash_key < 0 ? lii_stream_shard_of(s, key) : shard_of_hash(s, (uint32_t)given->hash_key), key, data,
+        &r);
     if (status == LI_OK) {
         memcpy(given->sequence, r->sequence_text, sizeof r->sequence_text);
         given->shard = r->shard;
@@ -399,7 +411,8 @@ static li_status put(li_local_stream *s, li_local_record *given)
     return status;
 }
 
-li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_len, const char *data, size_t data_len, char sequence[24])
+li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_len, const char *data, size_t data_len,
+                              char sequence[24])
 {
     li_local_record record = { .key = { key, key_len }, .data = { data, data_len }, .hash_key = -1 };
     li_status status = put(s, &record);
@@ -519,7 +532,8 @@ li_status li_local_stream_merge(li_local_stream *s, uint32_t shard, uint32_t nei
     else if (s->n_shards + 1 > LII_SHARDS_MAX)
         status = LI_E_FULL;
     if (status == LI_OK)
-        status = lii_stream_open_shard(s, a->low < b->low ? a->low : b->low, a->high > b->high ? a->high : b->high, a, b);
+        status =
+            lii_stream_open_shard(s, a->low < b->low ? a->low : b->low, a->high > b->high ? a->high : b->high, a, b);
     if (status == LI_OK)
         status = commit_shards_locked(s, s->n_shards - 1, status);
     if (status == LI_OK) {

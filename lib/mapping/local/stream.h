@@ -15,33 +15,33 @@ enum { LII_SHARDS_MAX = 1000, LII_STREAM_DATA_MAX = 10485760 };
 typedef struct lii_stream_record {
     atomic_uint refs;
     uint32_t key_len;
-    uint32_t shard;                    /* the number of its shard */
+    uint32_t shard; /* the number of its shard */
     uint32_t reserved;
-    uint64_t sequence;                 /* in a topic: its offset + 1 */
+    uint64_t sequence; /* in a topic: its offset + 1 */
     uint64_t arrival_ms;
     size_t data_len, json_len;
-    size_t data_at, data_end;          /* the range of the JSON with the data members and the comma before them */
-    size_t kinesis_end;                /* the offset of the brace that closes "kinesis" */
+    size_t data_at, data_end; /* the range of the JSON with the data members and the comma before them */
+    size_t kinesis_end;       /* the offset of the brace that closes "kinesis" */
     char sequence_text[24];
-    char bytes[];                      /* key, data, JSON */
+    char bytes[]; /* key, data, JSON */
 } lii_stream_record;
 
 typedef struct lii_shard {
     char *id;
-    const char *parents[2];            /* NULL: none */
-    uint32_t low, high;                /* its range of hash keys, inclusive */
+    const char *parents[2]; /* NULL: none */
+    uint32_t low, high;     /* its range of hash keys, inclusive */
     int32_t is_closed;
-    int32_t is_revoked;                   /* in a topic: the partition is assigned to another consumer */
-    uint64_t sequence;                 /* in a topic: the sequence of its last record */
-    uint64_t finished;                 /* the last record that any mapping has finished or skipped */
-    lii_stream_record **records;       /* n records, beginning at index first */
+    int32_t is_revoked;          /* in a topic: the partition is assigned to another consumer */
+    uint64_t sequence;           /* in a topic: the sequence of its last record */
+    uint64_t finished;           /* the last record that any mapping has finished or skipped */
+    lii_stream_record **records; /* n records, beginning at index first */
     size_t first, n, cap;
 } lii_shard;
 
 typedef struct lii_reader_position {
-    uint64_t after;                    /* the last record that was fetched */
-    uint64_t finished;                 /* the mapping does not need this record and earlier ones again */
-    int32_t is_start_reported;                   /* a fetch has reported the starting position */
+    uint64_t after;            /* the last record that was fetched */
+    uint64_t finished;         /* the mapping does not need this record and earlier ones again */
+    int32_t is_start_reported; /* a fetch has reported the starting position */
     int32_t is_started;
 } lii_reader_position;
 
@@ -51,25 +51,26 @@ typedef struct lii_consumer_group {
     struct lii_consumer_group *next;
     uint32_t n_readers, reserved;
     char name[40];
-    uint64_t committed[];              /* by partition; UINT64_MAX: none yet */
+    uint64_t committed[]; /* by partition; UINT64_MAX: none yet */
 } lii_consumer_group;
 
 /* The event source through which one mapping reads a stream or topic. The stream's lock guards it. */
 typedef struct lii_stream_reader {
-    struct lii_stream_reader *next, **link;    /* link points to it while it is open */
+    struct lii_stream_reader *next, **link; /* link points to it while it is open */
     li_local_stream *stream;
     const li_source_host *host;
-    lii_consumer_group *group;              /* NULL unless it reads a topic */
-    char consumer[200];                /* "/consumer/NAME:TIME" of the mapping's ARN; or "" */
-    lii_reader_position *positions;    /* by shard number */
+    lii_consumer_group *group;      /* NULL unless it reads a topic */
+    char consumer[200];             /* "/consumer/NAME:TIME" of the mapping's ARN; or "" */
+    lii_reader_position *positions; /* by shard number */
     size_t n_positions;
 } lii_stream_reader;
 
 /* What differs between streams and topics. */
 typedef struct lii_stream_kind {
-    const char *arn;                   /* the part of the ARN between the account and the name */
+    const char *arn; /* the part of the ARN between the account and the name */
     const char *service;
-    void (*write)(const li_local_stream *stream, const lii_shard *shard, lii_stream_record *record, li_slice key, li_slice data, lii_buf *out);
+    void (*write)(const li_local_stream *stream, const lii_shard *shard, lii_stream_record *record, li_slice key,
+                  li_slice data, lii_buf *out);
     const li_source_ops *ops;
     int32_t is_topic;
     int32_t is_table;
@@ -81,56 +82,61 @@ struct li_local_stream {
     const lii_stream_kind *kind;
     const li_allocator *allocator;
     li_engine *engine;
-    atomic_uint refs;                  /* one for the registry, and one for each reader */
+    atomic_uint refs; /* one for the registry, and one for each reader */
     uint32_t reserved;
     uint64_t retention_ms, max_bytes, created_ms;
     /* limits.local_stream_bytes, which replaces the default of max_bytes; NULL: it does not */
     const atomic_llong *setting;
     char arn[520];
-    const char *name;                  /* points into arn */
-    char table[304];                   /* of its rows in the store; "": it is in memory only */
-    char end[900];                     /* in a stream: the JSON with which each record ends */
-    pthread_mutex_t lock;              /* guards the members below */
-    uint64_t sequence;                 /* in a stream: the sequence of its last record */
+    const char *name;     /* points into arn */
+    char table[304];      /* of its rows in the store; "": it is in memory only */
+    char end[900];        /* in a stream: the JSON with which each record ends */
+    pthread_mutex_t lock; /* guards the members below */
+    uint64_t sequence;    /* in a stream: the sequence of its last record */
     size_t bytes;
-    lii_buf trimmed;                   /* keys of the rows that are still to be removed */
-    lii_shard *shards;                 /* has capacity for LII_SHARDS_MAX, so shards never move */
+    lii_buf trimmed;   /* keys of the rows that are still to be removed */
+    lii_shard *shards; /* has capacity for LII_SHARDS_MAX, so shards never move */
     size_t n_shards;
     lii_stream_reader *readers;
-    lii_consumer_group *groups;             /* the newest first */
+    lii_consumer_group *groups; /* the newest first */
     lii_table groups_by_name;
-    char key_names[2][256];            /* of a table: its partition key and its sort key; "": none */
-    int32_t view_type;                 /* of a table: LI_VIEW_* */
-    size_t n_idle_groups;              /* those without a reader */
+    char key_names[2][256]; /* of a table: its partition key and its sort key; "": none */
+    int32_t view_type;      /* of a table: LI_VIEW_* */
+    size_t n_idle_groups;   /* those without a reader */
 };
 
-size_t lii_write_digits(uint64_t number, char out[24]);     /* NUL-terminated; returns the length */
+size_t lii_write_digits(uint64_t number, char out[24]); /* NUL-terminated; returns the length */
 void lii_stream_release(li_local_stream *stream);
 void lii_stream_record_release(const li_local_stream *stream, lii_stream_record *record);
-void lii_stream_trim_locked(li_local_stream *stream);       /* delete the expired records */
+void lii_stream_trim_locked(li_local_stream *stream); /* delete the expired records */
 /* records that a mapping may still need */
 size_t lii_stream_unread_locked(const li_local_stream *stream, const lii_shard *shard);
-li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn);     /* NULL: there is none */
-size_t lii_shard_find(const lii_shard *shard, uint64_t sequence);   /* the index of the first later record, or n */
+li_local_stream *lii_stream_by_arn(li_engine *engine, const char *arn); /* NULL: there is none */
+size_t lii_shard_find(const lii_shard *shard, uint64_t sequence);       /* the index of the first later record, or n */
 
-li_status lii_stream_create(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream,
-                          li_error *err);
+li_status lii_stream_create(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind,
+                            li_local_stream **stream, li_error *err);
 /* Like lii_stream_create, but the options are not checked. */
-li_status lii_stream_add(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind, li_local_stream **stream, li_error *err);
+li_status lii_stream_add(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind,
+                         li_local_stream **stream, li_error *err);
 int lii_stream_is_name(li_slice name, size_t max);
 /* lock held */
-li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, lii_stream_record **put);
+li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data,
+                         lii_stream_record **put);
 lii_shard *lii_stream_shard_of(const li_local_stream *stream, li_slice key);
 
-li_status lii_stream_open_shard(li_local_stream *stream, uint32_t low, uint32_t high, const lii_shard *parent, const lii_shard *other);
+li_status lii_stream_open_shard(li_local_stream *stream, uint32_t low, uint32_t high, const lii_shard *parent,
+                                const lii_shard *other);
 void lii_stream_drop_shards(li_local_stream *stream);
-li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data, uint64_t sequence, uint64_t arrival_ms);
+li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, li_slice key, li_slice data,
+                                    uint64_t sequence, uint64_t arrival_ms);
 
 /* ---- stream_store.c: call these with the stream's lock held. They do nothing for a stream that is in memory only */
 /* read the shards and records of a new stream */
 li_status lii_stream_store_open(li_local_stream *stream, li_error *err);
 li_status lii_stream_store_shards(const li_local_stream *stream);
-li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record, li_slice key, li_slice data);
+li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record, li_slice key,
+                                  li_slice data);
 void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
 li_status lii_topic_store_commit(const lii_stream_reader *reader, const lii_shard *partition, uint64_t offset);
 /* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records
@@ -139,14 +145,14 @@ li_status lii_topic_store_start(const lii_stream_reader *reader, const lii_shard
 
 /* Asks the finders of li_source_finder_add. LI_E_NOT_FOUND: none of them has the source. */
 li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err);
-uint32_t lii_stream_last_shards(li_engine *engine, li_slice name);  /* the shard count at its last creation, or 1 */
+uint32_t lii_stream_last_shards(li_engine *engine, li_slice name); /* the shard count at its last creation, or 1 */
 /* The registry takes ownership of the stream, and frees it after an error. */
 li_status lii_stream_register(li_local_stream *stream, li_local_stream **there, li_error *err);
 
 /* ---- stream_source.c: the li_source_ops methods that streams and topics share */
 li_status lii_stream_source_new(li_local_stream *stream, const char *consumer, li_source *source);
-void lii_stream_notify_locked(li_local_stream *stream, int32_t event);        /* LI_SOURCE_READY or LI_SOURCE_LANES */
-lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *name);    /* lock held; NULL: out of memory */
+void lii_stream_notify_locked(li_local_stream *stream, int32_t event); /* LI_SOURCE_READY or LI_SOURCE_LANES */
+lii_consumer_group *lii_topic_join_group(li_local_stream *topic, const char *name); /* lock held; NULL: out of memory */
 li_status lii_reader_open(void *self, const li_source_host *host, li_error *err);
 /* its checkpoint has advanced */
 void lii_reader_finished(lii_stream_reader *reader, const li_source_lane *lane, li_slice position);
@@ -156,11 +162,13 @@ void lii_reader_free(void *self);
 li_status lii_reader_start(void *self, const li_source_lane *lane, const li_source_position *from);
 li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch);
 void lii_reader_release(void *self, li_fetch *fetch);
-li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms);
+li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms);
 lii_shard *lii_reader_shard(const li_local_stream *stream, const li_source_lane *lane);
 size_t lii_reader_encoded_size(void *self, const li_item *item);
 li_status lii_reader_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);
-li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out);
+li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                              const li_writer *out);
 const char *lii_stream_record_json(const li_item *item);
 
 #endif

@@ -110,7 +110,8 @@ static uint64_t before_time(const lii_shard *shard, uint64_t last, uint64_t time
 
 static li_status reserve(lii_stream_reader *r, size_t n)
 {
-    lii_reader_position *at = n > r->n_positions ? lii_realloc(r->stream->allocator, r->positions, n * sizeof *at) : r->positions;
+    lii_reader_position *at = n > r->n_positions ? lii_realloc(r->stream->allocator, r->positions, n * sizeof *at)
+                                                 : r->positions;
 
     if (!at)
         return LI_E_NOMEM;
@@ -159,7 +160,7 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     last = s->kind->is_topic ? shard->sequence : s->sequence;
     if (from->kind == LI_POSITION_STORED) {
         after = sequence_of(s, from->stored);
-        after = after > last ? 0 : after;              /* the checkpoint is of an earlier stream of this name */
+        after = after > last ? 0 : after; /* the checkpoint is of an earlier stream of this name */
     } else if (from->kind == LI_POSITION_LATEST) {
         after = last;
     } else if (from->kind == LI_POSITION_TIME) {
@@ -170,7 +171,7 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
         status = lii_topic_store_start(r, shard, after);
     if (status == LI_OK) {
         if (from->kind != LI_POSITION_STORED && r->group && r->group->committed[shard - s->shards] != UINT64_MAX)
-            after = r->group->committed[shard - s->shards];                 /* a committed offset takes precedence (ESM-143) */
+            after = r->group->committed[shard - s->shards]; /* a committed offset takes precedence (ESM-143) */
         r->positions[shard - s->shards].after = after;
         r->positions[shard - s->shards].is_start_reported = 0;
         r->positions[shard - s->shards].is_started = 1;
@@ -283,7 +284,8 @@ size_t lii_reader_encoded_size(void *self, const li_item *item)
 
 /* Write a record's JSON from an offset on. It ends with the stream's ARN, or with the consumer's for enhanced fan-out
  * (ESM-100). */
-static li_status write_rest(const lii_stream_reader *r, const lii_stream_record *record, size_t from, const li_writer *out)
+static li_status write_rest(const lii_stream_reader *r, const lii_stream_record *record, size_t from,
+                            const li_writer *out)
 {
     static const char close[] = "\"}";
     size_t end = record->json_len - (r->consumer[0] ? sizeof close - 1 : 0);
@@ -323,30 +325,33 @@ static li_status reader_view(void *self, const li_item *item, const li_writer *o
     return status == LI_OK ? write_rest(self, r, r->kinesis_end + 1, out) : status;
 }
 
-li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                              const li_writer *out)
 {
     const lii_stream_reader *r = self;
     char first[LII_TIME_SIZE], last[LII_TIME_SIZE], text[1600];
     int len;
 
-    if (n == 0) {                          /* the final invocation of a tumbling window */
-        len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s%s\"", (int)lane->id.len, lane->id.ptr, r->stream->arn,
-                       r->consumer);
+    if (n == 0) { /* the final invocation of a tumbling window */
+        len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s%s\"", (int)lane->id.len,
+                       lane->id.ptr, r->stream->arn, r->consumer);
         return out->write(out->self, text, (size_t)len);
     }
     (r->stream->kind->is_table ? lii_time_s : lii_time_ms)(items[0]->arrival_ms, first);
     (r->stream->kind->is_table ? lii_time_s : lii_time_ms)(items[n - 1]->arrival_ms, last);
-    len = snprintf(text, sizeof text,
-                   "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%s\",\"endSequenceNumber\":\"%s\","
-                   "\"approximateArrivalOfFirstRecord\":\"%s\",\"approximateArrivalOfLastRecord\":\"%s\",\"batchSize\":%zu,"
-                   "\"streamArn\":\"%s%s\"",
-                   (int)lane->id.len, lane->id.ptr, record_of(items[0])->sequence_text, record_of(items[n - 1])->sequence_text, first, last,
-                   n, r->stream->arn, r->consumer);
+    len = snprintf(
+        text, sizeof text,
+        "\"shardId\":\"%.*s\",\"startSequenceNumber\":\"%s\",\"endSequenceNumber\":\"%s\","
+        "\"approximateArrivalOfFirstRecord\":\"%s\",\"approximateArrivalOfLastRecord\":\"%s\",\"batchSize\":%zu,"
+        "\"streamArn\":\"%s%s\"",
+        (int)lane->id.len, lane->id.ptr, record_of(items[0])->sequence_text, record_of(items[n - 1])->sequence_text,
+        first, last, n, r->stream->arn, r->consumer);
     return out->write(out->self, text, (size_t)len);
 }
 
 /* The records of a stream are not settled one by one. Mappings keep checkpoints instead. */
-li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
     return LI_OK;
@@ -357,7 +362,8 @@ static const li_source_data filtered = { sizeof filtered, { "data", NULL }, LI_F
 static const li_source_traits traits = { .size = sizeof traits,
                                          .batch_info = "KinesisBatchInfo",
                                          .features = LI_TRAIT_KEEPS | LI_TRAIT_LIMITS | LI_TRAIT_PARALLEL,
-                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON | 1u << LI_POSITION_TIME,
+                                         .positions = 1u << LI_POSITION_LATEST | 1u << LI_POSITION_TRIM_HORIZON |
+                                                      1u << LI_POSITION_TIME,
                                          .fetch_max = FETCH_MAX,
                                          .window_from = LI_WINDOW_FROM_ANSWER };
 
@@ -387,9 +393,11 @@ static void add(lii_buf *out, const char *text)
     lii_buf_add(out, text, strlen(text));
 }
 
-static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key, li_slice data, lii_buf *out)
+static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key,
+                         li_slice data, lii_buf *out)
 {
-    char seconds[24], ms[5] = { '.', (char)('0' + r->arrival_ms / 100 % 10), (char)('0' + r->arrival_ms / 10 % 10), (char)('0' + r->arrival_ms % 10), 0 };
+    char seconds[24], ms[5] = { '.', (char)('0' + r->arrival_ms / 100 % 10), (char)('0' + r->arrival_ms / 10 % 10),
+                                (char)('0' + r->arrival_ms % 10), 0 };
     lii_json_writer w;
 
     if (lii_buf_reserve(out, ENVELOPE + strlen(s->end) + key.len + (data.len + 2) / 3 * 4) != LI_OK)

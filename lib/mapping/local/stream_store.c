@@ -14,7 +14,7 @@
 
 enum { KEY_SIZE = 24, REMOVED_AT_ONCE = 4096 };
 
-static const char shards_key[] = "#shards";      /* sorts before the keys of records */
+static const char shards_key[] = "#shards"; /* sorts before the keys of records */
 
 static void key_of(const lii_stream_record *r, char key[KEY_SIZE])
 {
@@ -86,7 +86,8 @@ static void remove_trimmed(li_local_stream *s)
         return;
     for (i = 0; i < n; i++)
         changes[i] = lii_row_change(s->table, s->trimmed.data + s->trimmed.len - (i + 1) * KEY_SIZE, NULL);
-    if ((!s->kind->is_topic || lii_stream_store_shards(s) == LI_OK) && lii_store_write(s->engine, changes, n, NULL) == LI_OK)
+    if ((!s->kind->is_topic || lii_stream_store_shards(s) == LI_OK) &&
+        lii_store_write(s->engine, changes, n, NULL) == LI_OK)
         s->trimmed.len -= n * KEY_SIZE;
     lii_free(s->allocator, changes);
 }
@@ -118,8 +119,8 @@ li_status lii_stream_store_record(li_local_stream *s, const lii_stream_record *r
 
 typedef struct loading {
     li_local_stream *stream;
-    size_t n_wanted;             /* shards that the caller asked for */
-    size_t n_original;           /* stored shards without a parent; 0: nothing is stored */
+    size_t n_wanted;   /* shards that the caller asked for */
+    size_t n_original; /* stored shards without a parent; 0: nothing is stored */
     li_status status;
 } loading;
 
@@ -138,13 +139,15 @@ static li_status read_shards(loading *l, li_slice row)
 
     lii_stream_drop_shards(s);
     while (status == LI_OK && (row.len > 0 || s->n_shards == 0)) {
-        uint64_t range = lii_row_number(&row), parent = lii_row_number(&row), other = lii_row_number(&row), sequence = lii_row_number(&row);
+        uint64_t range = lii_row_number(&row), parent = lii_row_number(&row), other = lii_row_number(&row),
+                 sequence = lii_row_number(&row);
 
         if (!row.ptr || s->n_shards == LII_SHARDS_MAX || parent > s->n_shards || other > s->n_shards)
             return LI_E_CORRUPT;
         l->n_original += parent == 0;
         s->shards[s->n_shards].sequence = sequence;
-        status = lii_stream_open_shard(s, (uint32_t)range, (uint32_t)(range >> 32), close_parent(s, parent), close_parent(s, other));
+        status = lii_stream_open_shard(s, (uint32_t)range, (uint32_t)(range >> 32), close_parent(s, parent),
+                                       close_parent(s, other));
     }
     return status;
 }
@@ -180,11 +183,12 @@ li_status lii_stream_store_open(li_local_stream *s, li_error *err)
     if (status == LI_OK && l.n_original == 0)
         status = lii_stream_store_shards(s);
     if (status != LI_OK)
-        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot open the stored records of %s: %s", s->name, li_strerror(status));
+        return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot open the stored records of %s: %s", s->name,
+                        li_strerror(status));
     if (l.n_original > 0 && l.n_original != l.n_wanted)
         lii_log(lii_engine_logger(s->engine), LI_LOG_WARN,
-                "%s is already stored with %zu shards or partitions, so the requested number, %zu, is ignored",
-                s->name, l.n_original, l.n_wanted);
+                "%s is already stored with %zu shards or partitions, so the requested number, %zu, is ignored", s->name,
+                l.n_original, l.n_wanted);
     return LI_OK;
 }
 
@@ -202,7 +206,8 @@ static void read_offset(void *user, const char *data, size_t len)
 {
     int64_t offset;
 
-    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) == 0 && lii_json_i64(lii_json_get(lii_json_root(data, len), "offset", LI_Z), &offset) == 0)
+    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) == 0 &&
+        lii_json_i64(lii_json_get(lii_json_root(data, len), "offset", LI_Z), &offset) == 0)
         *(uint64_t *)user = (uint64_t)offset;
 }
 
@@ -214,7 +219,8 @@ li_status lii_topic_store_commit(const lii_stream_reader *r, const lii_shard *pa
     if (!r->stream->table[0])
         return LI_OK;
     change.key = lii_slice(checkpoint_key(r, partition, key), LI_Z);
-    change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"offset\":%llu}", (unsigned long long)offset));
+    change.value =
+        lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"offset\":%llu}", (unsigned long long)offset));
     return lii_checkpoint_write(r->stream->engine, NULL, &change, 1, NULL);
 }
 
@@ -226,6 +232,7 @@ li_status lii_topic_store_start(const lii_stream_reader *r, const lii_shard *par
 
     if (!r->stream->table[0] || *committed != UINT64_MAX)
         return LI_OK;
-    status = lii_store_get(r->stream->engine, LII_S("checkpoint"), lii_slice(checkpoint_key(r, partition, key), LI_Z), read_offset, committed);
+    status = lii_store_get(r->stream->engine, LII_S("checkpoint"), lii_slice(checkpoint_key(r, partition, key), LI_Z),
+                           read_offset, committed);
     return status == LI_E_NOT_FOUND ? lii_topic_store_commit(r, partition, first) : status;
 }

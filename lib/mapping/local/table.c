@@ -22,7 +22,8 @@ static const char *const view_types[] = { "NEW_AND_OLD_IMAGES", "NEW_IMAGE", "OL
 
 /* ---- the event */
 
-static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key, li_slice data, lii_buf *out)
+static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r, li_slice key,
+                         li_slice data, lii_buf *out)
 {
     int kind = data.len > 0 ? data.ptr[0] : REMOVE;
     char id[sizeof s->arn + sizeof r->sequence_text];
@@ -31,12 +32,19 @@ static void write_record(const li_local_stream *s, const lii_shard *shard, lii_s
     (void)shard;
     lii_md5(id, (size_t)snprintf(id, sizeof id, "%s%s", s->arn, r->sequence_text), digest);
     lii_id_hex(digest, sizeof digest, id);
-    lii_buf_addf(out, "{\"eventID\":\"%.32s\",\"eventName\":\"%s\",\"eventVersion\":\"1.1\",\"eventSource\":\"aws:dynamodb\",\"awsRegion\":\"%s\",", id,
-                 kind == INSERT ? "INSERT" : kind == MODIFY ? "MODIFY" : "REMOVE", li_engine_get_region(s->engine));
+    lii_buf_addf(
+        out,
+        "{\"eventID\":\"%.32s\",\"eventName\":\"%s\",\"eventVersion\":\"1.1\",\"eventSource\":\"aws:dynamodb\",\"awsRegion\":\"%s\",",
+        id,
+        kind == INSERT   ? "INSERT"
+        : kind == MODIFY ? "MODIFY"
+                         : "REMOVE",
+        li_engine_get_region(s->engine));
     if (kind == EXPIRE)
         lii_buf_add_z(out, "\"userIdentity\":{\"type\":\"Service\",\"principalId\":\"dynamodb.amazonaws.com\"},");
     r->data_at = out->len;
-    lii_buf_addf(out, "\"dynamodb\":{\"ApproximateCreationDateTime\":%llu.0,\"Keys\":", (unsigned long long)(r->arrival_ms / 1000));
+    lii_buf_addf(out, "\"dynamodb\":{\"ApproximateCreationDateTime\":%llu.0,\"Keys\":",
+                 (unsigned long long)(r->arrival_ms / 1000));
     lii_buf_add(out, key.ptr, key.len);
     lii_buf_addf(out, ",\"SequenceNumber\":\"%s\"", r->sequence_text);
     if (data.len > 0)
@@ -68,11 +76,24 @@ static const li_source_traits traits = { .size = sizeof traits,
                                          .fetch_max = 1000,
                                          .window_from = LI_WINDOW_FROM_ANSWER };
 
-static const li_source_ops ops = { .size = sizeof ops, .version = 1, .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS, .name = "dynamodb",
-                                   .open = lii_reader_open, .lanes = lii_reader_list_shards, .start = lii_reader_start, .fetch = lii_reader_fetch,
-                                   .encoded_size = lii_reader_encoded_size, .encode = lii_reader_encode, .settle = lii_reader_settle,
-                                   .release = lii_reader_release, .close = lii_reader_close, .free = lii_reader_free, .data = &filtered,
-                                   .view = view, .traits = &traits, .describe = lii_reader_describe };
+static const li_source_ops ops = { .size = sizeof ops,
+                                   .version = 1,
+                                   .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS,
+                                   .name = "dynamodb",
+                                   .open = lii_reader_open,
+                                   .lanes = lii_reader_list_shards,
+                                   .start = lii_reader_start,
+                                   .fetch = lii_reader_fetch,
+                                   .encoded_size = lii_reader_encoded_size,
+                                   .encode = lii_reader_encode,
+                                   .settle = lii_reader_settle,
+                                   .release = lii_reader_release,
+                                   .close = lii_reader_close,
+                                   .free = lii_reader_free,
+                                   .data = &filtered,
+                                   .view = view,
+                                   .traits = &traits,
+                                   .describe = lii_reader_describe };
 
 const lii_stream_kind lii_kind_table_stream = { "table/", "dynamodb", write_record, &ops, 0, 1 };
 
@@ -85,25 +106,32 @@ li_status li_local_table_options_init(li_local_table_options *options, size_t si
 
 static li_slice stream_name(li_slice table, char name[TABLE_NAME_MAX + sizeof LABEL])
 {
-    return lii_piece(name, (size_t)snprintf(name, TABLE_NAME_MAX + sizeof LABEL, "%.*s" LABEL, (int)table.len, table.ptr));
+    return lii_piece(name,
+                     (size_t)snprintf(name, TABLE_NAME_MAX + sizeof LABEL, "%.*s" LABEL, (int)table.len, table.ptr));
 }
 
 static li_status check_options(const li_local_table_options *o, li_error *err)
 {
     if (!lii_stream_is_name(o->name, TABLE_NAME_MAX))
-        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name, "a table's name must be 1 to 255 characters of [a-zA-Z0-9_.-], not \"%.*s\"");
-    if (o->partition_key.len > TABLE_NAME_MAX || o->sort_key.len > TABLE_NAME_MAX || (o->sort_key.len > 0 && o->partition_key.len == 0))
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "partition_key", "the name of a key must have at most 255 bytes, and a sort key needs a partition key");
+        return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name,
+                         "a table's name must be 1 to 255 characters of [a-zA-Z0-9_.-], not \"%.*s\"");
+    if (o->partition_key.len > TABLE_NAME_MAX || o->sort_key.len > TABLE_NAME_MAX ||
+        (o->sort_key.len > 0 && o->partition_key.len == 0))
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "partition_key",
+                         "the name of a key must have at most 255 bytes, and a sort key needs a partition key");
     if (o->view_type < 0 || o->view_type > LI_VIEW_KEYS_ONLY)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "view_type", "StreamViewType must be NEW_AND_OLD_IMAGES, NEW_IMAGE, OLD_IMAGE or KEYS_ONLY");
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "view_type",
+                         "StreamViewType must be NEW_AND_OLD_IMAGES, NEW_IMAGE, OLD_IMAGE or KEYS_ONLY");
     return LI_OK;
 }
 
-li_status li_local_table_new(li_engine *engine, const li_local_table_options *options, li_local_stream **stream, li_error *err)
+li_status li_local_table_new(li_engine *engine, const li_local_table_options *options, li_local_stream **stream,
+                             li_error *err)
 {
     li_local_table_options o = LI_LOCAL_TABLE_OPTIONS_INIT;
     li_local_stream_options of_stream = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_status status = engine ? lii_options_read(&o, sizeof o, options, "li_local_table_options", err) : lii_is_null(err, "engine");
+    li_status status = engine ? lii_options_read(&o, sizeof o, options, "li_local_table_options", err)
+                              : lii_is_null(err, "engine");
     char name[TABLE_NAME_MAX + sizeof LABEL];
     li_local_stream *s = NULL;
 
@@ -121,8 +149,10 @@ li_status li_local_table_new(li_engine *engine, const li_local_table_options *op
     if (!s || (status != LI_OK && !(status == LI_E_CONFLICT && o.is_change)))
         return status;
     pthread_mutex_lock(&s->lock);
-    snprintf(s->key_names[0], sizeof s->key_names[0], "%.*s", (int)o.partition_key.len, o.partition_key.ptr ? o.partition_key.ptr : "");
-    snprintf(s->key_names[1], sizeof s->key_names[1], "%.*s", (int)o.sort_key.len, o.sort_key.ptr ? o.sort_key.ptr : "");
+    snprintf(s->key_names[0], sizeof s->key_names[0], "%.*s", (int)o.partition_key.len,
+             o.partition_key.ptr ? o.partition_key.ptr : "");
+    snprintf(s->key_names[1], sizeof s->key_names[1], "%.*s", (int)o.sort_key.len,
+             o.sort_key.ptr ? o.sort_key.ptr : "");
     s->view_type = o.view_type;
     pthread_mutex_unlock(&s->lock);
     return LI_OK;
@@ -133,7 +163,9 @@ li_status li_local_table_get(li_engine *engine, const char *name, size_t name_le
     li_slice table = lii_slice(name, name_len);
     char text[TABLE_NAME_MAX + sizeof LABEL];
 
-    return lii_stream_is_name(table, TABLE_NAME_MAX) ? li_local_stream_get(engine, text, stream_name(table, text).len, stream) : LI_E_NOT_FOUND;
+    return lii_stream_is_name(table, TABLE_NAME_MAX)
+               ? li_local_stream_get(engine, text, stream_name(table, text).len, stream)
+               : LI_E_NOT_FOUND;
 }
 
 /* ---- items */
@@ -174,7 +206,8 @@ static int is_value(lii_json_value value, size_t *size)
     size_t at = 0;
     int kind;
 
-    if (value.type != LII_JSON_OBJECT || !lii_json_next(value, &at, &type, &inner) || lii_json_next(value, &at, &other, &other))
+    if (value.type != LII_JSON_OBJECT || !lii_json_next(value, &at, &type, &inner) ||
+        lii_json_next(value, &at, &other, &other))
         return 0;
     kind = lii_word_place("S N B SS NS BS M L BOOL NULL", ' ', lii_piece(type.ptr + 1, type.len - 2));
     if (kind < 0)
@@ -192,7 +225,7 @@ static int is_value(lii_json_value value, size_t *size)
 }
 
 typedef struct item {
-    lii_json_value json;         /* of type NONE if it is absent */
+    lii_json_value json; /* of type NONE if it is absent */
     size_t size;
 } item;
 
@@ -208,7 +241,8 @@ static li_status read_item(li_slice text, const char *what, item *out, li_error 
         out->json = lii_json_root(text.ptr, text.len);
     if (out->json.type == LII_JSON_OBJECT && are_values(out->json, &out->size) && out->size > 0)
         return LI_OK;
-    return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, what, "%s must be an item in DynamoDB's JSON, such as {\"id\":{\"S\":\"a\"}}", what);
+    return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, what,
+                     "%s must be an item in DynamoDB's JSON, such as {\"id\":{\"S\":\"a\"}}", what);
 }
 
 /* Keys are written without white space, so that the changes of one item stay in order with a parallelization factor. */
@@ -218,7 +252,8 @@ static li_status write_key(lii_json_writer *w, const char *name, lii_json_value 
     size_t at = 0;
 
     if (value.type != LII_JSON_OBJECT || !lii_json_next(value, &at, &type, &inner) || inner.type != LII_JSON_STRING)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, name, "the item must have the key attribute %.200s, of type S, N or B", name);
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, name,
+                         "the item must have the key attribute %.200s, of type S, N or B", name);
     *size += strlen(name) + lii_json_text(inner, NULL, 0);
     lii_json_key_text(w, name, strlen(name));
     lii_json_open(w, '{');
@@ -228,7 +263,8 @@ static li_status write_key(lii_json_writer *w, const char *name, lii_json_value 
     return LI_OK;
 }
 
-static li_status write_keys_locked(const li_local_stream *s, const item *keys, lii_json_value image, lii_buf *out, size_t *size, li_error *err)
+static li_status write_keys_locked(const li_local_stream *s, const item *keys, lii_json_value image, lii_buf *out,
+                                   size_t *size, li_error *err)
 {
     lii_json_value from = keys->json.ptr ? keys->json : image, name, value;
     char text[sizeof s->key_names[0]];
@@ -237,7 +273,8 @@ static li_status write_keys_locked(const li_local_stream *s, const item *keys, l
     size_t at = 0, i, n;
 
     if (!s->key_names[0][0] && !keys->json.ptr)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "Keys", "Keys is required, because the table has no KeySchema");
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "Keys",
+                         "Keys is required, because the table has no KeySchema");
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
     for (i = 0; status == LI_OK && i < 2 && s->key_names[i][0]; i++)
@@ -260,7 +297,8 @@ static void write_image(const char *name, const item *image, int is_shown, lii_b
     *size += image->size;
 }
 
-static li_status put(li_local_stream *s, li_local_change *c, const item *keys, const item *new, const item *old, li_error *err)
+static li_status put(li_local_stream *s, li_local_change *c, const item *keys, const item *new, const item *old,
+                     li_error *err)
 {
     lii_stream_record *r;
     lii_buf key, data;
@@ -272,13 +310,16 @@ static li_status put(li_local_stream *s, li_local_change *c, const item *keys, c
     pthread_mutex_lock(&s->lock);
     status = write_keys_locked(s, keys, new->json.ptr ? new->json : old->json, &key, &size, err);
     lii_buf_add_byte(&data, c->is_expired ? EXPIRE : !new->json.ptr ? REMOVE : old->json.ptr ? MODIFY : INSERT);
-    write_image("NewImage", new, s->view_type == LI_VIEW_NEW_IMAGE || s->view_type == LI_VIEW_NEW_AND_OLD_IMAGES, &data, &size);
-    write_image("OldImage", old, s->view_type == LI_VIEW_OLD_IMAGE || s->view_type == LI_VIEW_NEW_AND_OLD_IMAGES, &data, &size);
+    write_image("NewImage", new, s->view_type == LI_VIEW_NEW_IMAGE || s->view_type == LI_VIEW_NEW_AND_OLD_IMAGES, &data,
+                &size);
+    write_image("OldImage", old, s->view_type == LI_VIEW_OLD_IMAGE || s->view_type == LI_VIEW_NEW_AND_OLD_IMAGES, &data,
+                &size);
     lii_buf_addf(&data, ",\"SizeBytes\":%zu,\"StreamViewType\":\"%s\"", size, view_types[s->view_type]);
     if (status == LI_OK) {
         status = key.status != LI_OK || data.status != LI_OK
                      ? LI_E_NOMEM
-                     : lii_stream_put(s, lii_stream_shard_of(s, lii_piece(key.data, key.len)), lii_piece(key.data, key.len), lii_piece(data.data, data.len), &r);
+                     : lii_stream_put(s, lii_stream_shard_of(s, lii_piece(key.data, key.len)),
+                                      lii_piece(key.data, key.len), lii_piece(data.data, data.len), &r);
         if (status == LI_OK)
             memcpy(c->sequence, r->sequence_text, sizeof c->sequence);
         else
@@ -308,13 +349,16 @@ li_status li_local_table_put(li_local_stream *s, li_local_change *change, li_err
         return status;
     if (!s->kind->is_table)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, s->name, "%s is not the stream of a table", s->name);
-    if ((status = read_item(c.keys, "Keys", &keys, err)) != LI_OK || (status = read_item(c.new_image, "NewImage", &new, err)) != LI_OK ||
+    if ((status = read_item(c.keys, "Keys", &keys, err)) != LI_OK ||
+        (status = read_item(c.new_image, "NewImage", &new, err)) != LI_OK ||
         (status = read_item(c.old_image, "OldImage", &old, err)) != LI_OK)
         return status;
     if (!new.json.ptr && !old.json.ptr)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "NewImage", "a change must have NewImage (an insert), OldImage (a removal) or both");
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "NewImage",
+                         "a change must have NewImage (an insert), OldImage (a removal) or both");
     if (c.is_expired && new.json.ptr)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "NewImage", "an item that has expired is removed, so it cannot have a NewImage");
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "NewImage",
+                         "an item that has expired is removed, so it cannot have a NewImage");
     status = put(s, &c, &keys, &new, &old, err);
     return status == LI_OK ? lii_options_write(change, &c, sizeof c) : status;
 }

@@ -28,7 +28,8 @@ static void member_bytes(lii_json_writer *w, const char *name, li_slice bytes)
     w->needs_comma = 1;
 }
 
-static void write_record(const li_local_stream *s, const lii_shard *partition, lii_stream_record *r, li_slice key, li_slice value, lii_buf *out)
+static void write_record(const li_local_stream *s, const lii_shard *partition, lii_stream_record *r, li_slice key,
+                         li_slice value, lii_buf *out)
 {
     lii_json_writer w;
 
@@ -70,8 +71,8 @@ static const char *cluster_of(const lii_stream_reader *r, char arn[ARN_MAX])
     if (topic)
         snprintf(arn, ARN_MAX, "%.*s", (int)(topic - given), given);
     else
-        snprintf(arn, ARN_MAX, "arn:%s:kafka:%s:%s:cluster/" CLUSTER, li_engine_get_partition(engine), li_engine_get_region(engine),
-                 li_engine_get_account(engine));
+        snprintf(arn, ARN_MAX, "arn:%s:kafka:%s:%s:cluster/" CLUSTER, li_engine_get_partition(engine),
+                 li_engine_get_region(engine), li_engine_get_account(engine));
     return arn;
 }
 
@@ -86,13 +87,16 @@ static li_status topic_encode(void *self, const li_item *const *items, size_t n,
     size_t i;
     int len;
 
-    len = snprintf(text, sizeof text, "{\"eventSource\":\"aws:kafka\",\"eventSourceArn\":\"%s\",\"bootstrapServers\":\"localhost:9092\",\"records\":{\"%s-%u\":[",
-                   cluster_of(self, arn), s->name, partition);
+    len = snprintf(
+        text, sizeof text,
+        "{\"eventSource\":\"aws:kafka\",\"eventSourceArn\":\"%s\",\"bootstrapServers\":\"localhost:9092\",\"records\":{\"%s-%u\":[",
+        cluster_of(self, arn), s->name, partition);
     status = out->write(out->self, text, (size_t)len);
     for (i = 0; status == LI_OK && i < n; i++) {
         if (i > 0 && (unsigned)record_of(items[i])->shard != partition) {
             partition = (unsigned)record_of(items[i])->shard;
-            status = out->write(out->self, text, (size_t)snprintf(text, sizeof text, "],\"%s-%u\":[", s->name, partition));
+            status =
+                out->write(out->self, text, (size_t)snprintf(text, sizeof text, "],\"%s-%u\":[", s->name, partition));
         } else if (i > 0) {
             status = out->write(out->self, ",", 1);
         }
@@ -126,7 +130,8 @@ static int32_t partition_of_item(const li_item *item)
     return (int32_t)record_of(item)->shard;
 }
 
-static li_status topic_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out)
+static li_status topic_describe(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                                const li_writer *out)
 {
     const li_local_stream *s = ((const lii_stream_reader *)self)->stream;
     size_t i, size = ENVELOPE;
@@ -140,7 +145,10 @@ static li_status topic_describe(void *self, const li_source_lane *lane, const li
         size += record_of(items[i])->json_len + 1;
     lii_buf_init(&text, s->allocator);
     lii_json_begin(&w, &text);
-    lii_buf_addf(&text, "\"batchSize\":%zu,\"eventSourceArn\":\"%s\",\"bootstrapServers\":\"localhost:9092\",\"payloadSize\":%zu", n, cluster_of(self, arn), size);
+    lii_buf_addf(
+        &text,
+        "\"batchSize\":%zu,\"eventSourceArn\":\"%s\",\"bootstrapServers\":\"localhost:9092\",\"payloadSize\":%zu", n,
+        cluster_of(self, arn), size);
     w.needs_comma = 1;
     lii_log_describe(&w, s->name, partition_of_item, items, n);
     status = text.status == LI_OK ? out->write(out->self, text.data, text.len) : text.status;
@@ -231,7 +239,8 @@ const lii_stream_kind lii_kind_topic = { "topic/" CLUSTER "/", "kafka", write_re
 
 /* ---- the public functions */
 
-li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **topic, li_error *err)
+li_status li_local_log_new(li_engine *engine, const li_local_stream_options *options, li_local_stream **topic,
+                           li_error *err)
 {
     return lii_stream_create(engine, options, &lii_kind_topic, topic, err);
 }
@@ -241,8 +250,8 @@ static lii_shard *partition_of(const li_local_stream *s, uint32_t partition)
     return s && s->kind->is_topic && partition < s->n_shards ? &s->shards[partition] : NULL;
 }
 
-li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *key, size_t key_len, const char *value, size_t value_len,
-                           uint64_t *offset)
+li_status li_local_log_put(li_local_stream *s, uint32_t partition, const char *key, size_t key_len, const char *value,
+                           size_t value_len, uint64_t *offset)
 {
     lii_shard *p = partition_of(s, partition);
     li_slice k = lii_slice(key, key_len), v = lii_slice(value, value_len);
@@ -275,7 +284,8 @@ li_status li_local_log_revoke(li_local_stream *s, uint32_t partition, uint64_t g
     pthread_mutex_lock(&s->lock);
     p->is_revoked = 1;
     for (r = s->readers; r; r = r->next)
-        r->host->post_event(r->host->host, LI_SOURCE_REVOKE, &lane, grace_ms ? li_engine_now_ms(s->engine) + grace_ms : 0);
+        r->host->post_event(r->host->host, LI_SOURCE_REVOKE, &lane,
+                            grace_ms ? li_engine_now_ms(s->engine) + grace_ms : 0);
     pthread_mutex_unlock(&s->lock);
     return LI_OK;
 }

@@ -60,7 +60,7 @@ static void make_of_functions(void)
     size_t i;
 
     if (getrandom(bytes, sizeof bytes, 0) != (ssize_t)sizeof bytes)
-        return;                  /* then functions are refused */
+        return; /* then functions are refused */
     for (i = 0; i < sizeof bytes; i++)
         sprintf(of_functions + 2 * i, "%02x", bytes[i]);
 }
@@ -87,7 +87,9 @@ const char *credentials_read(const char *path)
     memset(line, 0, sizeof line);
     for (i = 0; i < n_keys; i++)
         is_good = is_good && keys[i].id[0] && keys[i].secret[0];
-    return is_good && n_keys > 0 ? NULL : "the file must contain aws_access_key_id and aws_secret_access_key, in the format of ~/.aws/credentials";
+    return is_good && n_keys > 0
+               ? NULL
+               : "the file must contain aws_access_key_id and aws_secret_access_key, in the format of ~/.aws/credentials";
 }
 
 const char *credentials_choose(const char *path, credentials *found)
@@ -104,7 +106,8 @@ const char *credentials_choose(const char *path, credentials *found)
         snprintf(found->secret, sizeof found->secret, "%.*s", (int)chosen.secret.len, chosen.secret.ptr);
         snprintf(found->token, sizeof found->token, "%.*s", (int)chosen.token.len, chosen.token.ptr);
     } else if (text) {
-        why = "the profile (AWS_PROFILE, [default] or the first one) must contain aws_access_key_id and aws_secret_access_key";
+        why =
+            "the profile (AWS_PROFILE, [default] or the first one) must contain aws_access_key_id and aws_secret_access_key";
     }
     free(text);
     return why;

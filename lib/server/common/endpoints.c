@@ -49,18 +49,21 @@ static void refuse_all(const li_part *const *parts, size_t n_parts, li_slice ser
     for (i = 0; i < n_parts; i++)
         if (parts[i]->size >= sizeof *parts[i] && parts[i]->services)
             snprintf(known + strlen(known), sizeof known - strlen(known), " %s", parts[i]->services);
-    snprintf(err->text, sizeof err->text, "--endpoint: no connector is installed for the service \"%.*s\"; available services:%.100s",
+    snprintf(err->text, sizeof err->text,
+             "--endpoint: no connector is installed for the service \"%.*s\"; available services:%.100s",
              (int)(service.len < 80 ? service.len : 80), service.ptr, known[0] ? known : " none");
 }
 
 /* A service that only functions call: they get its address. */
 static int is_for_functions(const server_options *o, const char *text)
 {
-    return (o->template || o->allow_code) && strncmp(text, "arn:", 4) != 0 && strncmp(strchr(text, '=') + 1, "http", 4) == 0;
+    return (o->template || o->allow_code) && strncmp(text, "arn:", 4) != 0 &&
+           strncmp(strchr(text, '=') + 1, "http", 4) == 0;
 }
 
 /* AWS keys go only to the AWS connector, which signs with them. Brokers have logins of their own. */
-static li_status connect_part(const server_options *o, li_engine *engine, const li_part *part, li_endpoint *endpoints, size_t n, li_error *err)
+static li_status connect_part(const server_options *o, li_engine *engine, const li_part *part, li_endpoint *endpoints,
+                              size_t n, li_error *err)
 {
     li_aws_options aws = LI_AWS_OPTIONS_INIT;
 
@@ -68,8 +71,11 @@ static li_status connect_part(const server_options *o, li_engine *engine, const 
     aws.is_real = o->is_real_aws;
     if (strcmp(part->name, "aws") == 0)
         return n > 0 || o->is_real_aws || o->endpoint_keys ? parts_connect_aws(engine, endpoints, n, &aws, err) : LI_OK;
-    if (o->is_real_aws && strcmp(part->name, "kafka") == 0)        /* MSK tells the brokers of every other cluster */
-        endpoints[n++] = (li_endpoint){ .size = sizeof *endpoints, .service = measured("kafka"), .target = measured("arn:"), .uri = measured("kafka://*") };
+    if (o->is_real_aws && strcmp(part->name, "kafka") == 0) /* MSK tells the brokers of every other cluster */
+        endpoints[n++] = (li_endpoint){ .size = sizeof *endpoints,
+                                        .service = measured("kafka"),
+                                        .target = measured("arn:"),
+                                        .uri = measured("kafka://*") };
     return n > 0 ? li_engine_connect(engine, part, endpoints, n, err) : LI_OK;
 }
 
@@ -81,7 +87,8 @@ static int has_part(const li_part *const *parts, size_t n_parts, const char *nam
 }
 
 /* The AWS connector comes before those of brokers in parts, as it must, because it supplies their secrets. */
-li_status endpoints_connect(const server_options *o, li_engine *engine, const li_part *const *parts, size_t n_parts, li_error *err)
+li_status endpoints_connect(const server_options *o, li_engine *engine, const li_part *const *parts, size_t n_parts,
+                            li_error *err)
 {
     li_endpoint endpoints[MAX_ENDPOINTS], its[MAX_ENDPOINTS + 1];
     char targets[MAX_ENDPOINTS][TARGET];
@@ -116,7 +123,7 @@ li_status endpoints_connect(const server_options *o, li_engine *engine, const li
             refuse_all(parts, n_parts, endpoints[i].service, err);
             status = LI_E_NOTSUP;
         }
-    for (i = 0; status != LI_OK && i < o->n_endpoints; i++)    /* without NAME=, a part of the URI is taken for the name */
+    for (i = 0; status != LI_OK && i < o->n_endpoints; i++) /* without NAME=, a part of the URI is taken for the name */
         li_uri_redact(err->text, sizeof err->text, o->endpoints[i], LI_Z);
     return status;
 }
@@ -134,8 +141,10 @@ const char *endpoints_find(const server_options *o, const char *service)
 
 int endpoints_is_aws(const char *uri)
 {
-    static const char *const domains[] = { ".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", ".amazonwebservices.com.cn", ".aws",
-                                           ".c2s.ic.gov", ".sc2s.sgov.gov", ".cloud.adc-e.uk", ".csp.hci.ic.gov", NULL };
+    static const char *const domains[] = {
+        ".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu",   ".amazonwebservices.com.cn", ".aws",
+        ".c2s.ic.gov",    ".sc2s.sgov.gov",    ".cloud.adc-e.uk", ".csp.hci.ic.gov",           NULL
+    };
     const char *host = strstr(uri, "://") ? strstr(uri, "://") + 3 : uri;
     size_t len = strcspn(host, ":/"), i, n;
 
@@ -155,10 +164,12 @@ static li_status take_answer(void *self, const char *data, size_t len)
     return *answer ? LI_OK : LI_E_NOMEM;
 }
 
-li_status endpoints_ask(const server_options *o, const char *uri, const char *service, const char *action, const char *body, char **answer,
-                        li_error *err)
+li_status endpoints_ask(const server_options *o, const char *uri, const char *service, const char *action,
+                        const char *body, char **answer, li_error *err)
 {
-    li_endpoint e = { .size = sizeof e, .service = measured(service), .target = measured(service), .uri = measured(uri ? uri : "") };
+    li_endpoint e = {
+        .size = sizeof e, .service = measured(service), .target = measured(service), .uri = measured(uri ? uri : "")
+    };
     li_writer writer = { take_answer, answer };
     const li_part *parts[8];
     size_t n = parts_list(o, parts), k = 0;
@@ -170,7 +181,7 @@ li_status endpoints_ask(const server_options *o, const char *uri, const char *se
         k++;
     if (!uri || k == n)
         return LI_E_NOTSUP;
-    if (o->endpoint_keys)        /* it was checked at the start */
+    if (o->endpoint_keys) /* it was checked at the start */
         credentials_choose(o->endpoint_keys, &keys);
     e.key = measured(keys.id);
     e.secret = measured(keys.secret);

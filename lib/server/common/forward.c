@@ -63,16 +63,19 @@ static int has_passed_here(const li_api_request *request)
     return 0;
 }
 
-void forward_send(const server_context *context, const char *service, const li_api_request *request, li_api_respond respond, void *user)
+void forward_send(const server_context *context, const char *service, const li_api_request *request,
+                  li_api_respond respond, void *user)
 {
     const char *url = find_url(context, service);
     forwarded *f = malloc(sizeof *f);
     li_error err = LI_ERROR_INIT;
 
-    snprintf(err.text, sizeof err.text, "%s", f ? "that address is lambdainvoked itself, and not an emulator" : "out of memory");
+    snprintf(err.text, sizeof err.text, "%s",
+             f ? "that address is lambdainvoked itself, and not an emulator" : "out of memory");
     if (f)
         *f = (forwarded){ url, respond, user };
-    if (f && !has_passed_here(request) && context->relay.send(context->relay.self, url, request, pass_on, f, &err) == LI_OK)
+    if (f && !has_passed_here(request) &&
+        context->relay.send(context->relay.self, url, request, pass_on, f, &err) == LI_OK)
         return;
     free(f);
     fail(url, (li_slice){ err.text, strlen(err.text) }, respond, user);

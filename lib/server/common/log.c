@@ -15,23 +15,25 @@
 #include "server/common/common.h"
 
 enum {
-    SHORT = 1024,             /* bytes of a message that needs no allocation */
-    LONGEST = 262144,         /* bytes of a message of the server itself; the library limits its own */
+    SHORT = 1024,     /* bytes of a message that needs no allocation */
+    LONGEST = 262144, /* bytes of a message of the server itself; the library limits its own */
     ID = 36,
-    AT_ONCE = 50, A_SECOND = 5,       /* lines: a burst, and what goes on for long */
-    PATIENCE_MS = 1000, PATIENCE_S = 10,    /* a slow reader may hold the server up for so many ms in so many seconds */
+    AT_ONCE = 50,
+    A_SECOND = 5, /* lines: a burst, and what goes on for long */
+    PATIENCE_MS = 1000,
+    PATIENCE_S = 10, /* a slow reader may hold the server up for so many ms in so many seconds */
 };
 
-static const char *const levels[] = { "", "error", "warning", "info", "debug" };     /* by LI_LOG_* */
+static const char *const levels[] = { "", "error", "warning", "info", "debug" }; /* by LI_LOG_* */
 
 static struct {
     pthread_mutex_t lock;
     int level, is_json, is_project;
     time_t counted_at;
-    long left;                   /* lines that may come now */
+    long left; /* lines that may come now */
     unsigned long n_left_out;
     long long patient_since_ms, waited_ms;
-    int is_mid_line;             /* the reader has got only the beginning of the last line */
+    int is_mid_line; /* the reader has got only the beginning of the last line */
 } out = { .lock = PTHREAD_MUTEX_INITIALIZER, .level = LI_LOG_INFO, .left = AT_ONCE };
 
 void log_open(int level, int is_json)
@@ -117,7 +119,9 @@ static int write_line(int level, const li_slice *function, const char *text, siz
         clock_gettime(CLOCK_REALTIME, &now);
         gmtime_r(&now.tv_sec, &tm);
         strftime(at, sizeof at, "%Y-%m-%dT%H:%M:%S", &tm);
-        n = (size_t)sprintf(line, out.is_json ? "{\"time\":\"%s.%03ldZ\",\"level\":\"%s\",\"message\":\"" : "lambdainvoked: %s.%03ldZ %s: ",
+        n = (size_t)sprintf(line,
+                            out.is_json ? "{\"time\":\"%s.%03ldZ\",\"level\":\"%s\",\"message\":\""
+                                        : "lambdainvoked: %s.%03ldZ %s: ",
                             at, now.tv_nsec / 1000000, levels[level]);
     }
     n += put(line + n, text, len);
@@ -132,7 +136,9 @@ static int write_line(int level, const li_slice *function, const char *text, siz
 static int has_room(time_t now)
 {
     if (now != out.counted_at) {
-        out.left = now > out.counted_at && (now - out.counted_at) < AT_ONCE ? out.left + (long)(now - out.counted_at) * A_SECOND : AT_ONCE;
+        out.left = now > out.counted_at && (now - out.counted_at) < AT_ONCE
+                       ? out.left + (long)(now - out.counted_at) * A_SECOND
+                       : AT_ONCE;
         out.left = out.left < AT_ONCE ? out.left : AT_ONCE;
         out.counted_at = now;
     }
@@ -148,7 +154,9 @@ static void say(int level, int is_limited, const li_slice *function, const char 
     if (!is_limited || has_room(time(NULL))) {
         out.left -= is_limited;
         if (out.n_left_out > 0 &&
-            write_line(LI_LOG_WARN, NULL, more, (size_t)snprintf(more, sizeof more, "dropped %lu log lines: stderr was blocked", out.n_left_out)))
+            write_line(
+                LI_LOG_WARN, NULL, more,
+                (size_t)snprintf(more, sizeof more, "dropped %lu log lines: stderr was blocked", out.n_left_out)))
             out.n_left_out = 0;
         out.n_left_out += !write_line(level, function, text, len);
     } else {
@@ -179,7 +187,7 @@ void log_line(int level, const char *format, ...)
         vsnprintf(text, size, format, arguments);
         va_end(arguments);
     }
-    if (len >= size) {           /* no half of a character */
+    if (len >= size) { /* no half of a character */
         for (len = size - sizeof truncated; len > 0 && (text[len] & 0xc0) == 0x80; len--) {
         }
         memcpy(text + len, truncated, sizeof truncated);
@@ -216,7 +224,8 @@ static void engine_line(void *self, int32_t level, const char *text, size_t len)
 
 const li_logger *log_of_engine(void)
 {
-    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_FAILURES | LI_LOGGER_NO_HANDLERS, "lambdainvoked", engine_line };
+    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_FAILURES | LI_LOGGER_NO_HANDLERS, "lambdainvoked",
+                                       engine_line };
     static const li_logger_ops all_ops = { sizeof all_ops, 1, LI_LOGGER_FAILURES, "lambdainvoked", engine_line };
     static const li_logger logger = { &ops, NULL }, all = { &all_ops, NULL };
 

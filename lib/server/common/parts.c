@@ -22,7 +22,8 @@ static void *load(const char *part)
     if (!library || !dladdr(library, &found))
         return NULL;
     slash = strrchr(found.dli_fname, '/');
-    snprintf(file, sizeof file, "%.*sliblambdainvoke-%s.so.0", slash ? (int)(slash - found.dli_fname + 1) : 0, found.dli_fname, part);
+    snprintf(file, sizeof file, "%.*sliblambdainvoke-%s.so.0", slash ? (int)(slash - found.dli_fname + 1) : 0,
+             found.dli_fname, part);
     return dlopen(file, RTLD_NOW);
 }
 
@@ -43,7 +44,8 @@ static int is_wanted(const server_options *o, const char *part)
 {
     if (strcmp(part, "sqlite") == 0)
         return o->data || is_scheme(o->queue, "sqlite:");
-    return o->n_endpoints > 0 || o->is_real_aws || (o->queue && !is_scheme(o->queue, "sqlite:") && !is_scheme(o->queue, "memory:"));
+    return o->n_endpoints > 0 || o->is_real_aws ||
+           (o->queue && !is_scheme(o->queue, "sqlite:") && !is_scheme(o->queue, "memory:"));
 }
 
 size_t parts_list(const server_options *o, const li_part *parts[8])
@@ -63,7 +65,8 @@ size_t parts_list(const server_options *o, const li_part *parts[8])
     return n;
 }
 
-li_status parts_connect_aws(li_engine *engine, const li_endpoint *endpoints, size_t n, const li_aws_options *options, li_error *err)
+li_status parts_connect_aws(li_engine *engine, const li_endpoint *endpoints, size_t n, const li_aws_options *options,
+                            li_error *err)
 {
     li_status (*connect_aws)(li_engine *, const li_endpoint *, size_t, const li_aws_options *, li_error *);
 

@@ -63,7 +63,8 @@ static li_status set_stored(void *engine, const li_store_change *row)
     long long value;
 
     snprintf(name, sizeof name, "%.*s", (int)row->key.len, row->key.ptr);
-    snprintf(text, sizeof text, "%.*s", row->is_removal ? 0 : (int)row->value.len, row->is_removal ? "" : row->value.ptr);
+    snprintf(text, sizeof text, "%.*s", row->is_removal ? 0 : (int)row->value.len,
+             row->is_removal ? "" : row->value.ptr);
     if (sscanf(text, "{\"value\":%lld}", &value) == 1 && li_config_set(engine, name, value, &err) != LI_OK)
         log_line(LI_LOG_WARN, "ignoring the stored setting %s=%lld: %s", name, value, err.text);
     return LI_OK;
@@ -80,8 +81,9 @@ li_status settings_store(const li_store *store, const li_api_setting *settings, 
     for (i = 0; store->ops && status == LI_OK && i < n; i += k) {
         for (k = 0; k < AT_ONCE && i + k < n; k++) {
             snprintf(values[k], LONGEST, "{\"value\":%lld}", (long long)settings[i + k].value);
-            changes[k] = (li_store_change){ table, { settings[i + k].name, strlen(settings[i + k].name) },
-                                            { values[k], strlen(values[k]) }, 0, 0 };
+            changes[k] = (li_store_change){
+                table, { settings[i + k].name, strlen(settings[i + k].name) }, { values[k], strlen(values[k]) }, 0, 0
+            };
         }
         status = store->ops->write(store->self, changes, k, err);
     }
@@ -108,6 +110,7 @@ void settings_store_given(const server_options *o, const generation *g)
         name_of(text, name);
         li_config_get(g->engine, name, &setting.value);
         if (settings_store(&g->store, &setting, 1, &err) != LI_OK)
-            log_line(LI_LOG_WARN, "--set %s is applied but could not be stored, so pass it again after a restart: %s", text, err.text);
+            log_line(LI_LOG_WARN, "--set %s is applied but could not be stored, so pass it again after a restart: %s",
+                     text, err.text);
     }
 }

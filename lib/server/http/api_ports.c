@@ -10,7 +10,7 @@
 
 #include "server/http/http.h"
 
-enum { TRIES = 200 };            /* ports from the first one on, where others are in use */
+enum { TRIES = 200 }; /* ports from the first one on, where others are in use */
 
 api_port *api_ports_find(const http_server *h, const char *api)
 {
@@ -38,7 +38,7 @@ int api_port_listen(http_server *h, api_port *d)
         if (d->fd < 0 && errno != EADDRINUSE)
             break;
     }
-    pthread_mutex_lock(&h->lock);        /* the daemon's thread looks for it */
+    pthread_mutex_lock(&h->lock); /* the daemon's thread looks for it */
     d->port = port;
     pthread_mutex_unlock(&h->lock);
     if (d->fd < 0 || epoll_ctl(h->api_ports_fd, EPOLL_CTL_ADD, d->fd, &event) != 0) {
@@ -108,7 +108,7 @@ void api_ports_close_unwanted(http_server *h)
 
     for (d = h->api_ports; d; d = d->next)
         if (!d->is_wanted && d->fd >= 0) {
-            close(d->fd);        /* which takes it out of api_ports_fd, too */
+            close(d->fd); /* which takes it out of api_ports_fd, too */
             d->fd = -1;
         }
 }
@@ -125,7 +125,7 @@ void api_ports_accept(http_server *h)
 void api_ports_close(http_server *h)
 {
     if (h->api_ports_fd > 0)
-        api_ports_accept(h);     /* clients in the backlog still get a response */
+        api_ports_accept(h); /* clients in the backlog still get a response */
     api_ports_want_none(h);
     api_ports_close_unwanted(h);
 }

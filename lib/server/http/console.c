@@ -10,13 +10,15 @@
 static const char policy[] = "default-src 'self'; script-src " CONSOLE_SCRIPT "; style-src " CONSOLE_STYLE
                              "; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 static const char tag[] = "\"" CONSOLE_TAG "\"";
-static const char closed[] = "lambdainvoked serves the Lambda API at this address. Start it with --admin to enable the web console.\n";
+static const char closed[] =
+    "lambdainvoked serves the Lambda API at this address. Start it with --admin to enable the web console.\n";
 
 /* Other names are function URLs and API endpoints, whose path is / as well; and who comes by a foreign name gets
  * nothing (REL-78). */
 static int is_own_name(const char *name)
 {
-    return !name || strncmp(name, "[::1]", 5) == 0 || (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.:") == strlen(name)) ||
+    return !name || strncmp(name, "[::1]", 5) == 0 ||
+           (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.:") == strlen(name)) ||
            (strncasecmp(name, "localhost", 9) == 0 && (name[9] == '\0' || name[9] == ':'));
 }
 
@@ -25,7 +27,8 @@ int console_is_requested(const request *r, const char *method)
 {
     int is_root = r->target[0] == '/' && (r->target[1] == '\0' || r->target[1] == '?');
 
-    return is_root && !MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Authorization") && (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) &&
+    return is_root && !MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Authorization") &&
+           (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) &&
            is_own_name(MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Host"));
 }
 
@@ -38,7 +41,8 @@ static void add_headers(struct MHD_Response *response, int is_page)
                                               { "Cache-Control", "no-cache" } };
     size_t i;
 
-    MHD_add_response_header(response, "Content-Type", is_page ? "text/html; charset=utf-8" : "text/plain; charset=utf-8");
+    MHD_add_response_header(response, "Content-Type",
+                            is_page ? "text/html; charset=utf-8" : "text/plain; charset=utf-8");
     for (i = 0; i < sizeof headers / sizeof headers[0]; i++)
         MHD_add_response_header(response, headers[i][0], headers[i][1]);
     if (is_page)

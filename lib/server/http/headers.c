@@ -14,14 +14,14 @@ static int is_blank(char c)
 static void take_length(request *r, li_slice name, const char *value)
 {
     if (name.len == 14 && r->declared == 0 && strcasecmp(name.ptr, "Content-Length") == 0)
-        for (; *value >= '0' && *value <= '9'; value++)          /* the daemon has refused what is too much */
+        for (; *value >= '0' && *value <= '9'; value++) /* the daemon has refused what is too much */
             r->declared = r->declared * 10 + (uint64_t)(*value - '0');
     else if (name.len == 17 && strcasecmp(name.ptr, "Transfer-Encoding") == 0)
         r->declared = UINT64_MAX;
 }
 
-static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const char *name, size_t name_len, const char *value,
-                                  size_t len)
+static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const char *name, size_t name_len,
+                                  const char *value, size_t len)
 {
     request *r = user;
 
@@ -33,8 +33,9 @@ static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const cha
     take_length(r, (li_slice){ name, name_len }, value);
     while (len > 0 && is_blank(value[len - 1]))
         len--;
-    if (r->n_headers++ < MAX_HEADERS)    /* one behind the other */
-        *(li_api_header *)request_take(r, sizeof(li_api_header)) = (li_api_header){ { name, name_len }, { value, len } };
+    if (r->n_headers++ < MAX_HEADERS) /* one behind the other */
+        *(li_api_header *)request_take(r, sizeof(li_api_header)) =
+            (li_api_header){ { name, name_len }, { value, len } };
     return MHD_YES;
 }
 
@@ -68,18 +69,20 @@ static int is_well_formed(const request *r, const char *method, const char *vers
     for (i = 0; i < r->n_headers; i++) {
         const li_api_header *h = &r->headers[i];
 
-        if (h->name.ptr != next || h->name.len == 0 || (signed char)h->name.ptr[h->name.len - 1] <= ' ' || memchr(h->value.ptr, '\r', h->value.len))
+        if (h->name.ptr != next || h->name.len == 0 || (signed char)h->name.ptr[h->name.len - 1] <= ' ' ||
+            memchr(h->value.ptr, '\r', h->value.len))
             return 0;
         for (next = h->value.ptr + h->value.len; is_blank(*next); next++) {
         }
         next += 2;
     }
-    return next + 2 == method + MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+    return next + 2 ==
+           method + MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 }
 
 static int is_too_long(const request *r)
 {
-    enum { LEAST = 1024 };       /* for the answer's headers */
+    enum { LEAST = 1024 }; /* for the answer's headers */
     size_t most = r->http->context->options.head_bytes;
     size_t size = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 
@@ -110,11 +113,12 @@ static int is_served_in_shutdown(const http_server *h, const li_api_request *giv
 
     if (h->context->shutdown_phase == SHUTDOWN_CLOSED)
         return 0;
-    if (contains(signature, "Credential=" KEY_OF_FUNCTIONS "/") || contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=") ||
+    if (contains(signature, "Credential=" KEY_OF_FUNCTIONS "/") ||
+        contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=") ||
         contains(given->target, "/_lambdainvoke/responses/"))
         return 1;
-    return (h->context->options.n_attached > 0 || h->context->options.has_aws_credentials) && contains(signature, "Credential=") &&
-           is_loopback(given->peer.ptr);
+    return (h->context->options.n_attached > 0 || h->context->options.has_aws_credentials) &&
+           contains(signature, "Credential=") && is_loopback(given->peer.ptr);
 }
 
 const char *headers_check(const request *r, const char *method, const char *version, li_api_request *of, int *status)

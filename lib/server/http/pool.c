@@ -87,10 +87,11 @@ static int kind_of(const request *r)
 static int downloads_code(const request *r)
 {
     static const char member[] = "\"S3Bucket\"";
-    enum { BODY_MAX = 65536 };   /* a longer body contains the code itself */
+    enum { BODY_MAX = 65536 }; /* a longer body contains the code itself */
 
-    return (starts_with(r->target, "/2015-03-31/functions") || starts_with(r->target, "/2018-10-31/layers")) && kind_of(r) == POOL_CONFIGURATION &&
-           r->len > 0 && r->len <= BODY_MAX && memmem(r->body, r->len, member, sizeof member - 1);
+    return (starts_with(r->target, "/2015-03-31/functions") || starts_with(r->target, "/2018-10-31/layers")) &&
+           kind_of(r) == POOL_CONFIGURATION && r->len > 0 && r->len <= BODY_MAX &&
+           memmem(r->body, r->len, member, sizeof member - 1);
 }
 
 int pools_take(const request *r)
@@ -107,7 +108,8 @@ void pools_run(request *r, const li_api_request *given)
     int is_queued;
 
     pthread_mutex_lock(&p->lock);
-    if (p->n_jobs >= p->n_idle && p->n_threads < POOL_THREADS && pthread_create(&p->threads[p->n_threads], NULL, serve, p) == 0)
+    if (p->n_jobs >= p->n_idle && p->n_threads < POOL_THREADS &&
+        pthread_create(&p->threads[p->n_threads], NULL, serve, p) == 0)
         p->n_threads++;
     is_queued = job && p->n_threads > 0;
     if (is_queued) {

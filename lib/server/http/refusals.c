@@ -59,6 +59,7 @@ void refusals_tell(http_server *h, time_t now)
         }
         pthread_mutex_unlock(&h->lock);
         if (n > 1)
-            log_line(LI_LOG_WARN, "rejected %lu more requests with status %d in the last %d seconds", n - 1, statuses[i], AGAIN_SECONDS);
+            log_line(LI_LOG_WARN, "rejected %lu more requests with status %d in the last %d seconds", n - 1,
+                     statuses[i], AGAIN_SECONDS);
     }
 }

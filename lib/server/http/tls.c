@@ -80,10 +80,13 @@ static int check_files(const server_options *o, const tls_files *files)
     unsigned n = MAX_CHAIN;
     int result;
 
-    if (gnutls_x509_crt_list_import(chain, &n, &cert, GNUTLS_X509_FMT_PEM, GNUTLS_X509_CRT_LIST_IMPORT_FAIL_IF_EXCEED) <= 0)
+    if (gnutls_x509_crt_list_import(chain, &n, &cert, GNUTLS_X509_FMT_PEM,
+                                    GNUTLS_X509_CRT_LIST_IMPORT_FAIL_IF_EXCEED) <= 0)
         return refuse("--tls-cert", o->tls_cert, "the file contains no PEM certificate (-----BEGIN CERTIFICATE-----)");
-    if (gnutls_x509_privkey_init(&key) != 0 || gnutls_x509_privkey_import2(key, &secret, GNUTLS_X509_FMT_PEM, NULL, 0) != 0)
-        result = refuse("--tls-key", o->tls_key, "the file contains no unencrypted PEM private key (-----BEGIN PRIVATE KEY-----)");
+    if (gnutls_x509_privkey_init(&key) != 0 ||
+        gnutls_x509_privkey_import2(key, &secret, GNUTLS_X509_FMT_PEM, NULL, 0) != 0)
+        result = refuse("--tls-key", o->tls_key,
+                        "the file contains no unencrypted PEM private key (-----BEGIN PRIVATE KEY-----)");
     else
         result = check_pair(o, chain, n, key);
     gnutls_x509_privkey_deinit(key);
@@ -124,7 +127,7 @@ static void answer_plainly(int fd)
     int n = 0;
 
     while (n++ < 16 && recv(fd, rest, sizeof rest, MSG_DONTWAIT) > 0) {
-    }                            /* what is left unread would reset the connection before the answer is there */
+    } /* what is left unread would reset the connection before the answer is there */
     send(fd, text, sizeof text - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
     shutdown(fd, SHUT_WR);
 }
@@ -196,7 +199,8 @@ void tls_describe(struct MHD_Connection *connection, peer *p, li_api_request *of
 #if GNUTLS_VERSION_NUMBER >= 0x030704
         suite = gnutls_ciphersuite_get(session);
 #endif
-        snprintf(p->tls_version, sizeof p->tls_version, "TLSv%s", gnutls_protocol_get_name(gnutls_protocol_get_version(session)) + 3);
+        snprintf(p->tls_version, sizeof p->tls_version, "TLSv%s",
+                 gnutls_protocol_get_name(gnutls_protocol_get_version(session)) + 3);
         write_suite(suite ? suite : "", strcmp(p->tls_version, "TLSv1.3") == 0, p->tls_cipher, sizeof p->tls_cipher);
     }
     of->tls_version = li_z(p->tls_version);

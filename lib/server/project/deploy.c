@@ -15,14 +15,14 @@
 /* The state of one apply. */
 typedef struct deployment {
     project *proj;
-    int is_trial;                /* the engine only tries out the templates, and never starts */
+    int is_trial; /* the engine only tries out the templates, and never starts */
     size_t n_warnings;
-    li_project_code location;    /* of the function or layer that is being deployed */
+    li_project_code location; /* of the function or layer that is being deployed */
     char version[4 * PATH_MAX];
     char description[PATH_MAX + 300];
     char *zip;
-    lii_zip package;             /* in a cluster: of the last folder, which the next function often has as well */
-    char packed[3 * PATH_MAX];   /* the paths of that folder; "": none */
+    lii_zip package;           /* in a cluster: of the last folder, which the next function often has as well */
+    char packed[3 * PATH_MAX]; /* the paths of that folder; "": none */
     char hash[PACKAGE_HASH_SIZE];
 } deployment;
 
@@ -39,8 +39,9 @@ static void write_version(deployment *d, int turn)
 {
     const li_project_code *code = &d->location;
 
-    snprintf(d->version, sizeof d->version, PLACEHOLDER_TEXT "%s%s %s %s%s %llu.%llu\n", code->folder, code->zip, code->packages, code->missing,
-             turn ? " " : "", (unsigned long long)code->modified_ns / 1000000000, (unsigned long long)code->modified_ns % 1000000000);
+    snprintf(d->version, sizeof d->version, PLACEHOLDER_TEXT "%s%s %s %s%s %llu.%llu\n", code->folder, code->zip,
+             code->packages, code->missing, turn ? " " : "", (unsigned long long)code->modified_ns / 1000000000,
+             (unsigned long long)code->modified_ns % 1000000000);
 }
 
 /* A saved file must restart the function's processes, but a folder's package only names the folder. The function
@@ -147,7 +148,8 @@ static li_status pack_code(deployment *d, li_stack_code *code, li_error *err)
     return status;
 }
 
-static li_status find_code(void *user, const li_template_call *call, const char *input, li_stack_code *code, li_error *err)
+static li_status find_code(void *user, const li_template_call *call, const char *input, li_stack_code *code,
+                           li_error *err)
 {
     deployment *d = user;
     const li_project_code *location = &d->location;
@@ -157,7 +159,8 @@ static li_status find_code(void *user, const li_template_call *call, const char 
     if (status != LI_OK)
         return status;
     note = location->missing[0] ? location->missing : location->note;
-    snprintf(d->description, sizeof d->description, "%s%s%s%s", location->name, note[0] ? " (" : "", note, note[0] ? ")" : "");
+    snprintf(d->description, sizeof d->description, "%s%s%s%s", location->name, note[0] ? " (" : "", note,
+             note[0] ? ")" : "");
     code->description = d->description;
     if (location->is_inline)
         return LI_OK;
@@ -165,8 +168,9 @@ static li_status find_code(void *user, const li_template_call *call, const char 
         status = pack_code(d, code, err);
         if (status == LI_OK || status == LI_E_NOMEM || location->zip[0])
             return status;
-        log_line(LI_LOG_WARN, "%s: the code is not stored in the database (%s), so each server needs its own copy at the same path", call->logical_id,
-                 err->text);
+        log_line(LI_LOG_WARN,
+                 "%s: the code is not stored in the database (%s), so each server needs its own copy at the same path",
+                 call->logical_id, err->text);
     }
     choose_version(d, code->previous);
     code->version = d->version;
@@ -195,7 +199,7 @@ static void report(void *user, int32_t level, size_t index, const li_template_ca
     deployment *d = user;
     const char *kind = level == LI_LOG_ERROR || d->proj->context->options.is_strict ? "error" : "warning";
 
-    if (d->is_trial && level != LI_LOG_ERROR)    /* the real apply follows, and has the endpoints */
+    if (d->is_trial && level != LI_LOG_ERROR) /* the real apply follows, and has the endpoints */
         return;
     d->n_warnings += level == LI_LOG_WARN;
     if (level == LI_LOG_INFO)
@@ -206,7 +210,8 @@ static void report(void *user, int32_t level, size_t index, const li_template_ca
         fprintf(stderr, "%s: %s: %s\n", d->proj->context->options.template, kind, text);
 }
 
-static li_status call_service(void *user, const char *service, const char *operation, const char *input, const li_writer *output, li_error *err)
+static li_status call_service(void *user, const char *service, const char *operation, const char *input,
+                              const li_writer *output, li_error *err)
 {
     return services_call(((deployment *)user)->proj, service, operation, input, output, err);
 }
@@ -214,7 +219,7 @@ static li_status call_service(void *user, const char *service, const char *opera
 static li_status apply(project *proj, li_stack *stack, int is_trial, li_error *err)
 {
     li_apply_options options = LI_APPLY_OPTIONS_INIT;
-    static deployment state;     /* the stack may call call_service later */
+    static deployment state; /* the stack may call call_service later */
     deployment *d = &state;
     li_status status;
 
@@ -234,7 +239,8 @@ static li_status apply(project *proj, li_stack *stack, int is_trial, li_error *e
     options.flags = proj->is_recreating ? LI_APPLY_RECREATE : 0;
     status = li_project_apply(proj->templates, stack, &options, err);
     if (status == LI_E_INVALID || (status == LI_OK && proj->context->options.is_strict && d->n_warnings > 0)) {
-        snprintf(err->text, sizeof err->text, "%s has errors, so the server did not start", proj->context->options.template);
+        snprintf(err->text, sizeof err->text, "%s has errors, so the server did not start",
+                 proj->context->options.template);
         status = LI_E_INVALID;
     }
     free(d->zip);

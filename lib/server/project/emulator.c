@@ -17,18 +17,18 @@ enum { IDLE, PROBING, RECEIVING, PUBLISHING, DELETING };
 typedef struct emulator {
     server_context *context;
     int state;
-    _Atomic int n_open;          /* the responses and publications that this state waits for */
-    int32_t status;              /* of the last response; 0: there was none, and body says why */
+    _Atomic int n_open; /* the responses and publications that this state waits for */
+    int32_t status;     /* of the last response; 0: there was none, and body says why */
     char *body;
-    cJSON *batch;                /* the parsed response to ReceiveMessage, while it is being published */
+    cJSON *batch; /* the parsed response to ReceiveMessage, while it is being published */
     struct publication {
         struct emulator *emulator;
-        int is_finished;         /* its events are stored, or it is not an event at all */
+        int is_finished; /* its events are stored, or it is not an event at all */
     } publications[BATCH];
-    uint64_t due_ms, retry_ms;   /* the next request; and the pause after the next failure */
-    const char *down;            /* the URL of an endpoint that does not respond; NULL: none */
-    char queue_url[400], queue_arn[300];         /* "": the queue is not created yet */
-    int has_no_queues;           /* the server at the endpoint of S3 does not implement SQS */
+    uint64_t due_ms, retry_ms;           /* the next request; and the pause after the next failure */
+    const char *down;                    /* the URL of an endpoint that does not respond; NULL: none */
+    char queue_url[400], queue_arn[300]; /* "": the queue is not created yet */
+    int has_no_queues;                   /* the server at the endpoint of S3 does not implement SQS */
 } emulator;
 
 static emulator *get(project *proj)
@@ -54,9 +54,12 @@ void emulator_note_down(project *proj, const char *url, const char *why)
 {
     emulator *e = get(proj);
 
-    if (e->down)                 /* the apply after its return will find this one again */
+    if (e->down) /* the apply after its return will find this one again */
         return;
-    log_line(LI_LOG_WARN, "the emulator at %s does not respond (%s); the server keeps trying, and then creates the template's resources there", url, why);
+    log_line(
+        LI_LOG_WARN,
+        "the emulator at %s does not respond (%s); the server keeps trying, and then creates the template's resources there",
+        url, why);
     e->down = url;
     retry_later(e);
 }
@@ -85,15 +88,18 @@ static li_status create_queue(project *proj, li_error *err)
     cJSON *output;
     li_status status;
 
-    snprintf(input, sizeof input, "{\"QueueName\":\"lambdainvoked-%016llx\",\"Attributes\":{\"VisibilityTimeout\":\"10\"}}",
+    snprintf(input, sizeof input,
+             "{\"QueueName\":\"lambdainvoked-%016llx\",\"Attributes\":{\"VisibilityTimeout\":\"10\"}}",
              (unsigned long long)lii_fnv(LII_FNV_START, (li_slice){ folder, strlen(folder) }));
     status = call_sqs(e, "CreateQueue", input, &output, err);
-    snprintf(e->queue_url, sizeof e->queue_url, "%s", strpbrk(member_text(output, "QueueUrl"), "\"\\") ? "" : member_text(output, "QueueUrl"));
+    snprintf(e->queue_url, sizeof e->queue_url, "%s",
+             strpbrk(member_text(output, "QueueUrl"), "\"\\") ? "" : member_text(output, "QueueUrl"));
     cJSON_Delete(output);
     if (e->queue_url[0]) {
         snprintf(input, sizeof input, "{\"QueueUrl\":\"%s\",\"AttributeNames\":[\"QueueArn\"]}", e->queue_url);
         status = call_sqs(e, "GetQueueAttributes", input, &output, err);
-        snprintf(e->queue_arn, sizeof e->queue_arn, "%s", member_text(cJSON_GetObjectItemCaseSensitive(output, "Attributes"), "QueueArn"));
+        snprintf(e->queue_arn, sizeof e->queue_arn, "%s",
+                 member_text(cJSON_GetObjectItemCaseSensitive(output, "Attributes"), "QueueArn"));
         cJSON_Delete(output);
     }
     if (!e->queue_arn[0] || status != LI_OK)
@@ -112,12 +118,16 @@ li_status emulator_watch_bucket(project *proj, const char *bucket, li_error *err
     if (status != LI_OK)
         return status;
     if (!e->queue_url[0]) {
-        snprintf(err->text, sizeof err->text, "the bucket exists, but uploads to it trigger nothing: that needs an emulator that also has SQS");
+        snprintf(err->text, sizeof err->text,
+                 "the bucket exists, but uploads to it trigger nothing: that needs an emulator that also has SQS");
         return LI_E_STATE;
     }
-    snprintf(xml, sizeof xml, "<NotificationConfiguration " S3_XMLNS "><QueueConfiguration><Id>lambdainvoked</Id><Queue>%s</Queue>"
-             "<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event><Event>s3:ObjectTagging:*</Event><Event>s3:ObjectRestore:*</Event>"
-             "</QueueConfiguration></NotificationConfiguration>", e->queue_arn);
+    snprintf(
+        xml, sizeof xml,
+        "<NotificationConfiguration " S3_XMLNS "><QueueConfiguration><Id>lambdainvoked</Id><Queue>%s</Queue>"
+        "<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event><Event>s3:ObjectTagging:*</Event><Event>s3:ObjectRestore:*</Event>"
+        "</QueueConfiguration></NotificationConfiguration>",
+        e->queue_arn);
     return services_put_bucket(&proj->context->options, bucket, "?notification", xml, err);
 }
 
@@ -145,12 +155,19 @@ static void take_response(void *user, const li_api_response *response)
 static void send_request(emulator *e, int state, const char *url, const char *action, const char *body)
 {
     char authorization[300];
-    const li_api_header headers[] = { { li_z("X-Amz-Target"), li_z(action) }, { li_z("Content-Type"), li_z("application/x-amz-json-1.0") },
+    const li_api_header headers[] = { { li_z("X-Amz-Target"), li_z(action) },
+                                      { li_z("Content-Type"), li_z("application/x-amz-json-1.0") },
                                       { li_z("Authorization"), { authorization, LI_Z } } };
-    li_api_request message = { .size = sizeof message, .method = li_z("POST"), .target = li_z("/"), .headers = headers, .n_headers = 3,
-                               .body = li_z(body), .flags = state == DELETING ? 0 : LI_AWS_RELAY_POLL };
+    li_api_request message = { .size = sizeof message,
+                               .method = li_z("POST"),
+                               .target = li_z("/"),
+                               .headers = headers,
+                               .n_headers = 3,
+                               .body = li_z(body),
+                               .flags = state == DELETING ? 0 : LI_AWS_RELAY_POLL };
 
-    snprintf(authorization, sizeof authorization, "AWS4-HMAC-SHA256 Credential=test/20260101/%s/sqs/aws4_request, SignedHeaders=host, Signature=0",
+    snprintf(authorization, sizeof authorization,
+             "AWS4-HMAC-SHA256 Credential=test/20260101/%s/sqs/aws4_request, SignedHeaders=host, Signature=0",
              e->context->options.region);
     e->state = state;
     e->n_open = 1;
@@ -209,10 +226,9 @@ static void publish_batch(emulator *e)
     e->batch = cJSON_Parse(e->body);
     e->state = PUBLISHING;
     e->n_open = 1;
-    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages"))
-        if (n < BATCH)
-            publish(e, &e->publications[n++], member_text(message, "Body"));
-    if (n == 0)                  /* in case the emulator has no long polling */
+    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages")) if (n < BATCH)
+        publish(e, &e->publications[n++], member_text(message, "Body"));
+    if (n == 0) /* in case the emulator has no long polling */
         e->due_ms = clock_ms(CLOCK_MONOTONIC) + EMPTY_MS;
     close_one(e);
 }
@@ -224,8 +240,10 @@ static void delete_finished(emulator *e)
     char id[] = "0", *text;
 
     cJSON_AddStringToObject(input, "QueueUrl", e->queue_url);
-    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages")) {
-        if (id[0] < '0' + BATCH && e->publications[id[0] - '0'].is_finished && cJSON_AddItemToArray(entries, entry = cJSON_CreateObject())) {
+    cJSON_ArrayForEach(message, cJSON_GetObjectItemCaseSensitive(e->batch, "Messages"))
+    {
+        if (id[0] < '0' + BATCH && e->publications[id[0] - '0'].is_finished &&
+            cJSON_AddItemToArray(entries, entry = cJSON_CreateObject())) {
             cJSON_AddStringToObject(entry, "Id", id);
             cJSON_AddStringToObject(entry, "ReceiptHandle", member_text(message, "ReceiptHandle"));
         }
@@ -259,7 +277,8 @@ static void recreate(project *proj, const char *url, const char *why)
 static void finish_request(project *proj, int state)
 {
     emulator *e = get(proj);
-    const char *url = state == PROBING ? e->down : endpoints_find(&proj->context->options, "s3"), *body = e->body ? e->body : "";
+    const char *url = state == PROBING ? e->down : endpoints_find(&proj->context->options, "s3"),
+               *body = e->body ? e->body : "";
 
     if (state == PROBING && e->status != 0) {
         recreate(proj, url, "responds");
@@ -270,7 +289,8 @@ static void finish_request(project *proj, int state)
     } else if (e->status != 200 && (strstr(body, "NonExistentQueue") || strstr(body, "QueueDoesNotExist"))) {
         recreate(proj, url, "had lost its state");
     } else if (e->status != 200) {
-        log_line(LI_LOG_WARN, "the emulator at %s refuses to deliver bucket notifications (HTTP %d): %.200s", url, (int)e->status, body);
+        log_line(LI_LOG_WARN, "the emulator at %s refuses to deliver bucket notifications (HTTP %d): %.200s", url,
+                 (int)e->status, body);
         retry_later(e);
     } else if (state == RECEIVING) {
         e->retry_ms = 0;
@@ -280,7 +300,8 @@ static void finish_request(project *proj, int state)
 
 static int has_work(const emulator *e)
 {
-    return e->context->relay.send && !e->context->shutdown_phase && (e->down || e->queue_url[0] || (e->context->options.emulator && !e->has_no_queues));
+    return e->context->relay.send && !e->context->shutdown_phase &&
+           (e->down || e->queue_url[0] || (e->context->options.emulator && !e->has_no_queues));
 }
 
 int emulator_wait(project *proj)
@@ -312,7 +333,8 @@ void emulator_work(project *proj)
     } else if (e->down) {
         send_request(e, PROBING, e->down, "AmazonSQS.ListQueues", "{}");
     } else if (e->queue_url[0]) {
-        snprintf(input, sizeof input, "{\"QueueUrl\":\"%s\",\"MaxNumberOfMessages\":%d,\"WaitTimeSeconds\":5}", e->queue_url, BATCH);
+        snprintf(input, sizeof input, "{\"QueueUrl\":\"%s\",\"MaxNumberOfMessages\":%d,\"WaitTimeSeconds\":5}",
+                 e->queue_url, BATCH);
         send_request(e, RECEIVING, url, "AmazonSQS.ReceiveMessage", input);
     } else if (create_queue(proj, &err) != LI_OK) {
         emulator_note_down(proj, url, err.text);

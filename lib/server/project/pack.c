@@ -17,8 +17,8 @@ enum { PACKAGE_BYTES_MAX = 50000000, ENTRIES_MAX = 65000, PACK_DEPTH_MAX = 40 };
 
 typedef struct packer {
     lii_zip *zip;
-    lii_intern names;            /* of the files so far */
-    char path[PATH_MAX];         /* of the current file or folder */
+    lii_intern names;    /* of the files so far */
+    char path[PATH_MAX]; /* of the current file or folder */
     size_t root_len;
     size_t n_entries;
     struct stat parents[PACK_DEPTH_MAX];
@@ -41,7 +41,7 @@ static li_status add_file(packer *p, const struct stat *info)
 
     if (!lii_intern_text(&p->names, name, strlen(name)))
         return LI_E_NOMEM;
-    if (p->names.table.count == n_before)        /* the source takes precedence over its copy in the output of `sam build` */
+    if (p->names.table.count == n_before) /* the source takes precedence over its copy in the output of `sam build` */
         return LI_OK;
     if (len > PACKAGE_BYTES_MAX || p->zip->out.len + p->zip->directory.len + len > PACKAGE_BYTES_MAX)
         return fail(p, LI_E_TOO_LARGE, "the folder has more than 50 MB");
@@ -80,7 +80,8 @@ static li_status add_folder(packer *p, int depth)
     if (n < 0)
         return fail(p, LI_E_IO, strerror(errno));
     for (i = 0; i < n; i++) {
-        if (status == LI_OK && (size_t)snprintf(p->path + len, sizeof p->path - len, "/%s", entries[i]->d_name) >= sizeof p->path - len)
+        if (status == LI_OK &&
+            (size_t)snprintf(p->path + len, sizeof p->path - len, "/%s", entries[i]->d_name) >= sizeof p->path - len)
             status = fail(p, LI_E_TOO_LARGE, "the path is too long");
         if (status == LI_OK)
             status = add_path(p, depth + 1);
@@ -98,7 +99,9 @@ static li_status add_path(packer *p, int depth)
     int i;
 
     if (++p->n_entries > ENTRIES_MAX || depth == PACK_DEPTH_MAX)
-        return fail(p, LI_E_TOO_LARGE, depth == PACK_DEPTH_MAX ? "the folders are nested too deeply" : "the folder has more than 65,000 files");
+        return fail(p, LI_E_TOO_LARGE,
+                    depth == PACK_DEPTH_MAX ? "the folders are nested too deeply"
+                                            : "the folder has more than 65,000 files");
     if (stat(p->path, &info) != 0)
         return errno == ENOENT || errno == ELOOP ? LI_OK : fail(p, LI_E_IO, strerror(errno));
     if (!S_ISDIR(info.st_mode))
@@ -141,7 +144,7 @@ li_status pack_folder(const project *proj, const li_project_code *location, lii_
         p->root_len = (size_t)snprintf(p->path, sizeof p->path, "%s", roots[i]);
         status = add_path(p, 0);
     }
-    if (zip->n_files == 0)       /* the API refuses an empty package */
+    if (zip->n_files == 0) /* the API refuses an empty package */
         lii_zip_add(zip, ".empty", (li_slice){ "", 0 }, 0);
     lii_intern_fini(&p->names);
     free(p);

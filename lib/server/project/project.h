@@ -19,36 +19,36 @@ typedef struct project {
     runtimes *runtimes;
     http_server *http;
     websockets *websockets;
-    li_project *templates;       /* the last version that was valid; NULL: no --template */
-    struct watch *watch;         /* NULL: nothing is watched */
-    int is_recreating;           /* during reload_recreate */
-    cJSON *changes;              /* during a reload, the result of watch_take_changes; otherwise NULL */
+    li_project *templates; /* the last version that was valid; NULL: no --template */
+    struct watch *watch;   /* NULL: nothing is watched */
+    int is_recreating;     /* during reload_recreate */
+    cJSON *changes;        /* during a reload, the result of watch_take_changes; otherwise NULL */
 } project;
 
 /* ==== for the top of the server. Functions that return 0 or -1 print their errors. */
 
-int project_take_region(server_options *o);      /* from samconfig, unless --region is given; 0 or -1 */
-int template_print(const server_options *o);     /* --dry-run; returns the exit status */
-int template_load(project *proj);                /* replaces proj->templates without freeing them; -1: they are unchanged */
-int template_try(project *proj);                 /* applies the templates to a temporary engine; 0 or -1 */
+int project_take_region(server_options *o);  /* from samconfig, unless --region is given; 0 or -1 */
+int template_print(const server_options *o); /* --dry-run; returns the exit status */
+int template_load(project *proj);            /* replaces proj->templates without freeing them; -1: they are unchanged */
+int template_try(project *proj);             /* applies the templates to a temporary engine; 0 or -1 */
 li_status template_apply(project *proj, generation *g, li_error *err);
 /* after a reload, only the functions that have changed */
 void project_print_summary(const project *proj, int is_reload);
 
 /* ---- watch.c, reload.c */
-int watch_start(project *proj);                  /* returns a descriptor to poll, or -1 */
-int watch_wait(const project *proj);             /* milliseconds until reload_work is due; -1: nothing was saved */
-void watch_read(project *proj);                  /* when the descriptor is readable */
-void reload_work(project *proj);                 /* applies what was saved */
+int watch_start(project *proj);      /* returns a descriptor to poll, or -1 */
+int watch_wait(const project *proj); /* milliseconds until reload_work is due; -1: nothing was saved */
+void watch_read(project *proj);      /* when the descriptor is readable */
+void reload_work(project *proj);     /* applies what was saved */
 
 /* ---- emulator.c */
-int emulator_wait(project *proj);                /* milliseconds until emulator_work is due; -1: not before the loop is woken */
+int emulator_wait(project *proj); /* milliseconds until emulator_work is due; -1: not before the loop is woken */
 void emulator_work(project *proj);
 
 /* ==== within this folder */
 
 /* ---- stacks.c */
-int template_open_ports(project *proj, const li_project *templates);     /* 0 or -1 */
+int template_open_ports(project *proj, const li_project *templates); /* 0 or -1 */
 
 /* ---- record.c: what the template has created, in template.json with --data, or in the database of a cluster */
 /* creates g->stack, or brings it up to date */
@@ -59,26 +59,28 @@ void record_save(const project *proj, const generation *g);
 enum { PACKAGE_HASH_SIZE = 48 };
 /* Write the package of a folder. Errors: LI_E_TOO_LARGE, LI_E_IO, LI_E_NOMEM. */
 li_status pack_folder(const project *proj, const li_project_code *location, lii_zip *zip, li_error *err);
-void pack_hash(li_slice package, char hash[PACKAGE_HASH_SIZE]);                  /* as CodeSha256 */
+void pack_hash(li_slice package, char hash[PACKAGE_HASH_SIZE]); /* as CodeSha256 */
 
 /* ---- services.c */
 #define S3_XMLNS "xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
 /* As li_apply_options.service. */
-li_status services_call(project *proj, const char *service, const char *operation, const char *input, const li_writer *output, li_error *err);
-li_status services_put_bucket(const server_options *o, const char *bucket, const char *query, const char *xml, li_error *err);
+li_status services_call(project *proj, const char *service, const char *operation, const char *input,
+                        const li_writer *output, li_error *err);
+li_status services_put_bucket(const server_options *o, const char *bucket, const char *query, const char *xml,
+                              li_error *err);
 
 /* ---- emulator.c */
-li_status emulator_watch_bucket(project *proj, const char *bucket, li_error *err);       /* its uploads become events */
-void emulator_note_down(project *proj, const char *url, const char *why);                /* url must stay valid */
+li_status emulator_watch_bucket(project *proj, const char *bucket, li_error *err); /* its uploads become events */
+void emulator_note_down(project *proj, const char *url, const char *why);          /* url must stay valid */
 int emulator_is_down(project *proj, const char *url);
 
 /* ---- reload.c */
-void reload_recreate(project *proj);             /* applies the templates, and creates their resources in other services again */
+void reload_recreate(project *proj); /* applies the templates, and creates their resources in other services again */
 
 /* ---- watch.c */
 #define WATCH_BUILD "build"
-int watch_is_ignored(const char *name);          /* a change of a file or folder with this name is not a change of code */
-void watch_renew(project *proj);                 /* watches the current templates and code, including new folders */
+int watch_is_ignored(const char *name); /* a change of a file or folder with this name is not a change of code */
+void watch_renew(project *proj);        /* watches the current templates and code, including new folders */
 /* An object whose keys say what has changed: the path of some code, "" for a file that was read with the templates, or
  * WATCH_BUILD for the output of `sam build`. The caller deletes it. */
 cJSON *watch_take_changes(project *proj);

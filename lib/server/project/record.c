@@ -39,7 +39,8 @@ static void save_file(const project *proj, const li_stack *stack)
     if (file)
         is_saved &= fclose(file) == 0;
     if (!is_saved || rename(temporary, path) != 0)
-        log_line(LI_LOG_WARN, "cannot write %s: %s; the next start will deploy the whole template again", path, strerror(errno));
+        log_line(LI_LOG_WARN, "cannot write %s: %s; the next start will deploy the whole template again", path,
+                 strerror(errno));
 }
 
 /* ---- the row */
@@ -57,7 +58,8 @@ static li_status read_row(const li_store *store, char **saved, li_error *err)
     if (status == LI_E_NOT_FOUND || (status == LI_OK && *saved))
         return LI_OK;
     status = status == LI_OK ? LI_E_NOMEM : status;
-    snprintf(err->text, sizeof err->text, "cannot read from the database what the template has created: %s", li_strerror(status));
+    snprintf(err->text, sizeof err->text, "cannot read from the database what the template has created: %s",
+             li_strerror(status));
     return status;
 }
 
@@ -79,7 +81,8 @@ static void save_row(const generation *g)
     if (status == LI_OK)
         status = li_settings_write(g->engine, &row, 1, &err);
     if (status != LI_OK)
-        log_line(LI_LOG_WARN, "cannot store what the template has created: %s; the next start will deploy these changes again",
+        log_line(LI_LOG_WARN,
+                 "cannot store what the template has created: %s; the next start will deploy these changes again",
                  err.text[0] ? err.text : li_strerror(status));
     lii_buf_fini(&text);
 }
@@ -107,7 +110,10 @@ li_status record_load(const project *proj, generation *g, li_error *err)
     free(saved);
     if (status != LI_E_JSON)
         return status;
-    log_line(LI_LOG_WARN, "%s is damaged, so the whole template is deployed again; resources that were removed from it are not deleted", path);
+    log_line(
+        LI_LOG_WARN,
+        "%s is damaged, so the whole template is deployed again; resources that were removed from it are not deleted",
+        path);
     return li_stack_load(g->stack, NULL, err);
 }
 

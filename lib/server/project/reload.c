@@ -52,12 +52,13 @@ void reload_work(project *proj)
     if (watch_wait(proj) != 0)
         return;
     proj->changes = watch_take_changes(proj);
-    watch_renew(proj);           /* a file that is saved from now on is noticed, even in a new folder */
-    is_new_template = cJSON_GetObjectItemCaseSensitive(proj->changes, "") || cJSON_GetObjectItemCaseSensitive(proj->changes, WATCH_BUILD);
+    watch_renew(proj); /* a file that is saved from now on is noticed, even in a new folder */
+    is_new_template = cJSON_GetObjectItemCaseSensitive(proj->changes, "") ||
+                      cJSON_GetObjectItemCaseSensitive(proj->changes, WATCH_BUILD);
     if (is_new_template && read_again(proj) != 0)
-        is_new_template = 0;     /* code that was saved together with it still takes effect */
+        is_new_template = 0; /* code that was saved together with it still takes effect */
     status = template_apply(proj, proj->context->current, &err);
-    if (status == LI_OK || status == LI_E_INVALID)       /* the resources that failed have been reported */
+    if (status == LI_OK || status == LI_E_INVALID) /* the resources that failed have been reported */
         tell(proj, is_new_template);
     else
         fprintf(stderr, "%s: reload failed: %s; save a file to try again\n", proj->context->options.template, err.text);

@@ -8,12 +8,12 @@
 
 /* The prefix of X-Amz-Target for each service that speaks JSON. */
 static const char *const targets[][2] = {
-    { "sqs", "AmazonSQS" }, { "kinesis", "Kinesis_20131202" }, { "dynamodb", "DynamoDB_20120810" }, { "ssm", "AmazonSSM" },
-    { "secretsmanager", "secretsmanager" }, { NULL, NULL },
+    { "sqs", "AmazonSQS" }, { "kinesis", "Kinesis_20131202" },      { "dynamodb", "DynamoDB_20120810" },
+    { "ssm", "AmazonSSM" }, { "secretsmanager", "secretsmanager" }, { NULL, NULL },
 };
 
-static li_status call_json(const server_options *o, const char *service, const char *operation, const char *input, const li_writer *output,
-                           li_error *err)
+static li_status call_json(const server_options *o, const char *service, const char *operation, const char *input,
+                           const li_writer *output, li_error *err)
 {
     char action[200], *response;
     li_status status;
@@ -31,12 +31,15 @@ static li_status call_json(const server_options *o, const char *service, const c
     return status;
 }
 
-li_status services_put_bucket(const server_options *o, const char *bucket, const char *query, const char *xml, li_error *err)
+li_status services_put_bucket(const server_options *o, const char *bucket, const char *query, const char *xml,
+                              li_error *err)
 {
     char action[200];
 
     if (!bucket[0] || strlen(bucket) > 63 || bucket[strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789.-")]) {
-        snprintf(err->text, sizeof err->text, "a bucket name must have at most 63 lowercase letters, digits, dots and hyphens, but is \"%.100s\"", bucket);
+        snprintf(err->text, sizeof err->text,
+                 "a bucket name must have at most 63 lowercase letters, digits, dots and hyphens, but is \"%.100s\"",
+                 bucket);
         return LI_E_INVALID;
     }
     snprintf(action, sizeof action, "PUT /%s%s", bucket, query);
@@ -52,10 +55,15 @@ static li_status call_s3(project *proj, const char *operation, const char *input
     char xml[300] = "";
 
     if (strcmp(operation, "PutBucketVersioning") == 0) {
-        status = services_put_bucket(o, bucket, "?versioning", "<VersioningConfiguration " S3_XMLNS "><Status>Enabled</Status></VersioningConfiguration>", err);
+        status = services_put_bucket(
+            o, bucket, "?versioning",
+            "<VersioningConfiguration " S3_XMLNS "><Status>Enabled</Status></VersioningConfiguration>", err);
     } else if (strcmp(operation, "CreateBucket") == 0) {
         if (strcmp(o->region, "us-east-1") != 0)
-            snprintf(xml, sizeof xml, "<CreateBucketConfiguration " S3_XMLNS "><LocationConstraint>%s</LocationConstraint></CreateBucketConfiguration>", o->region);
+            snprintf(xml, sizeof xml,
+                     "<CreateBucketConfiguration " S3_XMLNS
+                     "><LocationConstraint>%s</LocationConstraint></CreateBucketConfiguration>",
+                     o->region);
         status = services_put_bucket(o, bucket, "", xml, err);
         if (status == LI_OK || status == LI_E_CONFLICT)
             status = emulator_watch_bucket(proj, bucket, err);
@@ -69,7 +77,8 @@ static int changes_resources(const char *operation)
     return strncmp(operation, "Create", 6) == 0 || strncmp(operation, "Put", 3) == 0;
 }
 
-li_status services_call(project *proj, const char *service, const char *operation, const char *input, const li_writer *output, li_error *err)
+li_status services_call(project *proj, const char *service, const char *operation, const char *input,
+                        const li_writer *output, li_error *err)
 {
     const server_options *o = &proj->context->options;
     const char *url = endpoints_find(o, service);
@@ -79,7 +88,10 @@ li_status services_call(project *proj, const char *service, const char *operatio
     if (!url)
         return LI_E_NOTSUP;
     if (changes_resources(operation) && endpoints_is_aws(url) && !o->may_create_in_aws) {
-        log_line(LI_LOG_INFO, "%s is not sent to %s, which is real AWS: the resource must exist already, unless you pass --create-in-aws", operation, url);
+        log_line(
+            LI_LOG_INFO,
+            "%s is not sent to %s, which is real AWS: the resource must exist already, unless you pass --create-in-aws",
+            operation, url);
         return LI_E_CONFLICT;
     }
     /* a forwarding function of release 0.2, which does not run on the main loop */
@@ -87,7 +99,8 @@ li_status services_call(project *proj, const char *service, const char *operatio
         return call_json(o, service, operation, input, output, err);
     if (emulator_is_down(proj, url))
         return LI_E_IO;
-    status = strcmp(service, "s3") == 0 ? call_s3(proj, operation, input, err) : call_json(o, service, operation, input, output, err);
+    status = strcmp(service, "s3") == 0 ? call_s3(proj, operation, input, err)
+                                        : call_json(o, service, operation, input, output, err);
     if (status == LI_OK || status == LI_E_NOTSUP)
         return status;
     snprintf(reason, sizeof reason, "%s", err->text[0] ? err->text : li_strerror(status));

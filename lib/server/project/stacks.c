@@ -72,16 +72,18 @@ static li_project *read_project(const server_options *o, const char *endpoint, u
     options.n_parameters = (size_t)o->n_parameters;
     options.config_env = o->config_env;
     options.env_file = o->env_vars;
-    options.template_flags = (o->n_endpoints > 0 ? LI_TEMPLATE_OTHER_SERVICES : 0) | (o->no_authorizers ? LI_TEMPLATE_NO_AUTHORIZERS : 0);
+    options.template_flags = (o->n_endpoints > 0 ? LI_TEMPLATE_OTHER_SERVICES : 0) |
+                             (o->no_authorizers ? LI_TEMPLATE_NO_AUTHORIZERS : 0);
     options.flags = LI_PROJECT_COMMAND_LINE | flags;
     status = li_project_read(o->template, &options, &p, &err);
     if (!p)
         fprintf(stderr, "%s: error: %s\n", o->template, err.text);
-    if (status == LI_OK && flags & LI_PROJECT_CONFIG_ONLY)       /* the next read prints the warnings */
+    if (status == LI_OK && flags & LI_PROJECT_CONFIG_ONLY) /* the next read prints the warnings */
         return p;
     region = li_project_get_region(p);
     if (!(flags & LI_PROJECT_CONFIG_ONLY) && !o->is_region_given && region[0] && strcmp(region, o->region) != 0)
-        fprintf(stderr, "%s: warning: hot reload cannot change the region; restart the server to use %s\n", o->template, region);
+        fprintf(stderr, "%s: warning: hot reload cannot change the region; restart the server to use %s\n", o->template,
+                region);
     if (print_problems(o, p) == 0 && status == LI_OK)
         return p;
     li_project_free(p);
@@ -154,10 +156,12 @@ static void check_codes(const project *proj, const li_project *p)
         call_cursor at = { 0, 0 };
         size_t len = strcspn(given, "=");
 
-        while ((call = template_next(p, &at)) != NULL && (strncmp(call->logical_id, given, len) != 0 || call->logical_id[len]))
+        while ((call = template_next(p, &at)) != NULL &&
+               (strncmp(call->logical_id, given, len) != 0 || call->logical_id[len]))
             ;
         if (!call)
-            fprintf(stderr, "%s: warning: --code %s: the template has no resource \"%.*s\"\n", proj->context->options.template, given, (int)len, given);
+            fprintf(stderr, "%s: warning: --code %s: the template has no resource \"%.*s\"\n",
+                    proj->context->options.template, given, (int)len, given);
     }
 }
 
@@ -170,12 +174,16 @@ int template_open_ports(project *proj, const li_project *p)
     api_ports_want_none(proj->http);
     while ((call = template_next(p, &at)) != NULL) {
         cJSON *input = strcmp(call->name, "CreateApi") == 0 ? cJSON_Parse(call->input) : NULL;
-        api_port *port = input ? api_ports_want(proj->http, member_text(input, "ApiId"), call->logical_id, member_text(input, "Stage")) : NULL;
+        api_port *port = input ? api_ports_want(proj->http, member_text(input, "ApiId"), call->logical_id,
+                                                member_text(input, "Stage"))
+                               : NULL;
         int is_socket = strcmp(member_text(input, "Kind"), "apigw-ws") == 0;
 
-        is_right &= !input || (port && (port->fd >= 0 || (is_socket && websocket_missing()) || api_port_listen(proj->http, port) == 0));
+        is_right &= !input || (port && (port->fd >= 0 || (is_socket && websocket_missing()) ||
+                                        api_port_listen(proj->http, port) == 0));
         if (port && is_socket) {
-            snprintf(port->route_selection, sizeof port->route_selection, "%s", member_text(input, "RouteSelectionExpression"));
+            snprintf(port->route_selection, sizeof port->route_selection, "%s",
+                     member_text(input, "RouteSelectionExpression"));
             proj->runtimes->ca_bundle = management_open(proj->websockets);
         }
         cJSON_Delete(input);
@@ -191,7 +199,7 @@ int template_load(project *proj)
 
     snprintf(endpoint, sizeof endpoint, "%s", proj->context->is_shared ? CLUSTER_URL : proj->context->url);
     queues = endpoints_find(&proj->context->options, "sqs");
-    if (queues && strncmp(queues, "http://", 7) == 0)    /* a queue's URL leads to where SQS is answered */
+    if (queues && strncmp(queues, "http://", 7) == 0) /* a queue's URL leads to where SQS is answered */
         snprintf(endpoint, sizeof endpoint, "//%.*s", (int)strcspn(queues + 7, "/"), queues + 7);
     p = read_project(&proj->context->options, strstr(endpoint, "//") + 2, 0);
     if (!p || template_open_ports(proj, p) != 0) {

@@ -19,7 +19,8 @@ static void print_list(const char *label, const cJSON *list)
 /* What a client has to send, and the backend of a route that has no function. */
 static void print_route_notes(const cJSON *options)
 {
-    const cJSON *jwt = cJSON_GetObjectItemCaseSensitive(options, "jwt"), *keys = cJSON_GetObjectItemCaseSensitive(options, "apiKeys");
+    const cJSON *jwt = cJSON_GetObjectItemCaseSensitive(options, "jwt"),
+                *keys = cJSON_GetObjectItemCaseSensitive(options, "apiKeys");
     const char *service = member_text(options, member_text(options, "uri")[0] ? "uri" : "integrationSubtype");
 
     if (service[0])
@@ -36,7 +37,8 @@ static void print_route_notes(const cJSON *options)
         putchar(')');
     }
     if (keys && cJSON_IsString(keys->child))
-        printf(" (%s: %s)", member_text(options, "apiKeySource")[0] ? "usageIdentifierKey" : "x-api-key", keys->child->valuestring);
+        printf(" (%s: %s)", member_text(options, "apiKeySource")[0] ? "usageIdentifierKey" : "x-api-key",
+               keys->child->valuestring);
     if (member_text(options, "unsupported")[0])
         printf(" (not supported: responds with 501)");
 }
@@ -93,10 +95,8 @@ static const struct caller {
     /* sample: what the occurrence has beside that member; NULL: none is printed */
     const char *kind, *says, *member, *sample;
 } callers[] = {
-    { "s3", "S3 bucket", "bucket", "\"key\":\"a.txt\"" },
-    { "sns", "SNS topic", "topic", "\"message\":\"hello\"" },
-    { "logs", "CloudWatch Logs group", "logGroup", NULL },
-    { "iot", "IoT rule", "sql", NULL },
+    { "s3", "S3 bucket", "bucket", "\"key\":\"a.txt\"" },  { "sns", "SNS topic", "topic", "\"message\":\"hello\"" },
+    { "logs", "CloudWatch Logs group", "logGroup", NULL }, { "iot", "IoT rule", "sql", NULL },
     { "cognito", "Cognito trigger", "trigger", NULL },
 };
 
@@ -104,12 +104,14 @@ static void print_caller(const project *proj, const char *address, const struct 
 {
     printf("%s %s", c->says, source);
     if (proj->context->options.admin && c->sample)
-        printf(": curl -d '{\"%s\":\"%s\",%s}' %s/_lambdainvoke/occur/%s", c->member, source, c->sample, address, c->kind);
+        printf(": curl -d '{\"%s\":\"%s\",%s}' %s/_lambdainvoke/occur/%s", c->member, source, c->sample, address,
+               c->kind);
 }
 
 static void print_mapping(const project *proj, const char *address, const char *arn)
 {
-    const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL, *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
+    const char *queue = strstr(arn, ":sqs:") ? strrchr(arn, ':') + 1 : NULL,
+               *stream = strstr(arn, ":kinesis:") ? strstr(arn, ":stream/") : NULL;
 
     printf("    event source %s", arn);
     if (proj->context->options.admin && stream && !endpoints_find(&proj->context->options, "kinesis"))
@@ -139,7 +141,8 @@ static void print_trigger(const project *proj, const char *address, const char *
     else if (i < sizeof callers / sizeof callers[0])
         print_caller(proj, address, &callers[i], member_text(options, callers[i].member));
     else if (strcmp(kind, "events") == 0)
-        printf("EventBridge rule %s on the bus %s", member_text(options, "ruleName"), member_text(options, "bus")[0] ? member_text(options, "bus") : "default");
+        printf("EventBridge rule %s on the bus %s", member_text(options, "ruleName"),
+               member_text(options, "bus")[0] ? member_text(options, "bus") : "default");
     else
         printf("%s", kind);
     printf(strcmp(member_text(input, "State"), "DISABLED") == 0 ? " (disabled)\n" : "\n");
@@ -147,10 +150,10 @@ static void print_trigger(const project *proj, const char *address, const char *
 
 /* The resources of a stack, in a form that outlasts li_stack_each. */
 typedef struct listing {
-    cJSON *functions;            /* each has Input, Description and Invokers, which are its triggers, mappings and URLs */
-    cJSON *routes;               /* that have no function */
+    cJSON *functions; /* each has Input, Description and Invokers, which are its triggers, mappings and URLs */
+    cJSON *routes;    /* that have no function */
     cJSON *outputs;
-    lii_table by_name;           /* the Invokers of each function */
+    lii_table by_name; /* the Invokers of each function */
     int is_reload, has_jwt;
 } listing;
 
@@ -207,7 +210,8 @@ static void print_function(const project *proj, const char *address, const cJSON
         printf("%s: %s from %s\n", name, member_text(input, "Runtime"), member_text(item, "Description"));
     cJSON_ArrayForEach(invoker, cJSON_GetObjectItemCaseSensitive(item, "Invokers"))
         print_invoker(proj, address, invoker);
-    if (li_function_describe(proj->context->current->engine, name, LI_Z, NULL, 0, &info, NULL) == LI_OK && info.flags & LI_FUNCTION_DURABLE)
+    if (li_function_describe(proj->context->current->engine, name, LI_Z, NULL, 0, &info, NULL) == LI_OK &&
+        info.flags & LI_FUNCTION_DURABLE)
         /* without a qualifier it is refused (DUR-5) */
         printf("    curl -d '{}' '%s/2015-03-31/functions/%s:$LATEST/invocations'\n", address, name);
     else
@@ -219,28 +223,31 @@ static void print_output(const project *proj, const cJSON *item)
     lii_buf value;
 
     lii_buf_init(&value, &lii_malloc_allocator);
-    if (cluster_url_replace(&value, member_text(cJSON_GetObjectItemCaseSensitive(item, "Input"), "Value"), proj->context->url) == LI_OK)
+    if (cluster_url_replace(&value, member_text(cJSON_GetObjectItemCaseSensitive(item, "Input"), "Value"),
+                            proj->context->url) == LI_OK)
         printf("%s = %s\n", member_text(item, "LogicalId"), value.data);
     lii_buf_fini(&value);
 }
 
 void project_print_summary(const project *proj, int is_reload)
 {
-    listing all = { .functions = cJSON_CreateArray(), .routes = cJSON_CreateArray(), .outputs = cJSON_CreateArray(), .is_reload = is_reload };
+    listing all = { .functions = cJSON_CreateArray(),
+                    .routes = cJSON_CreateArray(),
+                    .outputs = cJSON_CreateArray(),
+                    .is_reload = is_reload };
     const cJSON *item;
 
     lii_table_init(&all.by_name, &lii_malloc_allocator);
     li_stack_each(proj->context->current->stack, list_resource, &all);
-    cJSON_ArrayForEach(item, all.functions)
-        print_function(proj, proj->context->url, item);
+    cJSON_ArrayForEach(item, all.functions) print_function(proj, proj->context->url, item);
     if (all.routes && all.routes->child)
         printf("Routes without a function:\n");
     cJSON_ArrayForEach(item, all.routes)
         print_trigger(proj, proj->context->url, "", cJSON_GetObjectItemCaseSensitive(item, "Input"));
     if (all.has_jwt)
-        printf("Note: JWT and Cognito authorizers check a token's form, expiry, issuer, audience and scopes, but signatures are not verified.\n");
-    cJSON_ArrayForEach(item, all.outputs)
-        print_output(proj, item);
+        printf(
+            "Note: JWT and Cognito authorizers check a token's form, expiry, issuer, audience and scopes, but signatures are not verified.\n");
+    cJSON_ArrayForEach(item, all.outputs) print_output(proj, item);
     fflush(stdout);
     lii_table_fini(&all.by_name);
     cJSON_Delete(all.functions);

@@ -22,15 +22,15 @@ enum { EVENTS = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_CR
 /* The project's own files, or the code at one path together with the functions that run it. */
 typedef struct subject {
     struct subject *next;
-    cJSON *functions;            /* their names */
-    char path[];                 /* as in local_code; "" for the project's own files */
+    cJSON *functions; /* their names */
+    char path[];      /* as in local_code; "" for the project's own files */
 } subject;
 
 /* A change at this path concerns these subjects. */
 typedef struct place {
     struct interest {
         const subject *subject;
-        int is_tree;             /* also a change below it */
+        int is_tree; /* also a change below it */
     } *interests;
     size_t n;
     char path[];
@@ -38,24 +38,24 @@ typedef struct place {
 
 /* A watched folder. Its index is the number that the kernel gave it. */
 typedef struct watched {
-    char *path;                  /* NULL: not watched any more */
+    char *path; /* NULL: not watched any more */
     int is_wanted;
-    const subject *walker;       /* the last subject that has visited its content, which ends a cycle of links */
+    const subject *walker; /* the last subject that has visited its content, which ends a cycle of links */
 } watched;
 
 typedef struct watch {
-    pthread_mutex_t lock;        /* guards all of it */
+    pthread_mutex_t lock; /* guards all of it */
     server_context *context;
     int fd, n, n_wanted;
     watched *folders;
-    lii_table subjects, places;  /* by path */
+    lii_table subjects, places; /* by path */
     subject *first;
-    char data[PATH_MAX];         /* the folder of --data, which may be inside the code */
-    cJSON *changed;              /* the paths of the subjects that have changed; NULL: none */
-    cJSON *written;              /* the files that functions were reported for */
-    uint64_t due_ms;             /* of the monotonic clock; 0: nothing has happened */
-    int is_any_running;          /* a function was running when the current events were read */
-    int is_full;                 /* the warning about too many folders was logged */
+    char data[PATH_MAX]; /* the folder of --data, which may be inside the code */
+    cJSON *changed;      /* the paths of the subjects that have changed; NULL: none */
+    cJSON *written;      /* the files that functions were reported for */
+    uint64_t due_ms;     /* of the monotonic clock; 0: nothing has happened */
+    int is_any_running;  /* a function was running when the current events were read */
+    int is_full;         /* the warning about too many folders was logged */
 } watch;
 
 /* ---- what is watched */
@@ -66,8 +66,11 @@ static watched *watch_folder(watch *w, const char *path)
     watched *folder;
 
     if (number < 0 && (w->n_wanted >= FOLDERS_MAX || errno == ENOSPC) && !w->is_full++)
-        log_line(LI_LOG_WARN, "hot reload cannot watch %s and further directories (%s); restart the server to apply changes in them", path,
-                 w->n_wanted < FOLDERS_MAX ? "raise fs.inotify.max_user_watches" : "the project has too many directories");
+        log_line(LI_LOG_WARN,
+                 "hot reload cannot watch %s and further directories (%s); restart the server to apply changes in them",
+                 path,
+                 w->n_wanted < FOLDERS_MAX ? "raise fs.inotify.max_user_watches"
+                                           : "the project has too many directories");
     if (number < 0)
         return NULL;
     if (number >= w->n) {
@@ -107,14 +110,15 @@ static void add_interest(watch *w, const char *path, const subject *s, int is_tr
 /* Files of tools and editors, and installed packages, which are many. */
 int watch_is_ignored(const char *name)
 {
-    static const char *const names[] = { ".", "..", "node_modules", "__pycache__", ".git", ".aws-sam", ".venv", "venv", ".idea", ".vscode",
-                                         ".DS_Store", "4913", NULL };
+    static const char *const names[] = { ".",    "..",    "node_modules", "__pycache__", ".git", ".aws-sam", ".venv",
+                                         "venv", ".idea", ".vscode",      ".DS_Store",   "4913", NULL };
     size_t len = strlen(name), i;
 
     for (i = 0; names[i]; i++)
         if (strcmp(names[i], name) == 0)
             return 1;
-    return len == 0 || name[len - 1] == '~' || (len > 4 && (strcmp(name + len - 4, ".swp") == 0 || strcmp(name + len - 4, ".pyc") == 0)) ||
+    return len == 0 || name[len - 1] == '~' ||
+           (len > 4 && (strcmp(name + len - 4, ".swp") == 0 || strcmp(name + len - 4, ".pyc") == 0)) ||
            strncmp(name, ".#", 2) == 0;
 }
 
@@ -164,8 +168,8 @@ static void watch_content(watch *w, const subject *s, const char *path, int dept
         return;
     folder->walker = s;
     while ((each = readdir(listing)) != NULL) {
-        if (each->d_type == DT_REG || watch_is_ignored(each->d_name) || snprintf(below, sizeof below, "%s/%s", path, each->d_name) >= PATH_MAX ||
-            lstat(below, &info) != 0)
+        if (each->d_type == DT_REG || watch_is_ignored(each->d_name) ||
+            snprintf(below, sizeof below, "%s/%s", path, each->d_name) >= PATH_MAX || lstat(below, &info) != 0)
             continue;
         if (S_ISLNK(info.st_mode))
             watch_tree(w, s, below, depth + 1);
@@ -234,7 +238,8 @@ static void watch_project(const project *proj)
         snprintf(path, sizeof path, "%s/%s", folder, names[i]);
         watch_way(proj->watch, s, path, real, 0);
     }
-    snprintf(path, sizeof path, "%.*s/.aws-sam/build/template.yaml", output ? (int)(output - folder) : PATH_MAX, folder);
+    snprintf(path, sizeof path, "%.*s/.aws-sam/build/template.yaml", output ? (int)(output - folder) : PATH_MAX,
+             folder);
     watch_way(proj->watch, build, path, real, 0);
 }
 
@@ -289,7 +294,9 @@ static int is_program(const char *name)
     char word[12];
 
     snprintf(word, sizeof word, " %.8s ", dot ? dot : "");
-    return strstr(" .py .js .mjs .cjs .ts .rb .sh .so .node .wasm .jar .class .dll .zip ", word) != NULL ? dot != NULL : strcmp(name, "bootstrap") == 0;
+    return strstr(" .py .js .mjs .cjs .ts .rb .sh .so .node .wasm .jar .class .dll .zip ", word) != NULL
+               ? dot != NULL
+               : strcmp(name, "bootstrap") == 0;
 }
 
 /* The name of a function of this subject that is running now, or NULL. */
@@ -299,7 +306,8 @@ static const char *find_running(watch *w, const subject *s)
     li_metrics metrics = LI_METRICS_INIT;
     const cJSON *each = s->functions && w->is_any_running ? s->functions->child : NULL;
 
-    while (each && (li_metrics_get(g->engine, each->valuestring, LI_Z, &metrics) != LI_OK || metrics.concurrent_executions == 0))
+    while (each && (li_metrics_get(g->engine, each->valuestring, LI_Z, &metrics) != LI_OK ||
+                    metrics.concurrent_executions == 0))
         each = each->next;
     g->n_requests--;
     return each ? each->valuestring : NULL;
@@ -311,10 +319,14 @@ static int is_written_by_function(watch *w, const subject *s, const char *path)
 {
     const char *function = is_program(strrchr(path, '/') + 1) ? NULL : find_running(w, s);
 
-    if (function && cJSON_GetArraySize(w->written) < WARNINGS_MAX && !cJSON_GetObjectItemCaseSensitive(w->written, path)) {
+    if (function && cJSON_GetArraySize(w->written) < WARNINGS_MAX &&
+        !cJSON_GetObjectItemCaseSensitive(w->written, path)) {
         cJSON_AddTrueToObject(w->written, path);
-        log_line(LI_LOG_WARN, "%s changed while %s was running, so it does not cause a reload. On AWS the code's folder is read-only: "
-                              "a function must write to /tmp", path, function);
+        log_line(
+            LI_LOG_WARN,
+            "%s changed while %s was running, so it does not cause a reload. On AWS the code's folder is read-only: "
+            "a function must write to /tmp",
+            path, function);
     }
     return function != NULL;
 }
@@ -362,7 +374,8 @@ static void note_event(watch *w, const struct inotify_event *event)
         return;
     snprintf(path, sizeof path, "%s/%s", folder, event->name);
     /* The content of a new file is still to come. */
-    if (!(event->mask & IN_CREATE) || event->mask & IN_ISDIR || (lstat(path, &info) == 0 && (S_ISLNK(info.st_mode) || info.st_nlink > 1)))
+    if (!(event->mask & IN_CREATE) || event->mask & IN_ISDIR ||
+        (lstat(path, &info) == 0 && (S_ISLNK(info.st_mode) || info.st_nlink > 1)))
         note_path(w, path, event->name);
 }
 
@@ -380,7 +393,10 @@ static int is_any_running(const watch *w)
 
 static void read_events(void *user)
 {
-    union { struct inotify_event event; char bytes[16384]; } room;
+    union {
+        struct inotify_event event;
+        char bytes[16384];
+    } room;
     const struct inotify_event *event;
     watch *w = user;
     ssize_t n, at;
@@ -434,7 +450,8 @@ int watch_start(project *proj)
     watch *w = fd >= 0 ? calloc(1, sizeof *w) : NULL;
 
     if (!w) {
-        log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes", strerror(errno));
+        log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes",
+                 strerror(errno));
         return -1;
     }
     pthread_mutex_init(&w->lock, NULL);

@@ -19,7 +19,8 @@ static const char *append(char **room, const char *text)
 int local_code_add(runtimes *all, const char *key, const local_code *code)
 {
     li_status status = LI_OK;
-    local_code *c = malloc(sizeof *c + strlen(key) + strlen(code->folder) + strlen(code->packages) + strlen(code->missing) + strlen(code->path) + 5);
+    local_code *c = malloc(sizeof *c + strlen(key) + strlen(code->folder) + strlen(code->packages) +
+                           strlen(code->missing) + strlen(code->path) + 5);
     local_code *known;
     char *room;
 
@@ -96,8 +97,11 @@ static void log_missing_layer(li_runtime *log, const char *arn)
 {
     char text[600];
 
-    snprintf(text, sizeof text, "The layer %.300s is not available, so the function runs without it. To provide a copy, start lambdainvoked "
-                                "with --layer ARN=PATH\n", arn);
+    snprintf(
+        text, sizeof text,
+        "The layer %.300s is not available, so the function runs without it. To provide a copy, start lambdainvoked "
+        "with --layer ARN=PATH\n",
+        arn);
     li_runtime_log(log, text, LI_Z);
 }
 
@@ -167,7 +171,8 @@ static int needs_surroundings(runtimes *all, const process_spec *of)
         return 0;
     if (named->has_outside_link < 0)
         named->has_outside_link = mounts_has_outside_link(of->folder);
-    return named->has_outside_link > 0 || (strncmp(of->runtime, "nodejs", 6) == 0 && mounts_needs_parent_packages(of->folder));
+    return named->has_outside_link > 0 ||
+           (strncmp(of->runtime, "nodejs", 6) == 0 && mounts_needs_parent_packages(of->folder));
 }
 
 const char *process_open_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
@@ -176,7 +181,8 @@ const char *process_open_code(runtimes *all, process_spec *of, process_code *cod
 
     if (why)
         return why;
-    if ((scratch = scratch_get(all, err)) == NULL || (of->n_layers > 0 && (code->tree = layer_tree_take(all, of, err)) == NULL))
+    if ((scratch = scratch_get(all, err)) == NULL ||
+        (of->n_layers > 0 && (code->tree = layer_tree_take(all, of, err)) == NULL))
         return err->text;
     snprintf(code->scripts, sizeof code->scripts, "%.4000s/runtime", scratch);
     of->runtime_dir = of->scripts = code->scripts;
@@ -236,7 +242,8 @@ int32_t process_can_run(void *user, const li_function_info *function, const char
         reason = find_code(user, &of, &code, NULL, &err);
     if (!reason && of.folder && code.code && is_placeholder(of.folder))
         reason = "Its code is a folder of a template that this server was not started with";
-    else if (!reason && of.folder && !command_is_in_package(of.runtime) && command_make_arguments(&of, &arguments, text, sizeof text) != 0)
+    else if (!reason && of.folder && !command_is_in_package(of.runtime) &&
+             command_make_arguments(&of, &arguments, text, sizeof text) != 0)
         reason = text;
     snprintf(why->text, sizeof why->text, "%.*s", (int)sizeof why->text - 1, reason ? reason : "");
     list_free(arguments);

@@ -18,8 +18,10 @@ const char *command_advice(const char *output, size_t len)
         { "rapid-client.node",
           "aws-lambda-ric cannot load its native module. Uninstall it to use the built-in client, or install cmake, autoconf, libtool and g++ "
           "and run `npm rebuild -g --ignore-scripts=false aws-lambda-ric`" },
-        { "No module named 'boto", "AWS's Python runtime includes boto3, but lambdainvoked does not: run `pip install boto3`" },
-        { " '@aws-sdk/", "AWS's Node.js runtime includes the AWS SDK, but lambdainvoked does not: install the missing package with `npm install -g`" }
+        { "No module named 'boto",
+          "AWS's Python runtime includes boto3, but lambdainvoked does not: run `pip install boto3`" },
+        { " '@aws-sdk/",
+          "AWS's Node.js runtime includes the AWS SDK, but lambdainvoked does not: install the missing package with `npm install -g`" }
     };
     size_t i;
 
@@ -46,14 +48,18 @@ static int command_own(const process_spec *of, char ***arguments, char *why, siz
         *arguments = list_add(*arguments, "%s/%s", folders[i][1], name);
         return problem ? -1 : 0;
     }
-    snprintf(why, size, "Error: Couldn't find valid bootstrap(s): [%.2000s/%.100s /opt/%.100s]", of->task_root, name, name);
+    snprintf(why, size, "Error: Couldn't find valid bootstrap(s): [%.2000s/%.100s /opt/%.100s]", of->task_root, name,
+             name);
     return -1;
 }
 
 static const struct {
     const char *pattern;
     int (*make)(const process_spec *of, char ***arguments, char *why, size_t size);
-} languages[] = { { "python3*", command_python }, { "nodejs*", command_node }, { "java*", command_java }, { "provided*", command_own },
+} languages[] = { { "python3*", command_python },
+                  { "nodejs*", command_node },
+                  { "java*", command_java },
+                  { "provided*", command_own },
                   { "go1.x", command_own } };
 
 const char *command_given(const server_options *o, const char *runtime)
@@ -101,9 +107,12 @@ int command_make_arguments(const process_spec *of, char ***arguments, char *why,
     size_t i;
 
     *arguments = add_wrapper(of, list_new());
-    if (of->is_replay && (given || (strncmp(of->runtime, "python", 6) != 0 && strncmp(of->runtime, "nodejs", 6) != 0))) {
+    if (of->is_replay &&
+        (given || (strncmp(of->runtime, "python", 6) != 0 && strncmp(of->runtime, "nodejs", 6) != 0))) {
         snprintf(why, size, "Replay supports only the built-in Python and Node.js runtimes, not %s",
-                 given ? "a command given with --runtime" : of->runtime[0] ? of->runtime : "a function without a Runtime");
+                 given            ? "a command given with --runtime"
+                 : of->runtime[0] ? of->runtime
+                                  : "a function without a Runtime");
         return -1;
     }
     if (given) {
@@ -113,7 +122,8 @@ int command_make_arguments(const process_spec *of, char ***arguments, char *why,
     for (i = 0; i < sizeof languages / sizeof languages[0]; i++)
         if (fnmatch(languages[i].pattern, of->runtime, 0) == 0)
             return languages[i].make(of, arguments, why, size);
-    snprintf(why, size, "No command is configured for the runtime %s: start lambdainvoked with --runtime '%s=COMMAND'", of->runtime, of->runtime);
+    snprintf(why, size, "No command is configured for the runtime %s: start lambdainvoked with --runtime '%s=COMMAND'",
+             of->runtime, of->runtime);
     return -1;
 }
 

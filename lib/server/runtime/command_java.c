@@ -96,7 +96,8 @@ static void find_repository(char out[PATH_TEXT])
 
     snprintf(out, PATH_TEXT, "%.4000s/.m2/settings.xml", home ? home : "");
     settings = lii_file_read(out, &len, &why);
-    for (given = settings; given && (comment = strstr(given, "<!--")) != NULL && !memmem(given, (size_t)(comment - given), "<localRepository>", 17);)
+    for (given = settings; given && (comment = strstr(given, "<!--")) != NULL &&
+                           !memmem(given, (size_t)(comment - given), "<localRepository>", 17);)
         given = strstr(comment, "-->");
     given = given ? strstr(given, "<localRepository>/") : NULL;
     if (given)
@@ -135,8 +136,9 @@ static int add_client(const process_spec *of, lii_buf *class_path)
     if (brings_client(of))
         return 1;
     find_repository(repository);
-    add_artifact(class_path, repository, "software/amazon/awssdk", "utils-lite");        /* which only newer clients need */
-    return add_artifact(class_path, repository, "com/amazonaws", JAVA_CLIENT) && add_artifact(class_path, repository, "com/amazonaws", "aws-lambda-java-core") &&
+    add_artifact(class_path, repository, "software/amazon/awssdk", "utils-lite"); /* which only newer clients need */
+    return add_artifact(class_path, repository, "com/amazonaws", JAVA_CLIENT) &&
+           add_artifact(class_path, repository, "com/amazonaws", "aws-lambda-java-core") &&
            add_artifact(class_path, repository, "com/amazonaws", "aws-lambda-java-serialization");
 }
 
@@ -156,11 +158,14 @@ int command_java(const process_spec *of, char ***arguments, char *why, size_t si
     lii_buf class_path;
 
     if (version < 0) {
-        snprintf(why, size, "java was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'", of->runtime);
+        snprintf(why, size,
+                 "java was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'",
+                 of->runtime);
         return -1;
     }
     if (version > 0 && version != wanted) {
-        snprintf(why, size, "%.40s functions run on Java %d (%.1000s). To match AWS, install Java %d and set JAVA_HOME", of->runtime, version, java, wanted);
+        snprintf(why, size, "%.40s functions run on Java %d (%.1000s). To match AWS, install Java %d and set JAVA_HOME",
+                 of->runtime, version, java, wanted);
         machine_notice(of->all, LI_LOG_WARN, why);
     }
     lii_buf_init(&class_path, &lii_malloc_allocator);
@@ -169,11 +174,15 @@ int command_java(const process_spec *of, char ***arguments, char *why, size_t si
     if (of->merged[0])
         lii_buf_addf(&class_path, ":%s/java/lib/*", of->opt);
     *arguments = list_add(add_options(of, list_add(*arguments, "%s", java), version), "-cp");
-    *arguments = lii_buf_add_byte(&class_path, '\0') == LI_OK ? list_add(*arguments, "%s", class_path.data) : list_add_all(*arguments, NULL);
-    *arguments = list_add(list_add(*arguments, "com.amazonaws.services.lambda.runtime.api.client.AWSLambda"), "%s", of->handler);
+    *arguments = lii_buf_add_byte(&class_path, '\0') == LI_OK ? list_add(*arguments, "%s", class_path.data)
+                                                              : list_add_all(*arguments, NULL);
+    *arguments =
+        list_add(list_add(*arguments, "com.amazonaws.services.lambda.runtime.api.client.AWSLambda"), "%s", of->handler);
     lii_buf_fini(&class_path);
     if (!is_found)
-        snprintf(why, size, "AWS's runtime client for Java is neither in the function's code nor in the local Maven repository. To fetch it, run: "
-                            "mvn dependency:get -Dartifact=com.amazonaws:" JAVA_CLIENT ":" JAVA_CLIENT_VERSION);
+        snprintf(
+            why, size,
+            "AWS's runtime client for Java is neither in the function's code nor in the local Maven repository. To fetch it, run: "
+            "mvn dependency:get -Dartifact=com.amazonaws:" JAVA_CLIENT ":" JAVA_CLIENT_VERSION);
     return is_found ? 0 : -1;
 }

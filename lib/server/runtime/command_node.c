@@ -40,9 +40,11 @@ static int add_client_script(char path[PATH_TEXT])
 {
     cJSON *package = read_package(path);
     const cJSON *bin = cJSON_GetObjectItemCaseSensitive(package, "bin");
-    const char *script = cJSON_GetStringValue(cJSON_IsObject(bin) ? cJSON_GetObjectItemCaseSensitive(bin, NODE_CLIENT) : bin);
+    const char *script =
+        cJSON_GetStringValue(cJSON_IsObject(bin) ? cJSON_GetObjectItemCaseSensitive(bin, NODE_CLIENT) : bin);
     size_t len = strlen(path);
-    int is_there = script && (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", script) < PATH_TEXT - len && access(path, R_OK) == 0;
+    int is_there = script && (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", script) < PATH_TEXT - len &&
+                   access(path, R_OK) == 0;
 
     if (!is_there)
         path[len] = '\0';
@@ -73,7 +75,8 @@ static int find_node_client(const process_spec *of, char out[PATH_TEXT])
             return 1;
         folder += len;
     }
-    return is_client_beside(NODE_CLIENT, out) || is_client_beside("node", out) || is_client_in("/usr/local", 10, "/lib/node_modules", out) ||
+    return is_client_beside(NODE_CLIENT, out) || is_client_beside("node", out) ||
+           is_client_in("/usr/local", 10, "/lib/node_modules", out) ||
            is_client_in("/usr", 4, "/lib/node_modules", out);
 }
 
@@ -95,8 +98,10 @@ void command_node_packages(const process_spec *of, char out[PATH_TEXT])
         *strrchr(out, '/') = '\0';
     else if ((n = machine_find("node", out)) < 9 || n > PATH_TEXT - 20 || strcmp(out + n - 9, "/bin/node") != 0)
         out[0] = '\0';
-    else                         /* Debian's npm installs below /usr/local */
-        strcpy(out + n - 9, strcmp(out, "/usr/bin/node") == 0 && access("/usr/lib/node_modules", F_OK) != 0 ? "/local/lib/node_modules" : "/lib/node_modules");
+    else /* Debian's npm installs below /usr/local */
+        strcpy(out + n - 9, strcmp(out, "/usr/bin/node") == 0 && access("/usr/lib/node_modules", F_OK) != 0
+                                ? "/local/lib/node_modules"
+                                : "/lib/node_modules");
 }
 
 int command_node(const process_spec *of, char ***arguments, char *why, size_t size)
@@ -105,11 +110,16 @@ int command_node(const process_spec *of, char ***arguments, char *why, size_t si
     int has_client = !of->is_replay && find_node_client(of, client);
 
     if (!find_node(of, node)) {
-        snprintf(why, size, "node was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'", of->runtime);
+        snprintf(why, size,
+                 "node was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'",
+                 of->runtime);
         return -1;
     }
     if (has_client && !add_client_script(client)) {
-        snprintf(why, size, "The executable named by package.json in %.2000s is missing: install aws-lambda-ric again, or remove it", client);
+        snprintf(
+            why, size,
+            "The executable named by package.json in %.2000s is missing: install aws-lambda-ric again, or remove it",
+            client);
         return -1;
     }
     if (!has_client)

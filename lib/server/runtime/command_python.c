@@ -25,7 +25,8 @@ static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
     if (!template || !of->is_of_template || !realpath(template, project))
         return 0;
     top = (size_t)(strrchr(project, '/') - project);
-    if (getcwd(here, sizeof here) && strlen(here) > 1 && strncmp(project, here, strlen(here)) == 0 && strchr("/", project[strlen(here)]))
+    if (getcwd(here, sizeof here) && strlen(here) > 1 && strncmp(project, here, strlen(here)) == 0 &&
+        strchr("/", project[strlen(here)]))
         top = strlen(here);
     for (i = 0; i < 2; i++)
         for (len = strlen(starts[i]); len >= top && len > 0 && strncmp(starts[i], project, top) == 0; len--)
@@ -53,7 +54,8 @@ static int find_on_path(const process_spec *of, char out[PATH_TEXT])
     for (folder = folder ? folder : "/usr/bin:/bin"; *folder; folder += *folder == ':') {
         size_t len = strcspn(folder, ":");
 
-        if (folder[0] == '/' && !strchr(of->runtime, '/') && is_program_at(out, folder, len, "", of->runtime) && machine_resolve_python(of->all, out))
+        if (folder[0] == '/' && !strchr(of->runtime, '/') && is_program_at(out, folder, len, "", of->runtime) &&
+            machine_resolve_python(of->all, out))
             return 1;
         if (folder[0] == '/' && is_activated(folder, len) && is_program_at(out, folder, len, "", "python3"))
             return 1;
@@ -67,7 +69,9 @@ int command_python(const process_spec *of, char ***arguments, char *why, size_t 
     char python[PATH_TEXT];
 
     if (!find_project_venv(of, python) && !find_on_path(of, python)) {
-        snprintf(why, size, "python3 was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'", of->runtime);
+        snprintf(why, size,
+                 "python3 was not found on PATH: install it, or start lambdainvoked with --runtime '%s=COMMAND'",
+                 of->runtime);
         return -1;
     }
     *arguments = list_add(list_add(*arguments, "%s", python), "%s/bootstrap.py", of->runtime_dir);

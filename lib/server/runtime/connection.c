@@ -23,19 +23,19 @@ struct runtime_connection {
     li_runtime_request *request; /* until it has ended */
     char *in;                    /* unconsumed input; it may be all->scratch while the thread serves this connection */
     size_t n_in, size_in;
-    uint64_t left;               /* bytes of the body or of the current chunk */
+    uint64_t left; /* bytes of the body or of the current chunk */
     int fd;
     int state;
-    int is_last;                 /* the connection closes after this response */
-    uint32_t events;             /* that epoll waits for */
+    int is_last;     /* the connection closes after this response */
+    uint32_t events; /* that epoll waits for */
 
     /* Responses come from any thread, so runtimes.lock guards the rest. */
-    int is_asked;                /* the response has not been written yet */
-    int is_full;                 /* backpressure: the library cannot take more of the body yet */
-    int is_due;                  /* it is in runtimes.again */
-    int has_more;                /* the client has sent more before it got its response */
-    int is_gone;                 /* the client has disconnected; the connection is freed after its response */
-    char *out;                   /* the part of a response that the socket did not take at once */
+    int is_asked; /* the response has not been written yet */
+    int is_full;  /* backpressure: the library cannot take more of the body yet */
+    int is_due;   /* it is in runtimes.again */
+    int has_more; /* the client has sent more before it got its response */
+    int is_gone;  /* the client has disconnected; the connection is freed after its response */
+    char *out;    /* the part of a response that the socket did not take at once */
     size_t n_out, at_out;
 };
 
@@ -46,7 +46,11 @@ static void watch(runtime_connection *c, uint32_t events)
     struct epoll_event event = { .events = events, .data.ptr = c };
 
     if (events != c->events)
-        epoll_ctl(c->all->epoll_fd, events == 0 ? EPOLL_CTL_DEL : c->events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, c->fd, &event);
+        epoll_ctl(c->all->epoll_fd,
+                  events == 0      ? EPOLL_CTL_DEL
+                  : c->events == 0 ? EPOLL_CTL_ADD
+                                   : EPOLL_CTL_MOD,
+                  c->fd, &event);
     c->events = events;
 }
 
@@ -153,7 +157,7 @@ static void write_answer(runtime_connection *c, const char *head, size_t n_head,
     size_t all = n_head + body.len, done = sent > 0 ? (size_t)sent : 0;
 
     if (done == all || (sent < 0 && errno != EAGAIN))
-        return;                  /* or its client has gone, which the thread finds out */
+        return; /* or its client has gone, which the thread finds out */
     c->out = malloc(all - done);
     if (!c->out) {
         c->is_last = 1;
@@ -187,7 +191,8 @@ static size_t write_head(const runtime_connection *c, const li_api_response *giv
     const char *begin = out;
 
     out = put_number(stpcpy(out, "HTTP/1.1 "), (size_t)given->status);
-    out = put_number(stpcpy(out, given->status < 300 ? " OK\r\nContent-Length: " : " Error\r\nContent-Length: "), given->body.len);
+    out = put_number(stpcpy(out, given->status < 300 ? " OK\r\nContent-Length: " : " Error\r\nContent-Length: "),
+                     given->body.len);
     out = stpcpy(out, c->is_last ? "\r\nConnection: close\r\n" : "\r\n");
     for (h = given->headers; h < end; h++) {
         out = mempcpy(mempcpy(out, h->name.ptr, h->name.len), ": ", 2);
@@ -210,7 +215,7 @@ static void connection_respond(void *user, const li_api_response *given)
     if (head)
         write_answer(c, head, write_head(c, given, head), given->body);
     else
-        c->is_last = 1;          /* without memory its client learns it by the end */
+        c->is_last = 1; /* without memory its client learns it by the end */
     if (head != small)
         free(head);
     pthread_mutex_lock(&c->all->lock);
@@ -291,7 +296,7 @@ static int give(runtime_connection *c)
 
     if (n == 0)
         return 0;
-    c->is_full = 1;              /* nobody else knows of it, until the library says that it is */
+    c->is_full = 1; /* nobody else knows of it, until the library says that it is */
     if (li_runtime_add(c->request, c->in, n) == LI_OK) {
         c->is_full = 0;
         c->left -= n;
@@ -299,7 +304,7 @@ static int give(runtime_connection *c)
         return 1;
     }
     pthread_mutex_lock(&c->all->lock);
-    is_full = c->is_full;        /* there may be room by now */
+    is_full = c->is_full; /* there may be room by now */
     pthread_mutex_unlock(&c->all->lock);
     return !is_full;
 }
@@ -425,10 +430,10 @@ static void leave(runtime_connection *c)
     c->is_gone = 1;
     pthread_mutex_unlock(&c->all->lock);
     watch(c, 0);
-    if (waits || is_full)        /* somebody else still has it, and says when not */
+    if (waits || is_full) /* somebody else still has it, and says when not */
         return;
     if (c->request)
-        end(c, NULL, 0, 0);      /* which is answered at once, to nobody */
+        end(c, NULL, 0, 0); /* which is answered at once, to nobody */
     connection_free(c);
 }
 
@@ -441,7 +446,8 @@ void connection_serve(runtime_connection *c)
     is_full = c->is_full;
     is_gone = c->is_gone;
     pthread_mutex_unlock(&c->all->lock);
-    if (is_gone || (!is_asked && c->n_out > 0 && !drain(c)) || (!is_full && c->n_in < LONGEST_HEAD + PIECE && !fill(c))) {
+    if (is_gone || (!is_asked && c->n_out > 0 && !drain(c)) ||
+        (!is_full && c->n_in < LONGEST_HEAD + PIECE && !fill(c))) {
         leave(c);
         return;
     }

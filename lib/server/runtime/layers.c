@@ -21,9 +21,9 @@ enum { MAX_UNUSED_TREES = 8, MAX_LAYER_FILES = 500000 };
 
 struct layer_tree {
     layer_tree *next;
-    unsigned n_users;            /* process_lock guards these two */
-    pthread_mutex_t lock;        /* held while the layers are merged */
-    char path[PATH_TEXT];        /* "": they are not merged yet */
+    unsigned n_users;     /* process_lock guards these two */
+    pthread_mutex_t lock; /* held while the layers are merged */
+    char path[PATH_TEXT]; /* "": they are not merged yet */
     char key[];
 };
 
@@ -34,7 +34,9 @@ static int names_layer(const char *key, const char *arn)
     char unversioned[400];
 
     snprintf(unversioned, sizeof unversioned, "%.*s", name ? (int)(name + 7 + strcspn(name + 7, ":") - arn) : 0, arn);
-    return fnmatch(key, arn, 0) == 0 || (name && name - arn < 300 && (fnmatch(key, unversioned, 0) == 0 || strcmp(key, unversioned + (name + 7 - arn)) == 0));
+    return fnmatch(key, arn, 0) == 0 ||
+           (name && name - arn < 300 &&
+            (fnmatch(key, unversioned, 0) == 0 || strcmp(key, unversioned + (name + 7 - arn)) == 0));
 }
 
 const char *layer_given(const server_options *o, const char *arn)
@@ -53,7 +55,7 @@ const char *layer_given(const server_options *o, const char *arn)
 /* ---- merging. These functions return 0, or -1 with errno, and with the path that has failed in `from`. */
 
 typedef struct merge {
-    char root[PATH_TEXT];        /* the real path of the layer */
+    char root[PATH_TEXT]; /* the real path of the layer */
     char from[PATH_TEXT], to[PATH_TEXT];
     unsigned n_files;
 } merge;
@@ -67,7 +69,8 @@ typedef struct ancestor {
 
 static int copy_file(const merge *m, const struct stat *info)
 {
-    int from = open(m->from, O_RDONLY | O_CLOEXEC), to = from >= 0 ? open(m->to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, info->st_mode & 0777) : -1;
+    int from = open(m->from, O_RDONLY | O_CLOEXEC),
+        to = from >= 0 ? open(m->to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, info->st_mode & 0777) : -1;
     ssize_t n = to >= 0 ? 1 : -1;
     int error;
 
@@ -93,7 +96,10 @@ static size_t read_kept_link(const merge *m, char target[PATH_TEXT])
     if (n <= 0)
         return 0;
     target[n] = '\0';
-    return !realpath(m->from, real) || (target[0] != '/' && strncmp(real, m->root, root) == 0 && strchr("/", real[root])) ? (size_t)n : 0;
+    return !realpath(m->from, real) ||
+                   (target[0] != '/' && strncmp(real, m->root, root) == 0 && strchr("/", real[root]))
+               ? (size_t)n
+               : 0;
 }
 
 static int merge_folder(merge *m, const ancestor *parent, const struct stat *info);
@@ -139,7 +145,8 @@ static int merge_folder(merge *m, const ancestor *parent, const struct stat *inf
             continue;
         errno = ENAMETOOLONG;
         failed = (size_t)snprintf(m->from + from, PATH_TEXT - from, "/%s", entry->d_name) >= PATH_TEXT - from ||
-                 (size_t)snprintf(m->to + to, PATH_TEXT - to, "/%s", entry->d_name) >= PATH_TEXT - to || merge_entry(m, &here) != 0;
+                 (size_t)snprintf(m->to + to, PATH_TEXT - to, "/%s", entry->d_name) >= PATH_TEXT - to ||
+                 merge_entry(m, &here) != 0;
     }
     error = errno;
     closedir(folder);
@@ -182,7 +189,9 @@ static int merge_layer(merge *m, const char *layer, const char *tree, li_error *
     }
     if (failed)
         snprintf(err->text, sizeof err->text, "Cannot extract a layer: %.120s: %.100s", m->from,
-                 why.text[0] ? why.text : errno == EFBIG ? "it has too many files" : strerror(errno));
+                 why.text[0]      ? why.text
+                 : errno == EFBIG ? "it has too many files"
+                                  : strerror(errno));
     if (unpacked[0])
         scratch_remove(unpacked);
     return failed ? -1 : 0;
@@ -196,7 +205,8 @@ static void merge_layers(const runtimes *all, const process_spec *of, layer_tree
 
     snprintf(path, sizeof path, "%.4000s/opt-XXXXXX", all->scratch_folder);
     if (!m || !mkdtemp(path)) {
-        snprintf(err->text, sizeof err->text, "Cannot create a folder for the layers in %.150s: %s", all->scratch_folder, strerror(errno));
+        snprintf(err->text, sizeof err->text, "Cannot create a folder for the layers in %.150s: %s",
+                 all->scratch_folder, strerror(errno));
         free(m);
         return;
     }
@@ -285,7 +295,8 @@ void layer_tree_release(runtimes *all, layer_tree *tree)
         return;
     pthread_mutex_lock(&all->process_lock);
     tree->n_users--;
-    for (link = &all->layer_trees; *link && ((*link)->n_users > 0 || ++n_unused <= MAX_UNUSED_TREES); link = &(*link)->next)
+    for (link = &all->layer_trees; *link && ((*link)->n_users > 0 || ++n_unused <= MAX_UNUSED_TREES);
+         link = &(*link)->next)
         continue;
     oldest = *link;
     if (oldest)

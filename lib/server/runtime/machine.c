@@ -109,7 +109,7 @@ int machine_resolve_python(runtimes *all, char path[PATH_TEXT])
     if (!remember(all, shim, NULL, path)) {
         if (machine_run(arguments, path, PATH_TEXT) != 0)
             path[0] = '\0';
-        else if (access(path, X_OK) != 0)        /* it has printed something else first */
+        else if (access(path, X_OK) != 0) /* it has printed something else first */
             memcpy(path, shim, sizeof shim);
         remember(all, shim, path, NULL);
     }
@@ -154,10 +154,12 @@ const char *machine_check_program(const char *path)
     if (access(path, X_OK) != 0)
         return "permission denied";
     if (len > MACHINE + 2 && memcmp(start, ELFMAG, SELFMAG) == 0) {
-        int is_foreign = read_start("/proc/self/exe", ours, sizeof ours) > MACHINE + 2 && start[EI_CLASS] == ours[EI_CLASS] &&
-                         memcmp(start + MACHINE, ours + MACHINE, 2) != 0;
+        int is_foreign = read_start("/proc/self/exe", ours, sizeof ours) > MACHINE + 2 &&
+                         start[EI_CLASS] == ours[EI_CLASS] && memcmp(start + MACHINE, ours + MACHINE, 2) != 0;
 
-        return is_foreign && !has_emulator() ? "exec format error (it was built for another processor than this machine's)" : NULL;
+        return is_foreign && !has_emulator()
+                   ? "exec format error (it was built for another processor than this machine's)"
+                   : NULL;
     }
     if (strncmp(start, "#!", 2) != 0)
         return "exec format error (it is neither a Linux program nor a script that begins with #!)";
@@ -166,7 +168,8 @@ const char *machine_check_program(const char *path)
     if (len > 0 && interpreter[len - 1] == '\r')
         return "no such file or directory (its first line ends in a carriage return: save it with Unix line endings)";
     interpreter[strcspn(interpreter, " \t\n")] = '\0';
-    if (strncmp(interpreter, "/opt/", 5) != 0 && strncmp(interpreter, "/var/task/", 10) != 0 && interpreter[0] == '/' && access(interpreter, X_OK) != 0)
+    if (strncmp(interpreter, "/opt/", 5) != 0 && strncmp(interpreter, "/var/task/", 10) != 0 && interpreter[0] == '/' &&
+        access(interpreter, X_OK) != 0)
         return "no such file or directory (the interpreter in its first line is missing)";
     return NULL;
 }

@@ -37,7 +37,8 @@ static char **add_entries(char **arguments, const char *parent, const char *othe
             continue;
         n = readlink(path, target, sizeof target - 1);
         target[n > 0 ? n : 0] = '\0';
-        arguments = n > 0 ? add_pair(arguments, "--symlink", target, path) : add_pair(arguments, "--dev-bind-try", path, path);
+        arguments = n > 0 ? add_pair(arguments, "--symlink", target, path)
+                          : add_pair(arguments, "--dev-bind-try", path, path);
     }
     if (folder)
         closedir(folder);
@@ -56,7 +57,7 @@ static char **add_machine(const runtimes *all)
 typedef struct visible {
     const process_spec *of;
     char **paths;
-    int is_only_opt;             /* a path below /tmp means the function's own */
+    int is_only_opt; /* a path below /tmp means the function's own */
 } visible;
 
 /* Keep the first folder on a path that the layers do not have, such as /opt/conda of /opt/conda/bin/python. */
@@ -77,7 +78,8 @@ static void keep_path(visible *v, const char *text, size_t len)
             break;
         path[0] = '\0';
     } while (end < len && S_ISDIR(info.st_mode));
-    if (strlen(path) < 6 || path[strlen(path) - 1] == '/' || strstr(path, "/..") || strcmp(path + 4, "/.") == 0 || access(path, F_OK) != 0)
+    if (strlen(path) < 6 || path[strlen(path) - 1] == '/' || strstr(path, "/..") || strcmp(path + 4, "/.") == 0 ||
+        access(path, F_OK) != 0)
         return;
     for (i = 0; v->paths && v->paths[i]; i++)
         if (strcmp(v->paths[i], path) == 0)
@@ -162,7 +164,7 @@ static char **find_visible(const process_spec *of, const process_command *c)
         keep_paths_in(&v, *text);
     }
     v.is_only_opt = 0;
-    keep_programs_in(&v, "python3 node java");   /* which scripts and extensions start */
+    keep_programs_in(&v, "python3 node java"); /* which scripts and extensions start */
     keep_programs_in(&v, given ? given : "");
     keep_real_path(&v, ".");
     keep_real_path(&v, of->context->options.template);
@@ -197,7 +199,8 @@ static char **add_layer_entries(const process_spec *of, char **arguments, char *
             continue;
         snprintf(to, sizeof to, "/opt%.3000s/%s", below, entry->d_name);
         snprintf(from, sizeof from, "%s%s", of->merged, to + 4);
-        arguments = leads_to_visible(visible_paths, to) ? add_layer_entries(of, arguments, visible_paths, to + 4) : add_pair(arguments, "--ro-bind-try", from, to);
+        arguments = leads_to_visible(visible_paths, to) ? add_layer_entries(of, arguments, visible_paths, to + 4)
+                                                        : add_pair(arguments, "--ro-bind-try", from, to);
     }
     if (folder)
         closedir(folder);
@@ -221,9 +224,11 @@ static char **add_shared_folders(const process_spec *of, char **arguments)
     char folder[PATH_TEXT];
     struct stat info;
 
-    cJSON_ArrayForEach(variable, cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables"))
+    cJSON_ArrayForEach(variable, cJSON_GetObjectItemCaseSensitive(
+                                     cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables"))
     {
-        if (!cJSON_IsString(variable) || strncmp(variable->valuestring, "/tmp/", 5) != 0 || strstr(variable->valuestring, "/.."))
+        if (!cJSON_IsString(variable) || strncmp(variable->valuestring, "/tmp/", 5) != 0 ||
+            strstr(variable->valuestring, "/.."))
             continue;
         snprintf(folder, sizeof folder, "%s", variable->valuestring);
         if (stat(folder, &info) != 0 || !S_ISDIR(info.st_mode))
@@ -243,11 +248,13 @@ static char **add_function(const process_spec *of, char **arguments, char *const
     arguments = add_pair(add_pair(arguments, "--bind", of->temp, "/tmp"), "--ro-bind", of->scripts, "/var/runtime");
     arguments = add_opt(of, arguments, visible_paths);
     for (; *visible_paths; visible_paths++)
-        arguments = add_pair(arguments, (*visible_paths)[1] == 't' ? "--ro-bind-try" : "--bind-try", *visible_paths, *visible_paths);
+        arguments = add_pair(arguments, (*visible_paths)[1] == 't' ? "--ro-bind-try" : "--bind-try", *visible_paths,
+                             *visible_paths);
     arguments = add_shared_folders(of, arguments);
     arguments = list_add(list_add(arguments, "--remount-ro"), "/opt");
     if (of->needs_surroundings)
-        arguments = add_pair(add_pair(arguments, "--ro-bind", of->folder, of->folder), "--symlink", of->folder, "/var/task");
+        arguments =
+            add_pair(add_pair(arguments, "--ro-bind", of->folder, of->folder), "--symlink", of->folder, "/var/task");
     else
         arguments = add_pair(arguments, "--ro-bind", of->folder, "/var/task");
     snprintf(path, sizeof path, "%s/extensions", of->merged);
@@ -304,13 +311,15 @@ static int has_outside_link(const char *root, char path[PATH_TEXT], int depth, u
 
     while (folder && !has && *budget > 0 && (entry = readdir(folder)) != NULL) {
         --*budget;
-        if (entry->d_type == DT_REG || (entry->d_name[0] == '.' && entry->d_type != DT_LNK) || strcmp(entry->d_name + (entry->d_name[0] == '.'), "venv") == 0 ||
+        if (entry->d_type == DT_REG || (entry->d_name[0] == '.' && entry->d_type != DT_LNK) ||
+            strcmp(entry->d_name + (entry->d_name[0] == '.'), "venv") == 0 ||
             (size_t)snprintf(path + len, PATH_TEXT - len, "/%s", entry->d_name) >= PATH_TEXT - len)
             continue;
         if (entry->d_type != DT_DIR && readlink(path, real, 1) > 0)
             has = realpath(path, real) && (strncmp(real, root, root_len) != 0 || !strchr("/", real[root_len]));
         else
-            has = has_outside_link(root, path, strcmp(entry->d_name, "node_modules") == 0 && depth > 2 ? 2 : depth - 1, budget);
+            has = has_outside_link(root, path, strcmp(entry->d_name, "node_modules") == 0 && depth > 2 ? 2 : depth - 1,
+                                   budget);
     }
     if (folder)
         closedir(folder);
@@ -340,7 +349,8 @@ int mounts_needs_parent_packages(const char *folder)
     int has_package = has_entry(folder, len, "package.json");
 
     while (len-- > 1)
-        if (folder[len] == '/' && (has_entry(folder, len, "node_modules") || (!has_package && has_entry(folder, len, "package.json"))))
+        if (folder[len] == '/' &&
+            (has_entry(folder, len, "node_modules") || (!has_package && has_entry(folder, len, "package.json"))))
             return 1;
     return 0;
 }
@@ -370,6 +380,8 @@ void mounts_print_summary(const runtimes *all)
     if (all->bubblewrap[0])
         printf("Functions have their code read-only at /var/task, their layers at /opt, and a /tmp of their own.\n");
     else if (all->why_no_mounts[0])
-        printf("Note: %s, so functions have no /var/task and no /opt, can write to their code, and share this machine's /tmp.\n", all->why_no_mounts);
+        printf(
+            "Note: %s, so functions have no /var/task and no /opt, can write to their code, and share this machine's /tmp.\n",
+            all->why_no_mounts);
     fflush(stdout);
 }

@@ -19,16 +19,16 @@ enum { N_PORTS = 65536 };
 enum { DAEMON = N_PORTS + 1, NO_ADDRESS }; /* for epoll, beside ports */
 
 enum {
-    CONNECTIONS = 4,          /* of a runtime: most have one, Node has another for a stream */
-    BACKLOG = 64,           /* beyond it a client waits a second for its connection */
+    CONNECTIONS = 4, /* of a runtime: most have one, Node has another for a stream */
+    BACKLOG = 64,    /* beyond it a client waits a second for its connection */
 };
 
 /* ---- ports */
 
 typedef struct runtime_port {
     runtimes *all;
-    li_runtime *runtime;         /* retained until the port is closed */
-    void *process;               /* of process_start */
+    li_runtime *runtime; /* retained until the port is closed */
+    void *process;       /* of process_start */
     int fd;
     uint16_t number;
 } runtime_port;
@@ -36,7 +36,9 @@ typedef struct runtime_port {
 /* A socket on a port of loopback; number 0: any. -1 with errno. */
 static int open_port(uint16_t *number)
 {
-    struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(*number), .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    struct sockaddr_in address = { .sin_family = AF_INET,
+                                   .sin_port = htons(*number),
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = *number != 0, failed;
     socklen_t size = sizeof address;
 
@@ -200,7 +202,7 @@ int runtimes_step_aside(runtimes *all)
     if (!pthread_equal(pthread_self(), all->thread) || !all->is_with_daemon || all->has_deputy)
         return 0;
     all->has_deputy = 1;
-    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, all->daemon_fd, NULL);       /* it waits for us */
+    epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, all->daemon_fd, NULL); /* it waits for us */
     if (pthread_create(&all->deputy, NULL, stand_in, all) == 0)
         return 1;
     all->has_deputy = 0;
@@ -227,7 +229,8 @@ int runtimes_start(runtimes *all)
     pthread_mutex_init(&all->lock, NULL);
     all->max_connections = all->context->options.max_processes * CONNECTIONS;
     /* Pages that nobody touches take no memory; calloc may clear what was in use before, and so touch all. */
-    all->ports = mmap(NULL, N_PORTS * sizeof(runtime_port *), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    all->ports =
+        mmap(NULL, N_PORTS * sizeof(runtime_port *), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     all->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (all->ports != MAP_FAILED && epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, all->wake_fd, &wake) == 0 &&
@@ -239,7 +242,7 @@ int runtimes_start(runtimes *all)
 
 void runtimes_join(runtimes *all, int fd, int (*run)(void *daemon), void *daemon)
 {
-    pthread_mutex_lock(&all->lock);      /* the thread takes it in each iteration, and so sees these */
+    pthread_mutex_lock(&all->lock); /* the thread takes it in each iteration, and so sees these */
     all->daemon_fd = fd;
     all->run_daemon = run;
     all->daemon = daemon;
@@ -297,7 +300,7 @@ static int32_t start(void *user, li_runtime *runtime, li_init *init, void **proc
     }
     snprintf(address, sizeof address, "127.0.0.1:%u", port->number);
     *process = port;
-    is_aside = runtimes_step_aside(all);         /* its code may have to be unpacked first */
+    is_aside = runtimes_step_aside(all); /* its code may have to be unpacked first */
     verdict = process_start(all, runtime, init, address, &port->process);
     if (is_aside)
         runtimes_come_back(all);
@@ -347,14 +350,15 @@ static li_status attach(runtimes *all, generation *g, const char *text, li_error
     if (status == LI_E_CONFLICT)
         status = li_function_describe(g->engine, text, len, NULL, 0, &info, err);
     if (status == LI_OK && info.binding[0] && strcmp(info.binding, "proc:") != 0) {
-        snprintf(err->text, sizeof err->text, "--attach %s: cannot attach a runtime to a function with a C handler", text);
+        snprintf(err->text, sizeof err->text, "--attach %s: cannot attach a runtime to a function with a C handler",
+                 text);
         return LI_E_INVALID;
     }
     if (status == LI_OK)
         status = li_runtimes_attach(g->runtimes, text, len, &runtime, err);
     if (status != LI_OK)
         return status;
-    if (port) {                  /* after a reset: its next connections are the new engine's */
+    if (port) { /* after a reset: its next connections are the new engine's */
         pthread_mutex_lock(&all->lock);
         li_runtime_release(port->runtime);
         port->runtime = runtime;

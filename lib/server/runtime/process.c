@@ -17,33 +17,33 @@ enum { GRACE_MS = 300, EXTENSION_GRACE_MS = 2000 };
 
 typedef struct child {
     struct environment *environment;
-    const char *name;            /* of an extension; NULL for the runtime */
-    li_process *process;         /* set before any of its callbacks */
+    const char *name;    /* of an extension; NULL for the runtime */
+    li_process *process; /* set before any of its callbacks */
     _Atomic int is_started;
 } child;
 
 typedef struct environment {
     runtimes *all;
-    li_runtime *runtime;         /* retained while there is a user. The library frees this struct together with it */
-    _Atomic int n_users;         /* the port until process_stop, each running process, and the telemetry until it is flushed */
+    li_runtime *runtime; /* retained while there is a user. The library frees this struct together with it */
+    _Atomic int n_users; /* the port until process_stop, each running process, and the telemetry until it is flushed */
     process_code code;
     telemetry telemetry;
-    char **names;                /* of the external extensions */
+    char **names; /* of the external extensions */
     size_t n_extensions;
     uint16_t web_port;
     int wants_advice;
     void (*close_port)(void *port);
     void *port;
-    process_command command;     /* of the runtime, until it is started */
+    process_command command; /* of the runtime, until it is started */
     li_process_options options;
     char folder[PATH_TEXT];
 
     /* guards the following, and is held while a process is started. The library is not called under it */
     pthread_mutex_t lock;
-    int is_ending;               /* the runtime must not be started any more */
-    int is_lingering;            /* it counts in runtimes.n_lingering */
-    int is_closed;               /* the handles of the processes are freed */
-    child children[];            /* the runtime, and then the extensions */
+    int is_ending;    /* the runtime must not be started any more */
+    int is_lingering; /* it counts in runtimes.n_lingering */
+    int is_closed;    /* the handles of the processes are freed */
+    child children[]; /* the runtime, and then the extensions */
 } environment;
 
 static void free_environment(void *user)
@@ -168,7 +168,8 @@ static size_t take_notices(environment *e, const char *text, size_t len)
     const char *at = text, *end, *words;
     char line[1000];
 
-    while ((size_t)(text + len - at) > sizeof mark && memcmp(at, mark, sizeof mark - 1) == 0 && (end = memchr(at, '\n', (size_t)(text + len - at))) != NULL) {
+    while ((size_t)(text + len - at) > sizeof mark && memcmp(at, mark, sizeof mark - 1) == 0 &&
+           (end = memchr(at, '\n', (size_t)(text + len - at))) != NULL) {
         snprintf(line, sizeof line, "%.*s", (int)(end - at), at);
         words = strchr(line + sizeof mark - 1, ' ');
         machine_notice(e->all, line[sizeof mark - 1] == 'w' ? LI_LOG_WARN : LI_LOG_INFO, words ? words + 1 : "");
@@ -197,7 +198,9 @@ static void on_output(void *user, const char *text, size_t len)
 {
     const child *c = user;
     environment *e = c->environment;
-    const char *advice = !c->name && e->wants_advice && memmem(text, len, "Error", 5) ? command_advice(text, len) : NULL, *notice;
+    const char *advice = !c->name && e->wants_advice && memmem(text, len, "Error", 5) ? command_advice(text, len)
+                                                                                      : NULL,
+               *notice;
 
     while (len > 0) {
         size_t n = take_notices(e, text, len);
@@ -242,7 +245,7 @@ static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
     const child *c = user;
     environment *e = c->environment;
 
-    pthread_mutex_lock(&e->lock);                /* waits until is_started is set */
+    pthread_mutex_lock(&e->lock); /* waits until is_started is set */
     e->is_ending |= !c->name;
     pthread_mutex_unlock(&e->lock);
     if (is_out_of_memory)
@@ -324,7 +327,8 @@ static void start_extension(environment *e, const process_spec *of, child *c)
     li_error err = LI_ERROR_INIT;
     process_command command;
 
-    if (command_make(of, c->name, &command, err.text, sizeof err.text) != 0 || start_child(c, process_options(of, &command), &err) != LI_OK) {
+    if (command_make(of, c->name, &command, err.text, sizeof err.text) != 0 ||
+        start_child(c, process_options(of, &command), &err) != LI_OK) {
         log_start_error(e, err.text);
         li_runtime_extension_exited(e->runtime, c->name, 127);
     }
@@ -351,10 +355,13 @@ static void on_platform_event(void *user, const char *type, const char *json, si
 }
 
 /* Takes code and names, unless it returns NULL. */
-static environment *environment_new(const process_spec *of, const process_code *code, char **names, li_runtime *runtime, li_init *init)
+static environment *environment_new(const process_spec *of, const process_code *code, char **names, li_runtime *runtime,
+                                    li_init *init)
 {
-    li_extension_options options = { sizeof options, (const char *const *)names, on_extensions_registered, on_subscribe, on_platform_event,
-                                     on_extension_finished, free_environment, NULL };
+    li_extension_options options = { sizeof options,           (const char *const *)names,
+                                     on_extensions_registered, on_subscribe,
+                                     on_platform_event,        on_extension_finished,
+                                     free_environment,         NULL };
     environment *e;
     size_t n = 0, i;
 
@@ -415,7 +422,8 @@ static int32_t start(runtimes *all, li_runtime *runtime, li_init *init, process_
     char text[PATH_TEXT] = "Out of memory while starting the runtime process", **names = NULL;
     li_error err = LI_ERROR_INIT;
     process_code code = { .code = NULL };
-    const char *why = process_open_code(all, of, &code, runtime, &err), *type = why ? NULL : extensions_list(of, &names, text, sizeof text);
+    const char *why = process_open_code(all, of, &code, runtime, &err),
+               *type = why ? NULL : extensions_list(of, &names, text, sizeof text);
     environment *e = why || type ? NULL : environment_new(of, &code, names, runtime, init);
 
     if (!e) {
@@ -436,7 +444,10 @@ int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const c
     size_t len;
     const char *json = li_init_get_attributes(init, &len);
     cJSON *attributes = cJSON_ParseWithLength(json, len);
-    process_spec of = { .attributes = attributes, .address = address, .initialization = li_init_get_initialization_type(init), .info.size = sizeof of.info };
+    process_spec of = { .attributes = attributes,
+                        .address = address,
+                        .initialization = li_init_get_initialization_type(init),
+                        .info.size = sizeof of.info };
     int32_t verdict;
 
     li_init_describe(init, &of.info);

@@ -11,7 +11,7 @@
 
 #include "server/runtime/runtime.h"
 
-enum { START_S = 30 };           /* to load its modules; then it has its own time */
+enum { START_S = 30 }; /* to load its modules; then it has its own time */
 
 typedef struct replay {
     runtimes *all;
@@ -22,10 +22,10 @@ typedef struct replay {
     generation *g;
     cJSON *attributes;
     char *answer;
-    char last[200];              /* what the process has printed last */
+    char last[200]; /* what the process has printed last */
     pthread_mutex_t lock;
     pthread_cond_t ended;
-    int is_over;                 /* lock */
+    int is_over; /* lock */
 } replay;
 
 /* ---- what the process does, told by the thread that watches */
@@ -40,7 +40,7 @@ static void on_output(void *user, const char *text, size_t len)
         len--;
         text++;
     }
-    if (len > 0 && text[0] != '\x1e')    /* that would be a notice for the server */
+    if (len > 0 && text[0] != '\x1e') /* that would be a notice for the server */
         snprintf(r->last, sizeof r->last, "%.*s", (int)(len < sizeof r->last ? len : sizeof r->last), text);
 }
 
@@ -103,7 +103,9 @@ static li_status read_answer(replay *r, int file, li_slice *answer, li_error *er
     if ((size_t)n > sizeof calls && memcmp(r->answer, calls, sizeof calls - 1) == 0)
         return LI_OK;
     document = cJSON_ParseWithLength(r->answer, (size_t)n);
-    fail(err, LI_E_INVALID, cJSON_IsString(cJSON_GetObjectItem(document, "Error")) ? cJSON_GetObjectItem(document, "Error")->valuestring : r->last);
+    fail(err, LI_E_INVALID,
+         cJSON_IsString(cJSON_GetObjectItem(document, "Error")) ? cJSON_GetObjectItem(document, "Error")->valuestring
+                                                                : r->last);
     cJSON_Delete(document);
     return LI_E_INVALID;
 }
@@ -133,7 +135,11 @@ static li_status start(replay *r, const process_spec *of, int file, li_process *
 static li_status run(void *user, li_slice event, li_slice *answer, li_error *err)
 {
     replay *r = user;
-    process_spec of = { .attributes = r->attributes, .address = "", .initialization = "on-demand", .log_stream = "replay", .is_replay = 1 };
+    process_spec of = { .attributes = r->attributes,
+                        .address = "",
+                        .initialization = "on-demand",
+                        .log_stream = "replay",
+                        .is_replay = 1 };
     int file = memfd_create("replay", MFD_CLOEXEC);
     process_code code = { .code = NULL };
     li_process *process = NULL;
@@ -153,7 +159,7 @@ static li_status run(void *user, li_slice event, li_slice *answer, li_error *err
     if (status == LI_OK) {
         seconds = START_S + of.info.timeout_ms / 1000;
         is_over = wait_for_end(r, seconds);
-        li_process_free(process);        /* nothing is told from here on */
+        li_process_free(process); /* nothing is told from here on */
         if (!is_over)
             snprintf(r->last, sizeof r->last, "the process did not finish within %u seconds", seconds);
         status = read_answer(r, file, answer, err);
@@ -176,7 +182,8 @@ static void *work(void *user)
     pthread_mutex_lock(&one);
     status = li_function_get_attributes(r->g->engine, r->function, r->function_len, NULL, 0, take_attributes, r, &err);
     if (status == LI_OK)
-        status = li_durable_replay_program(r->g->engine, r->function, r->function_len, r->history, r->history_len, run, r, &err);
+        status = li_durable_replay_program(r->g->engine, r->function, r->function_len, r->history, r->history_len, run,
+                                           r, &err);
     pthread_mutex_unlock(&one);
     r->g->n_requests--;
     r->done(r->done_user, status, &err);
@@ -188,7 +195,8 @@ static void *work(void *user)
     return NULL;
 }
 
-void replay_begin(runtimes *all, li_slice function, li_slice history, void (*done)(void *done_user, li_status status, const li_error *err), void *done_user)
+void replay_begin(runtimes *all, li_slice function, li_slice history,
+                  void (*done)(void *done_user, li_status status, const li_error *err), void *done_user)
 {
     replay *r = calloc(1, sizeof *r + function.len + history.len);
     li_error err = LI_ERROR_INIT;

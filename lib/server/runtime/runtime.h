@@ -24,84 +24,84 @@ typedef struct runtime_connection runtime_connection;
 
 /* Code that a template names, by the hash of its package or the ARN of its layer. It may run without --allow-code. */
 typedef struct local_code {
-    const char *folder, *packages, *missing, *path;      /* as in code_location of project/project.h */
-    _Atomic unsigned epoch;                              /* of runtimes, when it was last added */
-    _Atomic int has_outside_link;                        /* a link in the folder leads out of it; -1: not known yet */
+    const char *folder, *packages, *missing, *path; /* as in code_location of project/project.h */
+    _Atomic unsigned epoch;                         /* of runtimes, when it was last added */
+    _Atomic int has_outside_link;                   /* a link in the folder leads out of it; -1: not known yet */
 } local_code;
 
 enum { MAX_LAYERS = 5, PATH_TEXT = 4096 };
 
 typedef struct runtimes {
     server_context *context;
-    const char *_Atomic ca_bundle;               /* a file of certificates that functions trust; NULL: those of the system */
+    const char *_Atomic ca_bundle; /* a file of certificates that functions trust; NULL: those of the system */
     /* called while the invocation of a process still counts as running; may be NULL */
     void (*_Atomic before_response)(void *user);
     void *before_response_user;
 
     pthread_t thread;
     int epoll_fd, wake_fd;
-    runtime_connection *connections;             /* these belong to the thread */
+    runtime_connection *connections; /* these belong to the thread */
     unsigned n_connections, max_connections;
-    char scratch[4096];                          /* most requests arrive whole, and need no buffer of their own */
-    int daemon_fd;                               /* the HTTP daemon, if the thread runs it too */
+    char scratch[4096]; /* most requests arrive whole, and need no buffer of their own */
+    int daemon_fd;      /* the HTTP daemon, if the thread runs it too */
     int (*run_daemon)(void *daemon);
     void *daemon;
     _Atomic int is_daemon_due;
-    int is_with_daemon;                          /* the thread is running the daemon right now */
-    pthread_t deputy;                            /* serves the runtimes while the thread is busy for long */
+    int is_with_daemon; /* the thread is running the daemon right now */
+    pthread_t deputy;   /* serves the runtimes while the thread is busy for long */
 
-    pthread_mutex_t lock;                        /* guards the following, and the shared members of connections */
-    struct runtime_port **ports;                 /* indexed by port number */
+    pthread_mutex_t lock;        /* guards the following, and the shared members of connections */
+    struct runtime_port **ports; /* indexed by port number */
     unsigned n_ports;
-    runtime_connection *again;                   /* connections that the thread must look at again */
+    runtime_connection *again; /* connections that the thread must look at again */
     int is_over;
     int has_deputy;
 
-    pthread_mutex_t process_lock;                /* guards the following */
-    li_processes *processes;                     /* NULL: no process has been started yet */
-    lii_table local_codes;                       /* by key; they are never freed */
+    pthread_mutex_t process_lock; /* guards the following */
+    li_processes *processes;      /* NULL: no process has been started yet */
+    lii_table local_codes;        /* by key; they are never freed */
     /* raised when folders may have changed: a local_code of an older one runs from its package */
     _Atomic unsigned code_epoch;
-    char code_folder[PATH_TEXT];                 /* the folder of unpacked code that is removed when the server exits */
-    char scratch_folder[PATH_TEXT];              /* see scratch.c; "": it does not exist yet */
-    struct temp_folder *spare_folders;           /* the /tmp folders of failed environments, newest first */
-    struct layer_tree *layer_trees;              /* most recently used first */
-    cJSON *remembered;                           /* the notices that were printed, and the results of probes */
+    char code_folder[PATH_TEXT];       /* the folder of unpacked code that is removed when the server exits */
+    char scratch_folder[PATH_TEXT];    /* see scratch.c; "": it does not exist yet */
+    struct temp_folder *spare_folders; /* the /tmp folders of failed environments, newest first */
+    struct layer_tree *layer_trees;    /* most recently used first */
+    cJSON *remembered;                 /* the notices that were printed, and the results of probes */
 
-    _Atomic unsigned n_generations;              /* layer versions are numbered anew after a reset */
-    _Atomic unsigned n_lingering;                /* environments with an external or subscribed extension that have not ended */
-    char bubblewrap[PATH_TEXT];                  /* its path; "": functions run without mounts. Set before any function runs */
+    _Atomic unsigned n_generations; /* layer versions are numbered anew after a reset */
+    _Atomic unsigned n_lingering;   /* environments with an external or subscribed extension that have not ended */
+    char bubblewrap[PATH_TEXT];     /* its path; "": functions run without mounts. Set before any function runs */
     char why_no_mounts[300];
 
-    struct worker_kind *worker_kinds;            /* handlers of --handlers-in-processes; only the main loop uses the list */
+    struct worker_kind *worker_kinds; /* handlers of --handlers-in-processes; only the main loop uses the list */
 } runtimes;
 
 /* ==== for the folders above */
 
 /* ---- ports.c */
-int runtimes_start(runtimes *all);               /* 0, or -1 after logging the error */
-void runtimes_stop(runtimes *all);               /* after all engines are freed */
+int runtimes_start(runtimes *all); /* 0, or -1 after logging the error */
+void runtimes_stop(runtimes *all); /* after all engines are freed */
 li_status runtimes_open(runtimes *all, generation *g, li_error *err);
 /* --attach; call it after the template is applied */
 li_status runtimes_attach(runtimes *all, generation *g, li_error *err);
 /* From now on the thread calls run(daemon) when fd is readable, and again for as long as that returns 1. */
 void runtimes_join(runtimes *all, int fd, int (*run)(void *daemon), void *daemon);
-void runtimes_serve_daemon(runtimes *all);       /* makes the thread call it soon */
+void runtimes_serve_daemon(runtimes *all); /* makes the thread call it soon */
 /* Call these around slow work on the thread, so that a deputy serves the runtimes meanwhile. Skip runtimes_come_back if
  * the result is 0. */
 int runtimes_step_aside(runtimes *all);
 void runtimes_come_back(runtimes *all);
 
 /* ---- code.c */
-int local_code_add(runtimes *all, const char *key, const local_code *code);      /* copies both; -1: out of memory */
-const local_code *local_code_find(runtimes *all, const char *key);       /* NULL: no template names it */
+int local_code_add(runtimes *all, const char *key, const local_code *code); /* copies both; -1: out of memory */
+const local_code *local_code_find(runtimes *all, const char *key);          /* NULL: no template names it */
 
 /* ---- process.c */
-int processes_wait_for_extensions(runtimes *all);        /* after all engines are freed; 0: some have not ended in time */
-void processes_close(runtimes *all);             /* stops all processes, after all engines are freed */
+int processes_wait_for_extensions(runtimes *all); /* after all engines are freed; 0: some have not ended in time */
+void processes_close(runtimes *all);              /* stops all processes, after all engines are freed */
 
 /* ---- mounts.c */
-void mounts_probe(runtimes *all);                /* finds out whether bubblewrap works here */
+void mounts_probe(runtimes *all); /* finds out whether bubblewrap works here */
 void mounts_print_summary(const runtimes *all);
 
 /* ---- layers.c */
@@ -114,36 +114,37 @@ const char *command_given(const server_options *o, const char *runtime);
 /* ---- workers.c */
 /* Move the handlers that a module has just registered into processes. `file` must stay valid. */
 li_status workers_take(runtimes *all, li_engine *engine, const char *file, li_error *err);
-void workers_free(runtimes *all);                /* after all engines are freed */
-int worker_run(char **argv);                     /* the main function of such a process */
+void workers_free(runtimes *all); /* after all engines are freed */
+int worker_run(char **argv);      /* the main function of such a process */
 
 /* ---- replay.c: as li_api_options.replay */
-void replay_begin(runtimes *all, li_slice function, li_slice history, void (*done)(void *user, li_status status, const li_error *err), void *user);
+void replay_begin(runtimes *all, li_slice function, li_slice history,
+                  void (*done)(void *user, li_status status, const li_error *err), void *user);
 
 /* ==== within this folder */
 
 /* ---- connection.c: on the thread, except for connection_is_open */
-void connection_new(runtimes *all, li_runtime *runtime, int fd);         /* takes the reference to runtime, and fd */
-void connection_serve(runtime_connection *c);                            /* its socket is readable or writable */
+void connection_new(runtimes *all, li_runtime *runtime, int fd); /* takes the reference to runtime, and fd */
+void connection_serve(runtime_connection *c);                    /* its socket is readable or writable */
 void connections_serve_due(runtimes *all);
 void connections_free(runtimes *all);
-int32_t connection_is_open(void *user, void *request);                   /* li_runtimes_options.is_there */
+int32_t connection_is_open(void *user, void *request); /* li_runtimes_options.is_there */
 
 /* ---- parse.c */
 
 enum { MAX_HEADERS_OF_RUNTIME = 64 };
 
 typedef struct runtime_headers {
-    li_api_request request;      /* its strings point into the buffer */
+    li_api_request request; /* its strings point into the buffer */
     li_api_header headers[MAX_HEADERS_OF_RUNTIME];
-    uint64_t length;             /* of the body; 0 if it is chunked */
+    uint64_t length; /* of the body; 0 if it is chunked */
     int is_chunked;
-    int is_last;                 /* the connection closes after the response */
+    int is_last; /* the connection closes after the response */
     int wants_continue;
 } runtime_headers;
 
-size_t runtime_headers_size(const char *text, size_t len);                            /* including the empty line; 0: incomplete */
-int runtime_headers_read(const char *text, size_t size, runtime_headers *head);       /* -1: malformed */
+size_t runtime_headers_size(const char *text, size_t len); /* including the empty line; 0: incomplete */
+int runtime_headers_read(const char *text, size_t size, runtime_headers *head); /* -1: malformed */
 /* their number; SIZE_MAX: malformed */
 size_t runtime_trailers_read(const char *text, size_t size, li_api_header *headers);
 /* Returns the length of the line before a chunk, including CR LF; 0: incomplete; SIZE_MAX: malformed. */
@@ -157,31 +158,31 @@ typedef struct process_spec {
     const server_context *context;
     const char *ca_bundle;
     li_function_info info;
-    const cJSON *attributes;     /* {"Runtime":…,"Handler":…,"Environment":…} */
+    const cJSON *attributes;       /* {"Runtime":…,"Handler":…,"Environment":…} */
     const char *runtime, *handler; /* "": none */
     const char *address, *initialization, *log_stream;
     int is_of_template;
-    int is_replay;               /* it runs once, against a history (replay.c) */
+    int is_replay; /* it runs once, against a history (replay.c) */
 
     /* Paths as the server sees them. */
     const char *folder;
-    const char *packages;        /* a second folder on the module path; "": none */
+    const char *packages;           /* a second folder on the module path; "": none */
     const char *layers[MAX_LAYERS]; /* folders, or zip files of --layer */
     const char *layer_arns[MAX_LAYERS];
     int n_layers;
-    const char *merged;          /* the layers as one tree; "": there are none */
-    const char *temp;            /* the folder that the process sees as /tmp; "": it runs without mounts */
-    const char *scripts;         /* the folder with the files of scripts/ */
-    int needs_surroundings;      /* the code works only in its own place, so /var/task is a link to it */
+    const char *merged;     /* the layers as one tree; "": there are none */
+    const char *temp;       /* the folder that the process sees as /tmp; "": it runs without mounts */
+    const char *scripts;    /* the folder with the files of scripts/ */
+    int needs_surroundings; /* the code works only in its own place, so /var/task is a link to it */
 
     /* The same paths as the process sees them. */
     const char *task_root, *opt, *runtime_dir;
-    char web_port[8];            /* replaces the Web Adapter's port; "": that is free */
+    char web_port[8]; /* replaces the Web Adapter's port; "": that is free */
 } process_spec;
 
 /* The files that an execution environment holds on to. */
 typedef struct process_code {
-    li_api_code *code, *layers[MAX_LAYERS];      /* code is NULL if the function runs from a folder of the project */
+    li_api_code *code, *layers[MAX_LAYERS]; /* code is NULL if the function runs from a folder of the project */
     struct layer_tree *tree;
     struct temp_folder *temp;
     char scripts[PATH_TEXT];
@@ -189,13 +190,13 @@ typedef struct process_code {
 
 /* Lists of strings end in NULL, and own their strings. A list becomes NULL when memory runs out, and then stays so. */
 typedef struct process_command {
-    char **arguments, **variables;               /* variables are "NAME=VALUE" */
+    char **arguments, **variables; /* variables are "NAME=VALUE" */
 } process_command;
 
 /* ---- list.c */
 char **list_new(void);
 char **list_add(char **list, const char *format, ...) __attribute__((format(printf, 2, 3)));
-char **list_add_all(char **list, char *const *more);     /* more may be NULL, as after running out of memory */
+char **list_add_all(char **list, char *const *more); /* more may be NULL, as after running out of memory */
 void list_free(char **list);
 
 /* ---- code.c */
@@ -213,28 +214,28 @@ int32_t process_start(runtimes *all, li_runtime *runtime, li_init *init, const c
 /* Stop them with all their children, without waiting. reason is LI_RETIRE_*. close_port(port) is called once they no
  * longer need the port. */
 void process_stop(void *process, int32_t reason, void (*close_port)(void *port), void *port);
-void process_drain(void *process);                       /* passes on the output so far */
+void process_drain(void *process); /* passes on the output so far */
 /* The result borrows command. The caller adds the callbacks. */
 li_process_options process_options(const process_spec *of, const process_command *command);
 
 /* ---- scratch.c */
 typedef struct temp_folder temp_folder;
-li_processes *processes_get(runtimes *all, li_error *err);       /* starts the supervisor on first use; NULL: see err */
+li_processes *processes_get(runtimes *all, li_error *err); /* starts the supervisor on first use; NULL: see err */
 /* the server's temporary folder, created on first use; NULL: see err */
 const char *scratch_get(runtimes *all, li_error *err);
 void scratch_free(runtimes *all);
-void scratch_remove(const char *path);                           /* a folder with all that is in it */
-temp_folder *temp_folder_take(runtimes *all, const process_spec *of, li_error *err);     /* NULL: see err */
+void scratch_remove(const char *path); /* a folder with all that is in it */
+temp_folder *temp_folder_take(runtimes *all, const process_spec *of, li_error *err); /* NULL: see err */
 const char *temp_folder_path(const temp_folder *folder);
 /* for the function's next environment, since this one has failed */
 void temp_folder_keep(runtimes *all, temp_folder *folder);
-void temp_folder_release(runtimes *all, temp_folder *folder);    /* NULL is allowed */
+void temp_folder_release(runtimes *all, temp_folder *folder); /* NULL is allowed */
 
 /* ---- layers.c */
 typedef struct layer_tree layer_tree;
-layer_tree *layer_tree_take(runtimes *all, const process_spec *of, li_error *err);       /* NULL: see err */
+layer_tree *layer_tree_take(runtimes *all, const process_spec *of, li_error *err); /* NULL: see err */
 const char *layer_tree_path(const layer_tree *tree);
-void layer_tree_release(runtimes *all, layer_tree *tree);        /* NULL is allowed */
+void layer_tree_release(runtimes *all, layer_tree *tree); /* NULL is allowed */
 void layer_trees_free(runtimes *all);
 
 /* ---- machine.c: the programs of this machine */
@@ -248,7 +249,7 @@ const char *machine_check_program(const char *path);             /* NULL, or why
 void machine_notice(runtimes *all, int level, const char *text); /* logs it, unless that was done before */
 
 /* ---- command.c */
-int command_is_in_package(const char *runtime);          /* the function brings its own executable */
+int command_is_in_package(const char *runtime); /* the function brings its own executable */
 /* Returns 0, or -1 with the reason in why. The caller frees *arguments in both cases. */
 int command_make_arguments(const process_spec *of, char ***arguments, char *why, size_t size);
 /* The whole command of the runtime, or that of an extension if its file name is given. The caller frees it in both
@@ -267,9 +268,9 @@ int command_java(const process_spec *of, char ***arguments, char *why, size_t si
 void command_node_packages(const process_spec *of, char out[PATH_TEXT]);
 
 /* ---- mounts.c */
-void mounts_wrap(const process_spec *of, process_command *command);      /* does nothing without mounts */
+void mounts_wrap(const process_spec *of, process_command *command); /* does nothing without mounts */
 int mounts_has_outside_link(const char *folder);
-int mounts_needs_parent_packages(const char *folder);    /* Node.js finds packages, or the module type, above the folder */
+int mounts_needs_parent_packages(const char *folder); /* Node.js finds packages, or the module type, above the folder */
 
 /* ---- variables.c */
 char **variables_make(const process_spec *of, int is_extension);
@@ -289,12 +290,12 @@ void extensions_release_web_port(uint16_t port);
 enum { TELEMETRY_PLATFORM = 1, TELEMETRY_FUNCTION = 2, TELEMETRY_EXTENSION = 4 };
 
 typedef struct telemetry {
-    _Atomic int is_on;           /* the environment has an extension */
-    int is_json;                 /* its LogFormat */
-    pthread_mutex_t lock;        /* guards the following */
+    _Atomic int is_on;    /* the environment has an extension */
+    int is_json;          /* its LogFormat */
+    pthread_mutex_t lock; /* guards the following */
     pthread_cond_t changed;
     struct telemetry_subscriber *subscribers;
-    lii_buf early;               /* the events of the initialization, for extensions that have not subscribed yet */
+    lii_buf early; /* the events of the initialization, for extensions that have not subscribed yet */
     int is_initialized, is_closing;
     unsigned n_threads;
     void (*flushed)(void *user);
@@ -302,7 +303,7 @@ typedef struct telemetry {
 } telemetry;
 
 void telemetry_init(telemetry *t, int is_json);
-void telemetry_fini(telemetry *t);               /* after `flushed`, or if nobody has subscribed */
+void telemetry_fini(telemetry *t); /* after `flushed`, or if nobody has subscribed */
 li_status telemetry_subscribe(telemetry *t, const char *name, int32_t api, const char *json, size_t len, li_error *err);
 void telemetry_add_platform(telemetry *t, const char *type, const char *record, size_t len);
 void telemetry_add_output(telemetry *t, int kind, const char *text, size_t len);
@@ -312,13 +313,13 @@ void telemetry_close(telemetry *t, void (*flushed)(void *user), void *user);
 /* ---- telemetry_send.c */
 
 typedef struct telemetry_destination {
-    int fd;                      /* a TCP destination keeps its connection; -1: not connected */
+    int fd; /* a TCP destination keeps its connection; -1: not connected */
     int is_tcp;
     uint16_t port;
     char method[8], path[512];
 } telemetry_destination;
 
-const char *telemetry_read_destination(const cJSON *given, telemetry_destination *to);   /* NULL, or what is wrong */
+const char *telemetry_read_destination(const cJSON *given, telemetry_destination *to); /* NULL, or what is wrong */
 /* one JSON object on each line; 0: not delivered */
 int telemetry_send(telemetry_destination *to, char *lines, size_t len);
 void telemetry_disconnect(telemetry_destination *to);

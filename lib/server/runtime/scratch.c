@@ -17,9 +17,9 @@
 enum { MAX_SPARE_FOLDERS = 16, MAX_DEPTH = 200 };
 
 struct temp_folder {
-    temp_folder *next;           /* in runtimes.spare_folders */
-    unsigned n_users;            /* environments, and that list; process_lock guards it */
-    char key[400];               /* the function and its code; "": no other environment may have it */
+    temp_folder *next; /* in runtimes.spare_folders */
+    unsigned n_users;  /* environments, and that list; process_lock guards it */
+    char key[400];     /* the function and its code; "": no other environment may have it */
     char path[PATH_TEXT];
 };
 
@@ -79,7 +79,8 @@ static int write_hosts(const char *folder)
     static const char names[] = "\n127.0.0.1 sandbox.localdomain sandbox\n";
     const char *why;
     size_t len;
-    char *ours = lii_file_read("/etc/hosts", &len, &why), **text = list_add(list_new(), "%s%s", ours ? ours : "", names);
+    char *ours = lii_file_read("/etc/hosts", &len, &why),
+         **text = list_add(list_new(), "%s%s", ours ? ours : "", names);
     int result = text ? write_file(folder, "hosts", text[0], strlen(text[0])) : -1;
 
     free(ours);
@@ -108,14 +109,17 @@ static void create_locked(runtimes *all, li_error *err)
 {
     const char *given = getenv("TMPDIR"), *parent = given && given[0] ? given : "/tmp";
     char folder[PATH_TEXT + 30];
-    int is_made = realpath(parent, folder) && strlen(folder) < 3000 && mkdtemp(strcat(folder, "/lambdainvoke-run-XXXXXX"));
+    int is_made = realpath(parent, folder) && strlen(folder) < 3000 &&
+                  mkdtemp(strcat(folder, "/lambdainvoke-run-XXXXXX"));
 
     if (is_made && fill_folder(folder) == 0) {
         strcpy(all->scratch_folder, folder);
         li_processes_clean(all->processes, folder, NULL);
         return;
     }
-    snprintf(err->text, sizeof err->text, "Cannot create a temporary folder in %.100s: %s. Set TMPDIR to a writable folder", parent, strerror(errno));
+    snprintf(err->text, sizeof err->text,
+             "Cannot create a temporary folder in %.100s: %s. Set TMPDIR to a writable folder", parent,
+             strerror(errno));
     if (is_made)
         scratch_remove(folder);
 }
@@ -168,21 +172,24 @@ static temp_folder *take_spare(runtimes *all, const char *key)
 
 temp_folder *temp_folder_take(runtimes *all, const process_spec *of, li_error *err)
 {
-    char key[sizeof ((temp_folder *)NULL)->key] = "";
+    char key[sizeof((temp_folder *)NULL)->key] = "";
     temp_folder *folder;
 
-    if (!(of->info.flags & LI_FUNCTION_PER_TENANT) && !of->is_replay)         /* the next one may be another tenant's */
-        snprintf(key, sizeof key, "%u %s:%s %.100s", (unsigned)all->n_generations, of->info.name, of->info.full_version, member_text(of->attributes, "CodeSha256"));
+    if (!(of->info.flags & LI_FUNCTION_PER_TENANT) && !of->is_replay) /* the next one may be another tenant's */
+        snprintf(key, sizeof key, "%u %s:%s %.100s", (unsigned)all->n_generations, of->info.name, of->info.full_version,
+                 member_text(of->attributes, "CodeSha256"));
     folder = key[0] ? take_spare(all, key) : NULL;
     if (folder)
         return folder;
     folder = calloc(1, sizeof *folder);
-    if (folder && snprintf(folder->path, sizeof folder->path, "%.4000s/tmp-XXXXXX", all->scratch_folder) > 0 && mkdtemp(folder->path)) {
+    if (folder && snprintf(folder->path, sizeof folder->path, "%.4000s/tmp-XXXXXX", all->scratch_folder) > 0 &&
+        mkdtemp(folder->path)) {
         strcpy(folder->key, key);
         folder->n_users = 1;
         return folder;
     }
-    snprintf(err->text, sizeof err->text, "Cannot create the function's /tmp in %.150s: %s", all->scratch_folder, strerror(errno));
+    snprintf(err->text, sizeof err->text, "Cannot create the function's /tmp in %.150s: %s", all->scratch_folder,
+             strerror(errno));
     free(folder);
     return NULL;
 }

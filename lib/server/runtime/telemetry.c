@@ -18,15 +18,15 @@ enum { MAX_EARLY_BYTES = 1 << 20, MAX_PENDING_BYTES = 4 << 20, FLUSH_MS = 1000 }
 typedef struct telemetry_subscriber {
     struct telemetry_subscriber *next;
     telemetry *telemetry;
-    telemetry_destination destination;           /* belongs to the thread */
+    telemetry_destination destination; /* belongs to the thread */
     int32_t api;
-    int kinds;                   /* TELEMETRY_* */
-    int wants_objects;           /* a line in JSON format is a record as it is, and not a string */
+    int kinds;         /* TELEMETRY_* */
+    int wants_objects; /* a line in JSON format is a record as it is, and not a string */
     size_t max_items, max_bytes;
     uint64_t timeout_ms;
     lii_buf pending;
     size_t n_pending;
-    uint64_t due_ms;             /* of the monotonic clock; 0: nothing is pending */
+    uint64_t due_ms; /* of the monotonic clock; 0: nothing is pending */
     uint64_t n_dropped, dropped_bytes;
     char name[256];
 } subscriber;
@@ -73,7 +73,8 @@ static int is_wanted(const subscriber *s, const telemetry_event *event)
     if (!(s->kinds & event->kind))
         return 0;
     if (s->api == LI_SUBSCRIBE_LOGS)
-        return strncmp(event->type, "platform.init", 13) != 0 && strcmp(event->type, "platform.telemetrySubscription") != 0;
+        return strncmp(event->type, "platform.init", 13) != 0 &&
+               strcmp(event->type, "platform.telemetrySubscription") != 0;
     return strcmp(event->type, "platform.end") != 0 && strcmp(event->type, "platform.logsSubscription") != 0;
 }
 
@@ -105,7 +106,8 @@ static void offer_locked(subscriber *s, const telemetry_event *event, const char
     }
     lii_time_ms(event->time_ms, time);
     lii_buf_addf(&s->pending, "{\"time\":\"%s\",\"type\":\"%s\",\"record\":", time, event->type);
-    if (event->kind == TELEMETRY_PLATFORM || (s->wants_objects && event->len > 0 && text[0] == '{' && lii_json_validate(text, event->len, NULL) == LI_OK))
+    if (event->kind == TELEMETRY_PLATFORM ||
+        (s->wants_objects && event->len > 0 && text[0] == '{' && lii_json_validate(text, event->len, NULL) == LI_OK))
         lii_buf_add(&s->pending, text, event->len);
     else
         write_message(&s->pending, text, event->len);
@@ -131,7 +133,8 @@ static void add_locked(telemetry *t, int kind, const char *type, const char *tex
 
     if (t->is_closing)
         return;
-    if (!t->is_initialized && t->early.len + len < MAX_EARLY_BYTES && lii_buf_reserve(&t->early, sizeof event + len) == LI_OK) {
+    if (!t->is_initialized && t->early.len + len < MAX_EARLY_BYTES &&
+        lii_buf_reserve(&t->early, sizeof event + len) == LI_OK) {
         lii_buf_add(&t->early, &event, sizeof event);
         lii_buf_add(&t->early, text, len);
     }
@@ -200,7 +203,8 @@ static void remove_batch_locked(subscriber *s, size_t n, size_t len)
     s->n_pending -= n;
     if (s->n_dropped == 0 || s->pending.len > MAX_PENDING_BYTES)
         return;
-    snprintf(record, sizeof record, "{\"reason\":\"The subscriber has fallen behind\",\"droppedRecords\":%llu,\"droppedBytes\":%llu}",
+    snprintf(record, sizeof record,
+             "{\"reason\":\"The subscriber has fallen behind\",\"droppedRecords\":%llu,\"droppedBytes\":%llu}",
              (unsigned long long)s->n_dropped, (unsigned long long)s->dropped_bytes);
     event = new_event(TELEMETRY_PLATFORM, "platform.logsDropped", strlen(record));
     s->n_dropped = s->dropped_bytes = 0;
@@ -232,7 +236,11 @@ static void deliver_locked(subscriber *s, lii_buf *batch)
         pthread_mutex_lock(&t->lock);
         if (n > 0)
             remove_batch_locked(s, n, batch->len);
-        pause_ms = n > 0 ? 0 : pause_ms == 0 ? 10 : pause_ms < 5000 && !t->is_closing ? 2 * pause_ms : t->is_closing ? 100 : pause_ms;
+        pause_ms = n > 0                               ? 0
+                   : pause_ms == 0                     ? 10
+                   : pause_ms < 5000 && !t->is_closing ? 2 * pause_ms
+                   : t->is_closing                     ? 100
+                                                       : pause_ms;
         retry_ms = clock_ms(CLOCK_MONOTONIC) + pause_ms;
     }
 }
@@ -280,8 +288,10 @@ static const char *read_types(subscriber *s, const cJSON *types)
     cJSON_ArrayForEach(type, types)
     {
         const char *name = cJSON_IsString(type) ? type->valuestring : "";
-        int kind = strcmp(name, "platform") == 0 ? TELEMETRY_PLATFORM : strcmp(name, "function") == 0 ? TELEMETRY_FUNCTION
-                   : strcmp(name, "extension") == 0 ? TELEMETRY_EXTENSION : 0;
+        int kind = strcmp(name, "platform") == 0    ? TELEMETRY_PLATFORM
+                   : strcmp(name, "function") == 0  ? TELEMETRY_FUNCTION
+                   : strcmp(name, "extension") == 0 ? TELEMETRY_EXTENSION
+                                                    : 0;
 
         if (!kind)
             return "each of types must be platform, function or extension";
@@ -297,7 +307,9 @@ static size_t read_limit(const cJSON *buffering, const char *name, double lowest
 
     if (!given || cJSON_IsNull(given))
         return standard;
-    return cJSON_IsNumber(given) && given->valuedouble >= lowest && given->valuedouble <= highest ? (size_t)given->valuedouble : 0;
+    return cJSON_IsNumber(given) && given->valuedouble >= lowest && given->valuedouble <= highest
+               ? (size_t)given->valuedouble
+               : 0;
 }
 
 static const char *read_subscription(subscriber *s, const cJSON *given)
@@ -306,7 +318,8 @@ static const char *read_subscription(subscriber *s, const cJSON *given)
     const char *schema = member_text(given, "schemaVersion"), *why = read_types(s, cJSON_GetObjectItem(given, "types"));
 
     s->wants_objects = s->telemetry->is_json && s->api == LI_SUBSCRIBE_TELEMETRY && strcmp(schema, "2022-12-13") >= 0;
-    if (s->api == LI_SUBSCRIBE_TELEMETRY && strcmp(schema, "2022-07-01") != 0 && strcmp(schema, "2022-12-13") != 0 && strcmp(schema, "2025-01-29") != 0)
+    if (s->api == LI_SUBSCRIBE_TELEMETRY && strcmp(schema, "2022-07-01") != 0 && strcmp(schema, "2022-12-13") != 0 &&
+        strcmp(schema, "2025-01-29") != 0)
         return "schemaVersion must be 2022-07-01, 2022-12-13 or 2025-01-29";
     if ((s->max_items = read_limit(buffering, "maxItems", 1000, 10000, 10000)) == 0)
         return "buffering.maxItems must be between 1000 and 10000";
@@ -327,7 +340,9 @@ static void announce_locked(telemetry *t, const subscriber *s, const cJSON *give
     cJSON_AddItemReferenceToObject(record, "types", cJSON_GetObjectItem(given, "types"));
     text = cJSON_PrintUnformatted(record);
     if (text)
-        add_locked(t, TELEMETRY_PLATFORM, s->api == LI_SUBSCRIBE_LOGS ? "platform.logsSubscription" : "platform.telemetrySubscription", text, strlen(text));
+        add_locked(t, TELEMETRY_PLATFORM,
+                   s->api == LI_SUBSCRIBE_LOGS ? "platform.logsSubscription" : "platform.telemetrySubscription", text,
+                   strlen(text));
     cJSON_free(text);
     cJSON_Delete(record);
 }

@@ -15,7 +15,8 @@ enum { SEND_SECONDS = 2 };
 
 static const char *read_uri(const char *uri, telemetry_destination *to)
 {
-    static const char *const hosts[] = { "http://sandbox.localdomain:", "http://sandbox:", "http://localhost:", "http://127.0.0.1:", "http://0.0.0.0:", NULL };
+    static const char *const hosts[] = { "http://sandbox.localdomain:", "http://sandbox:", "http://localhost:",
+                                         "http://127.0.0.1:",           "http://0.0.0.0:", NULL };
     const char *const *host = hosts;
     unsigned long port = 0;
     char *path = NULL;
@@ -43,7 +44,9 @@ const char *telemetry_read_destination(const cJSON *given, telemetry_destination
     to->fd = -1;
     to->is_tcp = strcmp(protocol, "TCP") == 0;
     if (to->is_tcp) {
-        to->port = cJSON_IsNumber(port) && port->valuedouble >= 1 && port->valuedouble <= UINT16_MAX ? (uint16_t)port->valuedouble : 0;
+        to->port = cJSON_IsNumber(port) && port->valuedouble >= 1 && port->valuedouble <= UINT16_MAX
+                       ? (uint16_t)port->valuedouble
+                       : 0;
         return to->port ? NULL : "destination.port must be between 1 and 65535";
     }
     if (strcmp(protocol, "HTTP") != 0)
@@ -63,14 +66,17 @@ void telemetry_disconnect(telemetry_destination *to)
 
 static int connect_to(telemetry_destination *to)
 {
-    struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(to->port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    struct sockaddr_in address = { .sin_family = AF_INET,
+                                   .sin_port = htons(to->port),
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     struct timeval patience = { SEND_SECONDS, 0 };
 
     if (to->fd >= 0)
         return 1;
     to->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     return to->fd >= 0 && setsockopt(to->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience) == 0 &&
-           setsockopt(to->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0 && connect(to->fd, (struct sockaddr *)&address, sizeof address) == 0;
+           setsockopt(to->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0 &&
+           connect(to->fd, (struct sockaddr *)&address, sizeof address) == 0;
 }
 
 static int send_all(int fd, const char *data, size_t len, int flags)
@@ -83,8 +89,11 @@ static int send_all(int fd, const char *data, size_t len, int flags)
 static int post(const telemetry_destination *to, char *lines, size_t len)
 {
     char head[sizeof to->path + 200], status[12], *end;
-    int n = snprintf(head, sizeof head, "%s %s HTTP/1.1\r\nHost: sandbox.localdomain:%u\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
-                                        "Connection: close\r\n\r\n[", to->method, to->path, to->port, len + 1);
+    int n = snprintf(
+        head, sizeof head,
+        "%s %s HTTP/1.1\r\nHost: sandbox.localdomain:%u\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
+        "Connection: close\r\n\r\n[",
+        to->method, to->path, to->port, len + 1);
     int is_taken;
 
     for (end = lines; (end = memchr(end, '\n', len - (size_t)(end - lines))) != NULL;)

@@ -120,8 +120,12 @@ static char **set_paths(const process_spec *of, char **variables)
 /* Where --endpoint says that a service is, as AWS's SDKs ask for it: AWS_ENDPOINT_URL_DYNAMODB. */
 static char **set_endpoints(const process_spec *of, char **variables)
 {
-    static const char *const others[][2] = { { "events", "EVENTBRIDGE" }, { "states", "SFN" }, { "secretsmanager", "SECRETS_MANAGER" },
-                                             { "logs", "CLOUDWATCH_LOGS" }, { "monitoring", "CLOUDWATCH" }, { "cognito-idp", "COGNITO_IDENTITY_PROVIDER" } };
+    static const char *const others[][2] = { { "events", "EVENTBRIDGE" },
+                                             { "states", "SFN" },
+                                             { "secretsmanager", "SECRETS_MANAGER" },
+                                             { "logs", "CLOUDWATCH_LOGS" },
+                                             { "monitoring", "CLOUDWATCH" },
+                                             { "cognito-idp", "COGNITO_IDENTITY_PROVIDER" } };
     const server_options *o = &of->context->options;
     char name[100];
     size_t k;
@@ -161,11 +165,11 @@ static char **set_defaults(const process_spec *of, char **variables)
         variables = set(variables, "AWS_CA_BUNDLE", of->ca_bundle);
         variables = set(variables, "NODE_EXTRA_CA_CERTS", of->ca_bundle);
     }
-    variables = set(variables, "AWS_ENDPOINT_URL_LAMBDA", of->context->url);     /* functions call each other here, */
+    variables = set(variables, "AWS_ENDPOINT_URL_LAMBDA", of->context->url); /* functions call each other here, */
     variables = set_endpoints(of, variables);
     if (of->context->options.has_aws_credentials && !of->context->options.emulator)
         return variables;
-    return set(variables, "AWS_ENDPOINT_URL", of->context->url);  /* and nothing of AWS by accident */
+    return set(variables, "AWS_ENDPOINT_URL", of->context->url); /* and nothing of AWS by accident */
 }
 
 /* Folders that a function names itself come before ours and do not replace them: what it has in /opt on AWS is in
@@ -194,14 +198,18 @@ static char **set_with_own_url(const process_spec *of, char **variables, const c
     lii_buf text;
 
     lii_buf_init(&text, &lii_malloc_allocator);
-    variables = set(variables, name, of->context->is_shared && cluster_url_replace(&text, value, of->context->url) == LI_OK ? text.data : value);
+    variables =
+        set(variables, name,
+            of->context->is_shared && cluster_url_replace(&text, value, of->context->url) == LI_OK ? text.data : value);
     lii_buf_fini(&text);
     return variables;
 }
 
 const char *variables_given(const process_spec *of, const char *name)
 {
-    return member_text(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables"), name);
+    return member_text(
+        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment"), "Variables"),
+        name);
 }
 
 static char **set_given(const process_spec *of, char **variables)
@@ -211,12 +219,14 @@ static char **set_given(const process_spec *of, char **variables)
     const cJSON *given;
     char word[20];
 
-    cJSON_ArrayForEach(given, cJSON_GetObjectItemCaseSensitive(environment, "Variables"))
-        if (cJSON_IsString(given) && given->string[0] && !strchr(given->string, '=')) {
-            snprintf(word, sizeof word, " %.17s ", given->string);
-            variables = strstr(folders, word) ? set_own_folders(variables, given->string, given->valuestring)
-                                              : set_with_own_url(of, variables, given->string, given->valuestring);
-        }
+    cJSON_ArrayForEach(given, cJSON_GetObjectItemCaseSensitive(
+                                  environment, "Variables")) if (cJSON_IsString(given) && given->string[0] &&
+                                                                 !strchr(given->string, '='))
+    {
+        snprintf(word, sizeof word, " %.17s ", given->string);
+        variables = strstr(folders, word) ? set_own_folders(variables, given->string, given->valuestring)
+                                          : set_with_own_url(of, variables, given->string, given->valuestring);
+    }
     return variables;
 }
 
@@ -301,8 +311,11 @@ static char **set_reserved(const process_spec *of, char **variables)
 
 char **variables_make(const process_spec *of, int is_extension)
 {
-    static const char *const only_for_runtimes[] = { "AWS_EXECUTION_ENV", "AWS_LAMBDA_LOG_GROUP_NAME", "AWS_LAMBDA_LOG_STREAM_NAME", "AWS_XRAY_CONTEXT_MISSING",
-                                                     "AWS_XRAY_DAEMON_ADDRESS", "LAMBDA_RUNTIME_DIR", "LAMBDA_TASK_ROOT", "_HANDLER", "_LAMBDAINVOKE_SITE_DIRS" };
+    static const char *const only_for_runtimes[] = { "AWS_EXECUTION_ENV",          "AWS_LAMBDA_LOG_GROUP_NAME",
+                                                     "AWS_LAMBDA_LOG_STREAM_NAME", "AWS_XRAY_CONTEXT_MISSING",
+                                                     "AWS_XRAY_DAEMON_ADDRESS",    "LAMBDA_RUNTIME_DIR",
+                                                     "LAMBDA_TASK_ROOT",           "_HANDLER",
+                                                     "_LAMBDAINVOKE_SITE_DIRS" };
     char **variables = set_reserved(of, set_given(of, set_defaults(of, list_new())));
     size_t i;
 

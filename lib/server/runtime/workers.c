@@ -55,9 +55,24 @@ static worker_kind *find(runtimes *all, const char *file, const char *symbol, li
     char self[40];
     const char *const plain[] = { "/proc/self/exe", "--worker", file, symbol, NULL };
     /* With --aws, the keys in the environment are the server's own. Functions get them only with --aws-credentials. */
-    const char *const without_keys[] = { "/usr/bin/env", "-u", "AWS_ACCESS_KEY_ID", "-u", "AWS_SECRET_ACCESS_KEY", "-u", "AWS_SESSION_TOKEN", "-u",
-                                         "AWS_CONTAINER_AUTHORIZATION_TOKEN", "-u", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "-u",
-                                         "AWS_CONTAINER_CREDENTIALS_FULL_URI", self, "--worker", file, symbol, NULL };
+    const char *const without_keys[] = { "/usr/bin/env",
+                                         "-u",
+                                         "AWS_ACCESS_KEY_ID",
+                                         "-u",
+                                         "AWS_SECRET_ACCESS_KEY",
+                                         "-u",
+                                         "AWS_SESSION_TOKEN",
+                                         "-u",
+                                         "AWS_CONTAINER_AUTHORIZATION_TOKEN",
+                                         "-u",
+                                         "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+                                         "-u",
+                                         "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+                                         self,
+                                         "--worker",
+                                         file,
+                                         symbol,
+                                         NULL };
     const char *const *arguments = o->is_real_aws && !o->has_aws_credentials ? without_keys : plain;
     li_processes *processes = processes_get(all, err);
     worker_kind *kind = all->worker_kinds;
@@ -95,7 +110,8 @@ static void take(void *user, const li_function_info *info)
     const char *symbol = info->binding + 2;
     worker_kind *kind;
 
-    if (s->status != LI_OK || !info->is_bound || strncmp(info->binding, "c:", 2) != 0 || is_known(s->all, symbol, s->file))
+    if (s->status != LI_OK || !info->is_bound || strncmp(info->binding, "c:", 2) != 0 ||
+        is_known(s->all, symbol, s->file))
         return;
     kind = find(s->all, s->file, symbol, s->err);
     s->status = kind ? li_handler_register(s->engine, symbol, LI_Z, handle, init, end, kind) : LI_E_NOMEM;
@@ -146,7 +162,7 @@ int worker_run(char **argv)
     spec.binding = li_z(binding);
     if (status == LI_OK)
         status = li_function_create(engine, &spec, NULL, &err);
-    if (status == LI_OK || status == LI_E_CONFLICT)      /* it may be the module's own */
+    if (status == LI_OK || status == LI_E_CONFLICT) /* it may be the module's own */
         return li_worker_main(engine, argv[4], LI_Z);
     log_line(LI_LOG_ERROR, "%s: %s", argv[2], err.text);
     return 1;

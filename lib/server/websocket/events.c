@@ -90,7 +90,8 @@ static void add_query(const li_api_request *given, cJSON *single, cJSON *multi)
 
 li_status event_connect(websocket *w, const li_api_request *given, li_trigger_answered done, li_error *err)
 {
-    static const char *const names[4] = { "headers", "multiValueHeaders", "queryStringParameters", "multiValueQueryStringParameters" };
+    static const char *const names[4] = { "headers", "multiValueHeaders", "queryStringParameters",
+                                          "multiValueQueryStringParameters" };
     li_member m[COMMON + 5];
     cJSON *maps[4];
     char *texts[4];
@@ -125,7 +126,8 @@ static void choose_route(const websocket *w, const char *text, size_t len, char 
     const cJSON *at = body;
     const char *found;
 
-    snprintf(expression, sizeof expression, "%s", port && port->route_selection[0] ? port->route_selection : "$request.body.action");
+    snprintf(expression, sizeof expression, "%s",
+             port && port->route_selection[0] ? port->route_selection : "$request.body.action");
     rest += strspn(rest, "${");
     rest[strcspn(rest, "}")] = '\0';
     if (strncmp(rest, "request.body.", 13) != 0)
@@ -134,7 +136,8 @@ static void choose_route(const websocket *w, const char *text, size_t len, char 
     while (at && (name = strsep(&rest, ".")) != NULL)
         at = cJSON_GetObjectItemCaseSensitive(at, name);
     found = cJSON_GetStringValue(at);
-    snprintf(out, ROUTE_MAX + 1, "%s", found && found[0] && found[0] != '$' && strlen(found) <= ROUTE_MAX ? found : "$default");
+    snprintf(out, ROUTE_MAX + 1, "%s",
+             found && found[0] && found[0] != '$' && strlen(found) <= ROUTE_MAX ? found : "$default");
     cJSON_Delete(body);
 }
 
@@ -142,13 +145,14 @@ typedef struct asked {
     websocket *socket;
     generation *generation;
     int is_end;
-    char id[20];                 /* of the message */
+    char id[20]; /* of the message */
 } asked;
 
 static void tell(websocket *w, const char *text, size_t len)
 {
     if (len > MESSAGE_MAX)
-        log_line(LI_LOG_WARN, "discarded a response of %zu bytes, because a WebSocket message is limited to %d bytes", len, MESSAGE_MAX);
+        log_line(LI_LOG_WARN, "discarded a response of %zu bytes, because a WebSocket message is limited to %d bytes",
+                 len, MESSAGE_MAX);
     else if (len > 0 && link_send(w, text, len) == LI_E_FULL)
         link_close(w, WSLAY_CODE_POLICY_VIOLATION, "The client is not reading its messages");
 }
@@ -161,12 +165,15 @@ static void answered(void *user, const li_trigger_answer *a)
     char text[200];
 
     pthread_mutex_lock(&w->all->lock);
-    w->n_running--;              /* from here on the loop may take it away */
+    w->n_running--; /* from here on the loop may take it away */
     if (!one->is_end && a->n_matched == 0)
-        tell(w, text, (size_t)snprintf(text, sizeof text, "{\"message\": \"Forbidden\", \"connectionId\":\"%s\", \"requestId\":\"%s\"}", w->id, one->id));
+        tell(w, text,
+             (size_t)snprintf(text, sizeof text,
+                              "{\"message\": \"Forbidden\", \"connectionId\":\"%s\", \"requestId\":\"%s\"}", w->id,
+                              one->id));
     else if (!one->is_end)
         tell(w, a->body, a->body ? a->body_len : 0);
-    link_watch(w);               /* it may be read again */
+    link_watch(w); /* it may be read again */
     pthread_mutex_unlock(&w->all->lock);
     free(one);
     g->n_requests--;

@@ -11,10 +11,10 @@
 #include "server/websocket/websocket.h"
 
 enum {
-    MOST_RUNNING = 16,           /* functions that have not answered a client: meanwhile no more is read from it */
-    MOST_WAITING = 1 << 20,      /* bytes that a client has not read, */
-    MOST_FRAMES = 1000,          /* and frames: each ping wants an answer. Meanwhile no more is read, either */
-    ENDS_WITHIN_S = 5            /* a client that does not close when it is told to */
+    MOST_RUNNING = 16,      /* functions that have not answered a client: meanwhile no more is read from it */
+    MOST_WAITING = 1 << 20, /* bytes that a client has not read, */
+    MOST_FRAMES = 1000,     /* and frames: each ping wants an answer. Meanwhile no more is read, either */
+    ENDS_WITHIN_S = 5       /* a client that does not close when it is told to */
 };
 
 uint64_t websockets_now(const websockets *all)
@@ -28,7 +28,8 @@ uint64_t websockets_now(const websockets *all)
 
 static int may_read(const websocket *w)
 {
-    return !w->all->http->context->shutdown_phase && w->n_running < MOST_RUNNING && wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
+    return !w->all->http->context->shutdown_phase && w->n_running < MOST_RUNNING &&
+           wslay_event_get_queued_msg_count(w->link) < MOST_FRAMES;
 }
 
 static ssize_t take_bytes(wslay_event_context_ptr link, uint8_t *out, size_t len, int flags, void *user)
@@ -48,7 +49,8 @@ static ssize_t take_bytes(wslay_event_context_ptr link, uint8_t *out, size_t len
     if (may_read(w))
         n = recv(w->fd, out, len, 0);
     if (n <= 0)
-        wslay_event_set_error(link, n < 0 && (errno == EAGAIN || errno == EINTR) ? WSLAY_ERR_WOULDBLOCK : WSLAY_ERR_CALLBACK_FAILURE);
+        wslay_event_set_error(link, n < 0 && (errno == EAGAIN || errno == EINTR) ? WSLAY_ERR_WOULDBLOCK
+                                                                                 : WSLAY_ERR_CALLBACK_FAILURE);
     return n > 0 ? n : -1;
 }
 
@@ -58,7 +60,8 @@ static ssize_t give_bytes(wslay_event_context_ptr link, const uint8_t *data, siz
     ssize_t n = send(w->fd, data, len, MSG_NOSIGNAL | (flags & WSLAY_MSG_MORE ? MSG_MORE : 0));
 
     if (n < 0)
-        wslay_event_set_error(link, errno == EAGAIN || errno == EINTR ? WSLAY_ERR_WOULDBLOCK : WSLAY_ERR_CALLBACK_FAILURE);
+        wslay_event_set_error(link,
+                              errno == EAGAIN || errno == EINTR ? WSLAY_ERR_WOULDBLOCK : WSLAY_ERR_CALLBACK_FAILURE);
     return n;
 }
 
@@ -71,10 +74,11 @@ static void close_link(websocket *w, unsigned code, const char *reason)
     w->ends_since = time(NULL);
     wslay_event_queue_close(w->link, (uint16_t)code, (const uint8_t *)reason, strlen(reason));
     if (code != WSLAY_CODE_NORMAL_CLOSURE && code != WSLAY_CODE_GOING_AWAY)
-        wslay_event_shutdown_read(w->link);      /* what follows makes no sense */
+        wslay_event_shutdown_read(w->link); /* what follows makes no sense */
 }
 
-static void begin_frame(wslay_event_context_ptr link, const struct wslay_event_on_frame_recv_start_arg *frame, void *user)
+static void begin_frame(wslay_event_context_ptr link, const struct wslay_event_on_frame_recv_start_arg *frame,
+                        void *user)
 {
     (void)link;
     if (frame->payload_length > FRAME_MAX)
@@ -103,7 +107,7 @@ static void take_message(wslay_event_context_ptr link, const struct wslay_event_
     w->about.active_ms = websockets_now(w->all);
     if (message->opcode == WSLAY_TEXT_FRAME && w->code == 0)
         add_event(w, 0, message->msg, message->msg_length);
-    else if (message->opcode == WSLAY_BINARY_FRAME)      /* as API Gateway does: it takes texts only */
+    else if (message->opcode == WSLAY_BINARY_FRAME) /* as API Gateway does: it takes texts only */
         close_link(w, WSLAY_CODE_UNSUPPORTED_DATA, "Binary messages are not supported");
     else if (message->opcode == WSLAY_CONNECTION_CLOSE && w->code == 0) {
         w->ends_since = time(NULL);
@@ -117,8 +121,10 @@ static void take_message(wslay_event_context_ptr link, const struct wslay_event_
 
 int link_open(websocket *w)
 {
-    static const struct wslay_event_callbacks callbacks = { .recv_callback = take_bytes, .send_callback = give_bytes,
-                                                            .on_frame_recv_start_callback = begin_frame, .on_msg_recv_callback = take_message };
+    static const struct wslay_event_callbacks callbacks = { .recv_callback = take_bytes,
+                                                            .send_callback = give_bytes,
+                                                            .on_frame_recv_start_callback = begin_frame,
+                                                            .on_msg_recv_callback = take_message };
 
     if (wslay_event_context_server_init(&w->link, &callbacks, w) != 0)
         return -1;
@@ -150,7 +156,8 @@ li_status link_send(websocket *w, const char *text, size_t len)
 /* The close frame is out. To close the connection before the client has read it could take it away from it. */
 static void end_politely(websocket *w)
 {
-    w->state = wslay_event_get_close_received(w->link) || !wslay_event_get_close_sent(w->link) ? SOCKET_OVER : SOCKET_ENDS;
+    w->state = wslay_event_get_close_received(w->link) || !wslay_event_get_close_sent(w->link) ? SOCKET_OVER
+                                                                                               : SOCKET_ENDS;
     w->ends_since = time(NULL);
     if (w->state == SOCKET_ENDS)
         shutdown(w->fd, SHUT_WR);
@@ -165,11 +172,12 @@ void link_watch(websocket *w)
     if (w->state == SOCKET_OPEN && !wslay_event_want_read(w->link) && !wslay_event_want_write(w->link))
         end_politely(w);
     if (w->state == SOCKET_OPEN)
-        event.events = (may_read(w) ? EPOLLIN : 0) | (wslay_event_want_write(w->link) || w->n_early > w->n_taken ? EPOLLOUT : 0);
+        event.events = (may_read(w) ? EPOLLIN : 0) |
+                       (wslay_event_want_write(w->link) || w->n_early > w->n_taken ? EPOLLOUT : 0);
     else
-        event.events = w->state == SOCKET_ENDS ? EPOLLIN : EPOLLOUT;     /* which tells the loop at once that it is over */
+        event.events = w->state == SOCKET_ENDS ? EPOLLIN : EPOLLOUT; /* which tells the loop at once that it is over */
     if (w->fd >= 0 && event.events != w->events && epoll_ctl(w->all->epoll_fd, EPOLL_CTL_MOD, w->fd, &event) != 0)
-        epoll_ctl(w->all->epoll_fd, EPOLL_CTL_ADD, w->fd, &event);       /* it is new */
+        epoll_ctl(w->all->epoll_fd, EPOLL_CTL_ADD, w->fd, &event); /* it is new */
     w->events = event.events;
 }
 

@@ -77,7 +77,7 @@ static int take_slot(websockets *all, websocket *w)
         is_found = !all->slots[at];
     }
     if (is_found) {
-        socket_name(w->id, at);  /* its place is in its id */
+        socket_name(w->id, at); /* its place is in its id */
         w->slot = at;
         all->slots[at] = w;
         all->next = at + 1;
@@ -142,7 +142,8 @@ static websocket *make_socket(request *r)
     snprintf(w->about.source_ip, sizeof w->about.source_ip, "%s", r->peer->address);
     snprintf(w->about.user_agent, sizeof w->about.user_agent, "%s", header(r, "User-Agent"));
     snprintf(w->api, sizeof w->api, "%.*s", (int)strcspn(name, "/?"), name);
-    snprintf(w->domain, sizeof w->domain, "%s", port && all->management ? all->management_domain : strstr(url, "//") + 2);
+    snprintf(w->domain, sizeof w->domain, "%s",
+             port && all->management ? all->management_domain : strstr(url, "//") + 2);
     if (take_slot(all, w) == 0)
         return w;
     free(w);
@@ -158,15 +159,15 @@ static void websocket_forget(websocket *w)
 {
     pthread_mutex_lock(&w->all->lock);
     w->asked = NULL;
-    w->state = SOCKET_OVER;      /* the loop takes it away, and tells $disconnect if $connect had let it in */
+    w->state = SOCKET_OVER; /* the loop takes it away, and tells $disconnect if $connect had let it in */
     pthread_mutex_unlock(&w->all->lock);
 }
 
 /* ---- it is let in */
 
 /* Called by the daemon when its answer is out: the connection is ours. */
-static void begin(void *user, struct MHD_Connection *connection, void *state, const char *early, size_t n_early, MHD_socket fd,
-                  struct MHD_UpgradeResponseHandle *handle)
+static void begin(void *user, struct MHD_Connection *connection, void *state, const char *early, size_t n_early,
+                  MHD_socket fd, struct MHD_UpgradeResponseHandle *handle)
 {
     websocket *w = user;
     request *r = state;
@@ -190,7 +191,7 @@ static void begin(void *user, struct MHD_Connection *connection, void *state, co
     w->state = link_open(w) == 0 && (n_early == 0 || w->early) ? SOCKET_OPEN : SOCKET_OVER;
     link_watch(w);
     pthread_mutex_unlock(&w->all->lock);
-    eventfd_write(r->http->context->wake_fd, 1);  /* the loop did not wait for any, perhaps */
+    eventfd_write(r->http->context->wake_fd, 1); /* the loop did not wait for any, perhaps */
 }
 
 static void let_in(websocket *w, const li_trigger_answer *a)
@@ -236,7 +237,7 @@ static li_status websocket_connect(request *r, const li_api_request *given)
     const char *why;
     uint64_t most;
     int is_there = 0;
-    li_status status = li_api_check(api, given, 0, &most, answer_give, r);       /* whether it may ask here at all */
+    li_status status = li_api_check(api, given, 0, &most, answer_give, r); /* whether it may ask here at all */
 
     if (status != LI_OK)
         return status == LI_E_NOMEM ? status : LI_OK;
@@ -246,7 +247,8 @@ static li_status websocket_connect(request *r, const li_api_request *given)
         return li_api_refuse(api, 400, why, answer_give, r);
     r->socket = make_socket(r);
     if (!r->socket)
-        return li_api_refuse(api, 503, "The server has too many WebSocket connections. Retry in a moment.", answer_give, r);
+        return li_api_refuse(api, 503, "The server has too many WebSocket connections. Retry in a moment.", answer_give,
+                             r);
     li_trigger_each_at(r->generation->engine, r->socket->api, LI_Z, find_kind, &is_there);
     if (!is_there)
         return li_api_refuse(api, 404, "No WebSocket API has this name.", answer_give, r);

@@ -47,7 +47,8 @@ static int make_pair(gnutls_datum_t *cert, gnutls_datum_t *secret)
     if (status == 0)
         status = gnutls_x509_crt_init(&c);
     if (status == 0)
-        status = gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0);
+        status =
+            gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0);
     if (status == 0)
         status = sign(c, key);
     if (status == 0)
@@ -62,7 +63,8 @@ static int make_pair(gnutls_datum_t *cert, gnutls_datum_t *secret)
 /* What functions trust: those whom this machine trusts, and us. The file is in memory, and goes with the process. */
 static void publish(websockets *all, const gnutls_datum_t *cert)
 {
-    static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem" };
+    static const char *const usual[] = { "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                                         "/etc/ssl/cert.pem" };
     FILE *system = NULL;
     int fd = memfd_create("certificates", 0);
     FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
@@ -140,7 +142,8 @@ static int is_served(const posted *p, struct MHD_Connection *connection)
 /* Before li_api_handle returns: nothing here waits for a function. */
 static void answer(void *user, const li_api_response *given)
 {
-    struct MHD_Response *response = MHD_create_response_from_buffer(given->body.len, (void *)(uintptr_t)given->body.ptr, MHD_RESPMEM_MUST_COPY);
+    struct MHD_Response *response =
+        MHD_create_response_from_buffer(given->body.len, (void *)(uintptr_t)given->body.ptr, MHD_RESPMEM_MUST_COPY);
     uint32_t i;
 
     for (i = 0; response && i < given->n_headers; i++)
@@ -151,8 +154,8 @@ static void answer(void *user, const li_api_response *given)
     }
 }
 
-static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, const char *url, const char *method, const char *version,
-                             const char *data, size_t *len, void **state)
+static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, const char *url, const char *method,
+                             const char *version, const char *data, size_t *len, void **state)
 {
     posted *p = *state;
     li_api_request asked;
@@ -173,11 +176,16 @@ static enum MHD_Result go_on(void *user, struct MHD_Connection *connection, cons
     }
     p->n_headers = 0;
     MHD_get_connection_values(connection, MHD_HEADER_KIND, add_header, p);
-    asked = (li_api_request){ .size = sizeof asked, .method = li_z(method), .target = li_z(p->target), .headers = p->headers, .n_headers = p->n_headers,
+    asked = (li_api_request){ .size = sizeof asked,
+                              .method = li_z(method),
+                              .target = li_z(p->target),
+                              .headers = p->headers,
+                              .n_headers = p->n_headers,
                               .body = { p->body, p->len } };
     g = generation_take(user);
     if (!is_served(p, connection))
-        li_api_refuse(g->api, 404, "This port serves only /@connections/ID, the management API of WebSocket APIs.", answer, connection);
+        li_api_refuse(g->api, 404, "This port serves only /@connections/ID, the management API of WebSocket APIs.",
+                      answer, connection);
     else
         li_api_handle(g->api, &asked, answer, connection);
     g->n_requests--;
@@ -194,16 +202,18 @@ static void start(websockets *all)
     int fd = make_pair(&cert, &secret) == 0 ? listen_at("127.0.0.1", &port) : -1;
 
     if (fd >= 0)
-        daemon = MHD_start_daemon(MHD_USE_TLS | MHD_USE_EPOLL_INTERNAL_THREAD, 0, NULL, NULL, go_on, all->http->context, MHD_OPTION_LISTEN_SOCKET, fd,
-                                  MHD_OPTION_HTTPS_MEM_CERT, cert.data, MHD_OPTION_HTTPS_MEM_KEY, secret.data, MHD_OPTION_CONNECTION_LIMIT, CLIENTS,
-                                  MHD_OPTION_CONNECTION_TIMEOUT, SILENT_S, MHD_OPTION_URI_LOG_CALLBACK, take_target, NULL,
-                                  MHD_OPTION_NOTIFY_COMPLETED, forget, NULL, MHD_OPTION_END);
+        daemon = MHD_start_daemon(MHD_USE_TLS | MHD_USE_EPOLL_INTERNAL_THREAD, 0, NULL, NULL, go_on, all->http->context,
+                                  MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_HTTPS_MEM_CERT, cert.data,
+                                  MHD_OPTION_HTTPS_MEM_KEY, secret.data, MHD_OPTION_CONNECTION_LIMIT, CLIENTS,
+                                  MHD_OPTION_CONNECTION_TIMEOUT, SILENT_S, MHD_OPTION_URI_LOG_CALLBACK, take_target,
+                                  NULL, MHD_OPTION_NOTIFY_COMPLETED, forget, NULL, MHD_OPTION_END);
     if (daemon) {
         snprintf(all->management_domain, sizeof all->management_domain, "127.0.0.1:%u", port);
         publish(all, &cert);
         all->management = daemon;
     } else {
-        log_line(LI_LOG_WARN, "cannot set up HTTPS for the @connections API; functions must call it with an http:// endpoint");
+        log_line(LI_LOG_WARN,
+                 "cannot set up HTTPS for the @connections API; functions must call it with an http:// endpoint");
         if (fd >= 0)
             close(fd);
     }

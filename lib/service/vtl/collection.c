@@ -11,14 +11,16 @@ enum { INDEX, COUNT, HAS_NEXT, IS_FIRST, IS_LAST, PARENT };
 static uint32_t position(lii_vtl *v, lii_vtl_value list, lii_vtl_value index, int may_be_end)
 {
     if (index.integer < 0 || index.integer >= (int64_t)list.items->n + may_be_end)
-        lii_vtl_fail(v, LI_E_INVALID, "the index %lld is outside a list of %u elements", (long long)index.integer, list.items->n);
+        lii_vtl_fail(v, LI_E_INVALID, "the index %lld is outside a list of %u elements", (long long)index.integer,
+                     list.items->n);
     return (uint32_t)index.integer;
 }
 
 static lii_vtl_value size(lii_vtl *v, const lii_vtl_value *x, int is_test)
 {
     (void)v;
-    return is_test ? LII_VTL_BOOL_OF(x->items->n == 0) : LII_VTL_INTEGER_OF(x->items->n / (x->type == LII_VTL_MAP ? 2 : 1));
+    return is_test ? LII_VTL_BOOL_OF(x->items->n == 0)
+                   : LII_VTL_INTEGER_OF(x->items->n / (x->type == LII_VTL_MAP ? 2 : 1));
 }
 
 static lii_vtl_value clear(lii_vtl *v, const lii_vtl_value *x, int unused)

@@ -23,7 +23,8 @@ static lii_vtl_value read_leniently(lii_vtl *v, lii_vtl_value text, const char *
     while (i < text.len && (unsigned char)text.text[i] <= ' ')
         i++;
     lii_vtl_spend(v, text.len / 4 + i);
-    if ((i == text.len || (text.text[i] != '{' && text.text[i] != '[')) && lii_json_check(text.text, text.len, 1, NULL) != 0)
+    if ((i == text.len || (text.text[i] != '{' && text.text[i] != '[')) &&
+        lii_json_check(text.text, text.len, 1, NULL) != 0)
         return text;
     return lii_vtl_read_json(v, lii_vtl_slice(text), what);
 }
@@ -127,7 +128,8 @@ static lii_vtl_value decode(lii_vtl *v, const lii_vtl_value *x, int is_base64)
                            : lii_percent_decode_in(lii_vtl_slice(text), LII_PERCENT_PLUS | LII_PERCENT_STRICT, out);
 
     if (len == SIZE_MAX)
-        lii_vtl_fail(v, LI_E_INVALID, "the argument of $util.urlDecode() has a %% that is not followed by two hexadecimal digits");
+        lii_vtl_fail(v, LI_E_INVALID,
+                     "the argument of $util.urlDecode() has a %% that is not followed by two hexadecimal digits");
     return lii_vtl_string(lii_piece(out, len));
 }
 

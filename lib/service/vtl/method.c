@@ -5,8 +5,9 @@
 
 static int fits(char letter, lii_vtl_value x)
 {
-    static const char letters[] = { [LII_VTL_INTEGER] = 'i', [LII_VTL_STRING] = 's', [LII_VTL_LIST] = 'l',  [LII_VTL_MAP] = 'm',
-                                    [LII_VTL_ENTRY] = 'e',   [LII_VTL_LOOP] = 'f',   [LII_VTL_INPUT] = 'I', [LII_VTL_UTIL] = 'U' };
+    static const char letters[] = { [LII_VTL_INTEGER] = 'i', [LII_VTL_STRING] = 's', [LII_VTL_LIST] = 'l',
+                                    [LII_VTL_MAP] = 'm',     [LII_VTL_ENTRY] = 'e',  [LII_VTL_LOOP] = 'f',
+                                    [LII_VTL_INPUT] = 'I',   [LII_VTL_UTIL] = 'U' };
 
     return letter == '*' || letter == letters[x.type] || (letter == 'n' && lii_vtl_is_number(x));
 }
@@ -14,7 +15,8 @@ static int fits(char letter, lii_vtl_value x)
 /* If x is NULL, any types fit. */
 static const lii_vtl_method *find(li_slice name, const lii_vtl_value *x, unsigned n_arguments)
 {
-    static const lii_vtl_method *const tables[] = { lii_vtl_gateway_methods, lii_vtl_collection_methods, lii_vtl_string_methods };
+    static const lii_vtl_method *const tables[] = { lii_vtl_gateway_methods, lii_vtl_collection_methods,
+                                                    lii_vtl_string_methods };
     const lii_vtl_method *m;
     unsigned table, i;
 
@@ -44,8 +46,8 @@ void lii_vtl_check_call(lii_vtl *v, const lii_vtl_node *call)
 
     v->offset = call->offset;
     if (!find(call->text, NULL, call->count))
-        lii_vtl_fail(v, LI_E_NOTSUP, "the method %.*s() with %u argument%s is not supported", LII_TEXT(call->text), call->count,
-                     call->count == 1 ? "" : "s");
+        lii_vtl_fail(v, LI_E_NOTSUP, "the method %.*s() with %u argument%s is not supported", LII_TEXT(call->text),
+                     call->count, call->count == 1 ? "" : "s");
     if (!call->a || call->a->kind != LII_VTL_CONSTANT || call->a->value.type != LII_VTL_STRING)
         return;
     if (lii_word_place("matches replaceAll replaceFirst split", ' ', call->text) >= 0)

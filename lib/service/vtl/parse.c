@@ -16,15 +16,16 @@ typedef lii_vtl_node node;
 
 typedef enum directive { NONE = -1, SET, IF, FOREACH, DEFINE, BREAK, STOP, ELSEIF, ELSE, END } directive;
 /* The names after "end" are Velocity's other directives. Any further word after a # is text. */
-static const char directives[] = "set if foreach define break stop elseif else end macro parse include evaluate literal";
+static const char directives[] =
+    "set if foreach define break stop elseif else end macro parse include evaluate literal";
 
 typedef struct parser {
     lii_vtl *v;
     const char *c, *begin, *end;
-    size_t offset;               /* of begin in the template */
+    size_t offset; /* of begin in the template */
     unsigned depth;
-    const char *step_end;        /* where the last property or index ended */
-    directive closer;            /* the directive that ended the last block, or NONE for the end of the text */
+    const char *step_end; /* where the last property or index ended */
+    directive closer;     /* the directive that ended the last block, or NONE for the end of the text */
 } parser;
 
 static node *read_block(parser *p);
@@ -84,7 +85,8 @@ static int accept(parser *p, const char *token)
 {
     size_t n = strlen(token);
 
-    if ((size_t)(p->end - p->c) < n || memcmp(p->c, token, n) != 0 || (is_letter(token[n - 1]) && (is_letter(peek(p, n)) || is_digit(peek(p, n)))))
+    if ((size_t)(p->end - p->c) < n || memcmp(p->c, token, n) != 0 ||
+        (is_letter(token[n - 1]) && (is_letter(peek(p, n)) || is_digit(peek(p, n)))))
         return 0;
     p->c += n;
     return 1;
@@ -202,8 +204,9 @@ static int read_unicode_escape(parser *p, char *out, size_t *len)
 {
     size_t n = 0;
 
-    while (n < 12 && peek(p, n) == '\\' && peek(p, n + 1) == 'u' && lii_hex_digit(peek(p, n + 2)) >= 0 && lii_hex_digit(peek(p, n + 3)) >= 0 &&
-           lii_hex_digit(peek(p, n + 4)) >= 0 && lii_hex_digit(peek(p, n + 5)) >= 0 && (n == 0 || (peek(p, 2) | 0x20) == 'd'))
+    while (n < 12 && peek(p, n) == '\\' && peek(p, n + 1) == 'u' && lii_hex_digit(peek(p, n + 2)) >= 0 &&
+           lii_hex_digit(peek(p, n + 3)) >= 0 && lii_hex_digit(peek(p, n + 4)) >= 0 &&
+           lii_hex_digit(peek(p, n + 5)) >= 0 && (n == 0 || (peek(p, 2) | 0x20) == 'd'))
         n += 6;
     *len += n ? lii_json_unescape(p->c, n, out + *len) : 0;
     p->c += n;
@@ -339,7 +342,14 @@ static char read_operator(parser *p, unsigned level)
         { { "||", '|' }, { "or", '|' } },
         { { "&&", '&' }, { "and", '&' } },
         { { "==", '=' }, { "eq", '=' }, { "!=", '!' }, { "ne", '!' } },
-        { { "<=", 'l' }, { "le", 'l' }, { ">=", 'g' }, { "ge", 'g' }, { "<", '<' }, { "lt", '<' }, { ">", '>' }, { "gt", '>' } },
+        { { "<=", 'l' },
+          { "le", 'l' },
+          { ">=", 'g' },
+          { "ge", 'g' },
+          { "<", '<' },
+          { "lt", '<' },
+          { ">", '>' },
+          { "gt", '>' } },
         { { "+", '+' }, { "-", '-' } },
         { { "*", '*' }, { "/", '/' }, { "%", '%' } },
     };
@@ -396,7 +406,9 @@ static void require_end(parser *p, const node *opener)
     p->v->offset = opener->offset;
     if (p->closer == NONE)
         lii_vtl_fail(p->v, LI_E_INVALID, "syntax error: %s has no #end",
-                     opener->kind == LII_VTL_IF ? "#if" : opener->kind == LII_VTL_DEFINE ? "#define" : "#foreach");
+                     opener->kind == LII_VTL_IF       ? "#if"
+                     : opener->kind == LII_VTL_DEFINE ? "#define"
+                                                      : "#foreach");
     if (p->closer != END)
         expected(p, "#end");
 }
@@ -463,7 +475,8 @@ static node *new_text(parser *p, const char *begin, size_t len)
 /* Reads the rest of a directive that began at `begin`. Returns NULL for one that ends a block. */
 static node *read_directive(parser *p, directive d, const char *begin)
 {
-    static const lii_vtl_kind kinds[] = { LII_VTL_SET, LII_VTL_IF, LII_VTL_FOREACH, LII_VTL_DEFINE, LII_VTL_BREAK, LII_VTL_STOP };
+    static const lii_vtl_kind kinds[] = { LII_VTL_SET,    LII_VTL_IF,    LII_VTL_FOREACH,
+                                          LII_VTL_DEFINE, LII_VTL_BREAK, LII_VTL_STOP };
     li_slice name = since(p, begin);
     node *statement;
 
@@ -577,7 +590,8 @@ static node *read_block(parser *p)
 
     descend(p);
     while ((next = read_statement(p)) != NULL) {
-        if (last && last->kind == LII_VTL_TEXT && next->kind == LII_VTL_TEXT && last->text.ptr + last->text.len == next->text.ptr)
+        if (last && last->kind == LII_VTL_TEXT && next->kind == LII_VTL_TEXT &&
+            last->text.ptr + last->text.len == next->text.ptr)
             last->text.len += next->text.len;
         else
             last = *(last ? &last->next : &first) = next;

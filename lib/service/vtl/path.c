@@ -107,7 +107,8 @@ int lii_vtl_select(lii_vtl *v, lii_vtl_value root, li_slice path, lii_vtl_value 
         uint32_t i;
 
         if (!read_selector(&s, &next, is_first))
-            lii_vtl_fail(v, LI_E_NOTSUP, "the JSONPath \"%.*s\" is not supported; use names, indexes, slices, * and ..", LII_TEXT(path));
+            lii_vtl_fail(v, LI_E_NOTSUP, "the JSONPath \"%.*s\" is not supported; use names, indexes, slices, * and ..",
+                         LII_TEXT(path));
         is_definite &= !next.is_descent && (next.kind == BY_NAME || next.kind == BY_INDEX);
         results = lii_vtl_new(v, LII_VTL_LIST);
         for (i = 0; i < current->n; i++)

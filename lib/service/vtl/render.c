@@ -115,7 +115,11 @@ static lii_vtl_value calculate(lii_vtl *v, char op, lii_vtl_value a, lii_vtl_val
         return LII_VTL_NONE;
     if (a.type != LII_VTL_INTEGER || b.type != LII_VTL_INTEGER) {
         lii_vtl_spend(v, op == '%' ? 4200 : 0);
-        return LII_VTL_DOUBLE_OF(op == '+' ? x + y : op == '-' ? x - y : op == '*' ? x * y : op == '/' ? x / y : lii_number_remainder(x, y));
+        return LII_VTL_DOUBLE_OF(op == '+'   ? x + y
+                                 : op == '-' ? x - y
+                                 : op == '*' ? x * y
+                                 : op == '/' ? x / y
+                                             : lii_number_remainder(x, y));
     }
     if (op == '+'   ? __builtin_add_overflow(a.integer, b.integer, &n)
         : op == '-' ? __builtin_sub_overflow(a.integer, b.integer, &n)
@@ -156,7 +160,10 @@ static lii_vtl_value operate(lii_vtl *v, const lii_vtl_node *first)
             a = strchr("<>lg", node->op) ? LII_VTL_BOOL_OF(0) : LII_VTL_NONE;
         } else if (strchr("<>lg", node->op)) {
             order = compare_numbers(v, a, b);
-            a = LII_VTL_BOOL_OF(node->op == '<' ? order < 0 : node->op == '>' ? order > 0 : node->op == 'l' ? order <= 0 : order >= 0);
+            a = LII_VTL_BOOL_OF(node->op == '<'   ? order < 0
+                                : node->op == '>' ? order > 0
+                                : node->op == 'l' ? order <= 0
+                                                  : order >= 0);
         } else {
             a = calculate(v, node->op, a, b);
         }
@@ -274,7 +281,8 @@ static void run_foreach(lii_vtl *v, const lii_vtl_node *node)
     v->loop = loop;
     for (i = 0; i < 4; i++)
         outer[i] = lii_vtl_get(v, v->variables, lii_vtl_string(names[i]));
-    for (n = collection.items->n, at = is_map; at < n && loop->index < LII_VTL_ITERATIONS && v->flow == LII_VTL_RUNNING; at += 1 + is_map) {
+    for (n = collection.items->n, at = is_map; at < n && loop->index < LII_VTL_ITERATIONS && v->flow == LII_VTL_RUNNING;
+         at += 1 + is_map) {
         v->offset = node->offset;
         if (collection.items->n != n)
             lii_vtl_fail(v, LI_E_INVALID, "the collection was changed inside its #foreach");
@@ -309,7 +317,8 @@ void lii_vtl_run(lii_vtl *v, const lii_vtl_node *block)
         else if (block->kind == LII_VTL_FOREACH)
             run_foreach(v, block);
         else if (block->kind == LII_VTL_DEFINE)
-            lii_vtl_put(v, v->variables, lii_vtl_string(block->text), (lii_vtl_value){ .type = LII_VTL_BLOCK, .block = block->b });
+            lii_vtl_put(v, v->variables, lii_vtl_string(block->text),
+                        (lii_vtl_value){ .type = LII_VTL_BLOCK, .block = block->b });
         else
             v->flow = block->kind == LII_VTL_BREAK ? LII_VTL_BREAKING : LII_VTL_STOPPING;
     }

@@ -13,13 +13,13 @@
 #include "service/vtl/vtl.h"
 
 enum {
-    LII_VTL_DEPTH = 100,                 /* levels of directives, expressions and values */
-    LII_VTL_TEXT_MB = 32,                /* the output and the strings that are being built */
+    LII_VTL_DEPTH = 100,  /* levels of directives, expressions and values */
+    LII_VTL_TEXT_MB = 32, /* the output and the strings that are being built */
     LII_VTL_MEMORY_MB = 128,
-    LII_VTL_STEPS = 200000000,           /* a step is about the work of looking at one byte */
-    LII_VTL_NODE_STEPS = 16,             /* the cost of visiting a node or a value */
-    LII_VTL_ITERATIONS = 1000,           /* API Gateway's quota: a #foreach ends after so many iterations */
-    LII_VTL_BLOCKS = 8,                  /* levels of #define blocks that use each other */
+    LII_VTL_STEPS = 200000000, /* a step is about the work of looking at one byte */
+    LII_VTL_NODE_STEPS = 16,   /* the cost of visiting a node or a value */
+    LII_VTL_ITERATIONS = 1000, /* API Gateway's quota: a #foreach ends after so many iterations */
+    LII_VTL_BLOCKS = 8,        /* levels of #define blocks that use each other */
     LII_VTL_ARGUMENTS = 2
 };
 
@@ -28,22 +28,22 @@ typedef enum lii_vtl_type {
     LII_VTL_BOOL,
     LII_VTL_INTEGER,
     LII_VTL_DOUBLE,
-    LII_VTL_DECIMAL,                     /* a number with too many digits for the other two; its text is kept */
+    LII_VTL_DECIMAL, /* a number with too many digits for the other two; its text is kept */
     LII_VTL_STRING,
     LII_VTL_LIST,
     LII_VTL_MAP,
-    LII_VTL_ENTRY,                       /* an element of entrySet(): a list of a key and a value */
-    LII_VTL_LOOP,                        /* $foreach */
-    LII_VTL_BLOCK,                       /* of #define; only a variable holds it, and a reference gives its output */
+    LII_VTL_ENTRY, /* an element of entrySet(): a list of a key and a value */
+    LII_VTL_LOOP,  /* $foreach */
+    LII_VTL_BLOCK, /* of #define; only a variable holds it, and a reference gives its output */
     LII_VTL_INPUT,
     LII_VTL_UTIL
 } lii_vtl_type;
 
 typedef struct lii_vtl_value {
     lii_vtl_type type;
-    uint32_t len;                        /* of text */
+    uint32_t len; /* of text */
     union {
-        int64_t integer;                 /* also a bool */
+        int64_t integer; /* also a bool */
         double real;
         const char *text;
         struct lii_vtl_items *items;
@@ -56,8 +56,8 @@ typedef struct lii_vtl_value {
 typedef struct lii_vtl_items {
     lii_vtl_value *at;
     uint32_t n, capacity;
-    uint32_t *index;                     /* of a large map: a hash table of `capacity` slots, each 0 or 1 + the position of a key */
-    int is_json;                         /* a list that was read from JSON, which API Gateway also prints as JSON */
+    uint32_t *index; /* of a large map: a hash table of `capacity` slots, each 0 or 1 + the position of a key */
+    int is_json;     /* a list that was read from JSON, which API Gateway also prints as JSON */
 } lii_vtl_items;
 
 typedef struct lii_vtl_loop {
@@ -67,35 +67,35 @@ typedef struct lii_vtl_loop {
 } lii_vtl_loop;
 
 typedef enum lii_vtl_kind {
-    LII_VTL_TEXT,                        /* text */
-    LII_VTL_PRINT,                       /* a: a reference; count: the backslashes before it */
-    LII_VTL_SET,                         /* a = b */
-    LII_VTL_IF,                          /* a: conditions, each with its block in `body`; the condition of #else is true */
-    LII_VTL_FOREACH,                     /* text: the variable; a: the collection; b: the block */
-    LII_VTL_DEFINE,                      /* text: the variable; b: the block */
+    LII_VTL_TEXT,    /* text */
+    LII_VTL_PRINT,   /* a: a reference; count: the backslashes before it */
+    LII_VTL_SET,     /* a = b */
+    LII_VTL_IF,      /* a: conditions, each with its block in `body`; the condition of #else is true */
+    LII_VTL_FOREACH, /* text: the variable; a: the collection; b: the block */
+    LII_VTL_DEFINE,  /* text: the variable; b: the block */
     LII_VTL_BREAK,
     LII_VTL_STOP,
-    LII_VTL_CONSTANT,                    /* value */
-    LII_VTL_INTERPOLATION,               /* a: the block inside double quotes */
-    LII_VTL_NEW_LIST,                    /* a: the elements */
-    LII_VTL_NEW_MAP,                     /* a: keys and values */
-    LII_VTL_RANGE,                       /* [a..b] */
-    LII_VTL_NOT,                         /* a */
-    LII_VTL_GROUP,                       /* (a) */
-    LII_VTL_OPERATION,                   /* a: operands of one precedence, each but the first with its operator in `op` */
-    LII_VTL_REFERENCE,                   /* text: the variable; a: the properties, calls and indexes after it */
-    LII_VTL_PROPERTY,                    /* text */
-    LII_VTL_CALL,                        /* text: the method; a: the arguments; count: their number */
-    LII_VTL_INDEX                        /* [a] */
+    LII_VTL_CONSTANT,      /* value */
+    LII_VTL_INTERPOLATION, /* a: the block inside double quotes */
+    LII_VTL_NEW_LIST,      /* a: the elements */
+    LII_VTL_NEW_MAP,       /* a: keys and values */
+    LII_VTL_RANGE,         /* [a..b] */
+    LII_VTL_NOT,           /* a */
+    LII_VTL_GROUP,         /* (a) */
+    LII_VTL_OPERATION,     /* a: operands of one precedence, each but the first with its operator in `op` */
+    LII_VTL_REFERENCE,     /* text: the variable; a: the properties, calls and indexes after it */
+    LII_VTL_PROPERTY,      /* text */
+    LII_VTL_CALL,          /* text: the method; a: the arguments; count: their number */
+    LII_VTL_INDEX          /* [a] */
 } lii_vtl_kind;
 
 typedef struct lii_vtl_node {
     lii_vtl_kind kind;
-    char op;                             /* one of | & = ! < > + - * / %, or l for <= and g for >= */
+    char op; /* one of | & = ! < > + - * / %, or l for <= and g for >= */
     unsigned count;
-    size_t offset;                       /* in the template */
+    size_t offset; /* in the template */
     li_slice text;
-    li_slice source;                     /* of an expression */
+    li_slice source; /* of an expression */
     lii_vtl_value value;
     struct lii_vtl_node *a, *b, *body, *next;
 } lii_vtl_node;
@@ -106,22 +106,23 @@ typedef struct lii_vtl {
     lii_chunks arena;
     size_t memory;
     int64_t steps_left;
-    lii_buf text;                        /* a stack: the output, and above it the strings that are being built */
-    lii_regex regex;                     /* the last pattern that was compiled, and its scratch memory */
+    lii_buf text;    /* a stack: the output, and above it the strings that are being built */
+    lii_regex regex; /* the last pattern that was compiled, and its scratch memory */
     uint32_t *scratch;
     lii_vtl_value variables, body, params;
     int is_body_read;
     lii_vtl_loop *loop;
-    unsigned n_blocks;                   /* the #define blocks that are being rendered */
+    unsigned n_blocks; /* the #define blocks that are being rendered */
     enum { LII_VTL_RUNNING, LII_VTL_BREAKING, LII_VTL_STOPPING } flow;
-    size_t offset;                       /* the position in the template that an error is reported for */
+    size_t offset; /* the position in the template that an error is reported for */
     li_status status;
     li_error *err;
     jmp_buf end;
 } lii_vtl;
 
 /* vtl.c */
-_Noreturn void lii_vtl_fail(lii_vtl *v, li_status status, const char *format, ...) __attribute__((format(printf, 3, 4)));
+_Noreturn void lii_vtl_fail(lii_vtl *v, li_status status, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 void lii_vtl_spend(lii_vtl *v, size_t steps);
 void lii_vtl_check_depth(lii_vtl *v, unsigned depth);
 void *lii_vtl_alloc(lii_vtl *v, size_t size); /* zeroed */

@@ -55,7 +55,8 @@ static lii_vtl_value contains(lii_vtl *v, const lii_vtl_value *x, int where)
     if (where == ANYWHERE)
         return LII_VTL_BOOL_OF(find(v, x[0], x[1], 0) != SIZE_MAX);
     lii_vtl_spend(v, x[1].len / 8);
-    return LII_VTL_BOOL_OF(x[1].len <= x->len && memcmp(x->text + (where == SUFFIX ? x->len - x[1].len : 0), x[1].text, x[1].len) == 0);
+    return LII_VTL_BOOL_OF(x[1].len <= x->len &&
+                           memcmp(x->text + (where == SUFFIX ? x->len - x[1].len : 0), x[1].text, x[1].len) == 0);
 }
 
 static lii_vtl_value index_of(lii_vtl *v, const lii_vtl_value *x, int variant)
@@ -70,12 +71,13 @@ static lii_vtl_value index_of(lii_vtl *v, const lii_vtl_value *x, int variant)
 
 static lii_vtl_value substring(lii_vtl *v, const lii_vtl_value *x, int variant)
 {
-    int64_t from = x[1].integer, to = variant == RANGE ? x[2].integer : from + (variant == ONE && from < INT64_MAX), reached = to;
+    int64_t from = x[1].integer, to = variant == RANGE ? x[2].integer : from + (variant == ONE && from < INT64_MAX),
+            reached = to;
     size_t end = advance(v, lii_vtl_slice(*x), &reached), begin;
 
     if (from < 0 || from > to || reached < to)
-        lii_vtl_fail(v, LI_E_INVALID, "the range from %lld to %lld is outside a string of %lld characters", (long long)from, (long long)to,
-                     (long long)count_units(v, x->text, x->len));
+        lii_vtl_fail(v, LI_E_INVALID, "the range from %lld to %lld is outside a string of %lld characters",
+                     (long long)from, (long long)to, (long long)count_units(v, x->text, x->len));
     begin = advance(v, lii_vtl_slice(*x), &from);
     return lii_vtl_string(lii_piece(x->text + begin, (variant == TO_END ? x->len : end) - begin));
 }
@@ -106,7 +108,8 @@ static lii_vtl_value change_case(lii_vtl *v, const lii_vtl_value *x, int is_uppe
 static lii_vtl_value equals_ignore_case(lii_vtl *v, const lii_vtl_value *x, int unused)
 {
     (void)unused;
-    return LII_VTL_BOOL_OF(x[1].type == LII_VTL_STRING && lii_vtl_equals(v, change_case(v, x, 0), change_case(v, x + 1, 0), 0));
+    return LII_VTL_BOOL_OF(x[1].type == LII_VTL_STRING &&
+                           lii_vtl_equals(v, change_case(v, x, 0), change_case(v, x + 1, 0), 0));
 }
 
 static lii_vtl_value concat(lii_vtl *v, const lii_vtl_value *x, int unused)
@@ -152,13 +155,15 @@ void lii_vtl_compile(lii_vtl *v, li_slice pattern, int is_whole)
     if (status == LI_E_NOMEM)
         lii_vtl_fail(v, status, "out of memory");
     if (status != LI_OK)
-        lii_vtl_fail(v, status, "the regular expression \"%.*s\" is %s", LII_TEXT(pattern), status == LI_E_NOTSUP ? "not supported" : "malformed");
+        lii_vtl_fail(v, status, "the regular expression \"%.*s\" is %s", LII_TEXT(pattern),
+                     status == LI_E_NOTSUP ? "not supported" : "malformed");
     lii_vtl_spend(v, LII_VTL_NODE_STEPS * (pattern.len + v->regex.work));
 }
 
 static int find_match(lii_vtl *v, lii_vtl_value text, size_t from, uint32_t *slots)
 {
-    int result = from <= text.len ? lii_regex_find(&v->regex, lii_vtl_slice(text), from, slots, v->scratch, &v->steps_left) : 0;
+    int result =
+        from <= text.len ? lii_regex_find(&v->regex, lii_vtl_slice(text), from, slots, v->scratch, &v->steps_left) : 0;
 
     lii_vtl_spend(v, LII_VTL_NODE_STEPS);
     return result;
@@ -183,7 +188,8 @@ static void write_replacement(lii_vtl *v, lii_vtl_value replacement, const char 
         size_t group;
 
         if ((is_group || *c == '\\') && ++c == end)
-            lii_vtl_fail(v, LI_E_INVALID, "the replacement \"%.*s\" ends in $ or a backslash", LII_TEXT(lii_vtl_slice(replacement)));
+            lii_vtl_fail(v, LI_E_INVALID, "the replacement \"%.*s\" ends in $ or a backslash",
+                         LII_TEXT(lii_vtl_slice(replacement)));
         group = (size_t)(*c - '0');
         if (!is_group)
             lii_vtl_write(v, lii_piece(c, 1));
@@ -248,7 +254,8 @@ static lii_vtl_value parse_number(lii_vtl *v, const lii_vtl_value *x, int is_dou
     double real;
 
     if (lii_number_read(text, &real))
-        number = is_double ? LII_VTL_DOUBLE_OF(real) : lii_vtl_number(*text.ptr == '+' ? lii_piece(text.ptr + 1, text.len - 1) : text);
+        number = is_double ? LII_VTL_DOUBLE_OF(real)
+                           : lii_vtl_number(*text.ptr == '+' ? lii_piece(text.ptr + 1, text.len - 1) : text);
     if (number.type != (is_double ? LII_VTL_DOUBLE : LII_VTL_INTEGER))
         lii_vtl_fail(v, LI_E_INVALID, "\"%.*s\" is not %s", LII_TEXT(text), is_double ? "a number" : "an integer");
     return number;

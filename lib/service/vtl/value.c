@@ -9,7 +9,8 @@ enum { INDEXED = 32, DOUBLE_DIGITS = 18 };
 
 lii_vtl_value lii_vtl_number(li_slice digits)
 {
-    int is_whole = !memchr(digits.ptr, '.', digits.len) && !memchr(digits.ptr, 'e', digits.len) && !memchr(digits.ptr, 'E', digits.len);
+    int is_whole = !memchr(digits.ptr, '.', digits.len) && !memchr(digits.ptr, 'e', digits.len) &&
+                   !memchr(digits.ptr, 'E', digits.len);
     int64_t integer;
     double real;
 

@@ -22,7 +22,8 @@ void lii_vtl_fail(lii_vtl *v, li_status status, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    v->status = lii_error(v->err, status, LI_DETAIL_NONE, NULL, "%.200s (line %u, column %u of the mapping template)", text, line, column);
+    v->status = lii_error(v->err, status, LI_DETAIL_NONE, NULL, "%.200s (line %u, column %u of the mapping template)",
+                          text, line, column);
     lii_fail_at(v->err, v->offset, line, column);
     longjmp(v->end, 1);
 }
@@ -36,7 +37,8 @@ void lii_vtl_spend(lii_vtl *v, size_t steps)
 void lii_vtl_check_depth(lii_vtl *v, unsigned depth)
 {
     if (depth > LII_VTL_DEPTH)
-        lii_vtl_fail(v, LI_E_TOO_LARGE, "a directive, expression or value is nested more than %d levels deep", LII_VTL_DEPTH);
+        lii_vtl_fail(v, LI_E_TOO_LARGE, "a directive, expression or value is nested more than %d levels deep",
+                     LII_VTL_DEPTH);
     lii_vtl_spend(v, LII_VTL_NODE_STEPS);
 }
 
@@ -90,7 +92,10 @@ static void render(lii_vtl *v, const lii_vtl_node *tree, lii_buf *out, lii_buf *
     v->offset = 0;
     if (v->input->body.len > (size_t)LII_VTL_TEXT_MB << 20)
         lii_vtl_fail(v, LI_E_TOO_LARGE, "the body is larger than %d MB", LII_VTL_TEXT_MB);
-    assigned = read_object(v, LII_S("{\"requestOverride\":{\"header\":{},\"path\":{},\"querystring\":{}},\"responseOverride\":{\"header\":{}}}"));
+    assigned = read_object(
+        v,
+        LII_S(
+            "{\"requestOverride\":{\"header\":{},\"path\":{},\"querystring\":{}},\"responseOverride\":{\"header\":{}}}"));
     v->params = read_object(v, v->input->params);
     v->variables = lii_vtl_new(v, LII_VTL_MAP);
     define(v, v->variables, "input", (lii_vtl_value){ .type = LII_VTL_INPUT });

@@ -14,10 +14,10 @@
 
 /* The three JSON members must be valid JSON objects, or empty. */
 typedef struct lii_vtl_input {
-    li_slice body;               /* $input.body: any bytes. $input.json() and $input.path() parse it when they are first called */
-    li_slice params;             /* $input.params(): {"path": {NAME: TEXT}, "querystring": {…}, "header": {…}} */
-    li_slice context;            /* $context. The engine adds requestOverride and responseOverride */
-    li_slice stage_variables;    /* $stageVariables */
+    li_slice body;    /* $input.body: any bytes. $input.json() and $input.path() parse it when they are first called */
+    li_slice params;  /* $input.params(): {"path": {NAME: TEXT}, "querystring": {…}, "header": {…}} */
+    li_slice context; /* $context. The engine adds requestOverride and responseOverride */
+    li_slice stage_variables; /* $stageVariables */
 } lii_vtl_input;
 
 /* Renders a template and appends the result to out. All memory comes from out->allocator.
@@ -36,6 +36,7 @@ typedef struct lii_vtl_input {
  *     LI_E_JSON         $input.json(), $input.path() or $util.parseJson() was given text that is not JSON
  *     LI_E_TOO_LARGE    the template exceeded the limit on steps, depth, memory or output
  *     LI_E_NOMEM */
-li_status lii_vtl_render(li_slice template, const lii_vtl_input *input, lii_buf *out, lii_buf *overrides, li_error *err);
+li_status lii_vtl_render(li_slice template, const lii_vtl_input *input, lii_buf *out, lii_buf *overrides,
+                         li_error *err);
 
 #endif

@@ -5,7 +5,16 @@
 #include "storage/postgres/postgres.h"
 
 /* Where the arguments of each statement begin in q->batch.arrays. */
-enum { OF_PUT = 0, OF_KEYED = 10, OF_RESOLVE = 21, OF_END = 25, OF_DELAY = 27, OF_ASIDE = 34, OF_SETTINGS = 36, OF_APPEND = 41 };
+enum {
+    OF_PUT = 0,
+    OF_KEYED = 10,
+    OF_RESOLVE = 21,
+    OF_END = 25,
+    OF_DELAY = 27,
+    OF_ASIDE = 34,
+    OF_SETTINGS = 36,
+    OF_APPEND = 41
+};
 
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
 {
@@ -13,10 +22,11 @@ void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b)
     size_t n = 0;
     lii_pg_request **link = &b->requests;
     lii_pg_event **end = &b->changes;
-    int is_alone = q->locked.first && q->locked.first->guard.writer;     /* its conditions may fail the transaction */
+    int is_alone = q->locked.first && q->locked.first->guard.writer; /* its conditions may fail the transaction */
 
-    while (q->locked.first && (b->n_requests == 0 || (!is_alone && !q->locked.first->guard.writer && n + q->locked.first->n <= LII_PG_BATCH &&
-                                                      bytes + q->locked.first->bytes <= LII_PG_BATCH_BYTES))) {
+    while (q->locked.first && (b->n_requests == 0 ||
+                               (!is_alone && !q->locked.first->guard.writer && n + q->locked.first->n <= LII_PG_BATCH &&
+                                bytes + q->locked.first->bytes <= LII_PG_BATCH_BYTES))) {
         *link = q->locked.first;
         n += (*link)->n;
         bytes += (*link)->bytes;
@@ -51,7 +61,9 @@ static lii_buf *begin_call(lii_pg *q, lii_pg_batch *b, int sql, int first, const
 
     lii_pg_call_init(&b->calls[b->n_calls++], sql);
     for (i = 0; types[i]; i++)
-        lii_pg_array_begin(&q->batch.arrays[first + i], types[i] == 'n' ? LII_PG_INT8 : types[i] == 'u' ? LII_PG_UUID : LII_PG_BYTEA);
+        lii_pg_array_begin(&q->batch.arrays[first + i], types[i] == 'n'   ? LII_PG_INT8
+                                                        : types[i] == 'u' ? LII_PG_UUID
+                                                                          : LII_PG_BYTEA);
     return &q->batch.arrays[first];
 }
 
@@ -104,7 +116,8 @@ static void add_event(lii_pg *q, lii_buf *a, const li_queue_event *e)
 /* Events with an idempotency key, or those without. */
 static li_status add_puts(lii_pg *q, lii_pg_batch *b, int is_keyed)
 {
-    int is_keeping = q->host && q->host->key && q->host->keys_since, first = is_keyed ? OF_KEYED : OF_PUT, is_tried = 0, has_tail = 0;
+    int is_keeping = q->host && q->host->key && q->host->keys_since, first = is_keyed ? OF_KEYED : OF_PUT, is_tried = 0,
+        has_tail = 0;
     lii_pg_request *r;
     lii_buf *a = NULL;
     li_status status;
@@ -116,11 +129,13 @@ static li_status add_puts(lii_pg *q, lii_pg_batch *b, int is_keyed)
         for (i = 0; i < r->n; i++) {
             const li_queue_event *e = &r->events[i];
 
-            key = is_keeping && e->header.tail_len ? lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY) : lii_slice(NULL, 0);
+            key = is_keeping && e->header.tail_len ? lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY)
+                                                   : lii_slice(NULL, 0);
             if ((key.len > 0) != is_keyed)
                 continue;
             if (!a)
-                a = begin_call(q, b, is_keyed ? LII_PG_PUT_KEYED : LII_PG_PUT, first, is_keyed ? "nunnnnnnbbb" : "nunnnnnnbb");
+                a = begin_call(q, b, is_keyed ? LII_PG_PUT_KEYED : LII_PG_PUT, first,
+                               is_keyed ? "nunnnnnnbbb" : "nunnnnnnbb");
             add_event(q, a, e);
             is_tried |= (e->header.starts | e->header.function_failures | e->header.system_failures) != 0;
             has_tail |= e->header.tail_len != 0;
@@ -170,7 +185,8 @@ static li_status add_outcomes(lii_pg *q, lii_pg_batch *b)
  * it starts is in its code, and so in theirs. */
 static int is_shared(lii_pg *q, li_slice table)
 {
-    static const char *const tables[] = { "function", "version", "alias", "event-config", "provisioned", "trigger", "policy", "mapping" };
+    static const char *const tables[] = { "function",    "version", "alias",  "event-config",
+                                          "provisioned", "trigger", "policy", "mapping" };
     size_t i;
 
     for (i = 0; i < sizeof tables / sizeof tables[0] && atomic_load(&q->is_threaded); i++)
@@ -249,7 +265,8 @@ static li_status add_settings(lii_pg *q, lii_pg_batch *b)
             lii_pg_array_add(&a[1], c->key.len ? c->key.ptr : "", c->key.len);
             lii_pg_array_add(&a[2], c->is_removal ? NULL : c->value.len ? c->value.ptr : "", c->value.len);
             lii_pg_array_add_number(&a[3], !is_shared(q, c->table));
-            lii_pg_array_add_number(&a[4], lii_slice_is(c->table, "message") || lii_slice_is(c->table, "outcome") ? q->owner : 0);
+            lii_pg_array_add_number(
+                &a[4], lii_slice_is(c->table, "message") || lii_slice_is(c->table, "outcome") ? q->owner : 0);
         }
     if (n == 0) {
         b->n_calls--;

@@ -28,7 +28,8 @@ static lii_pg *of_store(const li_store *store)
     return store && store->ops == &lii_pg_store_ops ? store->self : NULL;
 }
 
-li_status li_postgres_cluster(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len), void *user, li_error *err)
+li_status li_postgres_cluster(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len),
+                              void *user, li_error *err)
 {
     lii_pg *q = of_store(store);
     PGresult *result;
@@ -77,7 +78,8 @@ void li_postgres_continue(const li_store *store, const li_store *before)
     pthread_mutex_unlock(&q->lock);
 }
 
-li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len), void *user)
+li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *user, const char *text, size_t text_len),
+                              void *user)
 {
     lii_pg *q = of_store(store);
     uint64_t late, silent_ms, events, oldest_ms = 0, now_ms;
@@ -108,18 +110,25 @@ li_status li_postgres_metrics(const li_store *store, li_status (*write)(void *us
             { "events", "gauge", "Unfinished events across all servers", events },
             { "oldest_event_seconds", "gauge", "Age of the oldest unfinished event", oldest_ms / 1000 },
             { "commits_total", "counter", "Transactions that wrote events or settings", atomic_load(&q->told.commits) },
-            { "commit_milliseconds_total", "counter", "Total duration of the write transactions", atomic_load(&q->told.commit_ms) },
-            { "commits_looked_up_total", "counter", "Transactions whose commit was not confirmed", atomic_load(&q->told.looked_up) },
-            { "late_ends_total", "counter", "Events that finished here after another server had taken them over", late },
+            { "commit_milliseconds_total", "counter", "Total duration of the write transactions",
+              atomic_load(&q->told.commit_ms) },
+            { "commits_looked_up_total", "counter", "Transactions whose commit was not confirmed",
+              atomic_load(&q->told.looked_up) },
+            { "late_ends_total", "counter", "Events that finished here after another server had taken them over",
+              late },
             { "silent_seconds", "gauge", "Time since this server's last heartbeat was written", silent_ms / 1000 },
-            { "dead_rows", "gauge", "Finished events that have not been vacuumed yet", atomic_load(&q->told.dead_rows) },
+            { "dead_rows", "gauge", "Finished events that have not been vacuumed yet",
+              atomic_load(&q->told.dead_rows) },
             { "oldest_snapshot_seconds", "gauge", "Age of the oldest transaction that prevents vacuuming",
               atomic_load(&q->told.snapshot_s) },
         };
 
         for (i = 0; i < sizeof rows / sizeof rows[0]; i++)
-            lii_buf_addf(&out, "# HELP lambdainvoke_database_%s %s\n# TYPE lambdainvoke_database_%s %s\nlambdainvoke_database_%s %llu\n",
-                         rows[i].name, rows[i].help, rows[i].name, rows[i].type, rows[i].name, (unsigned long long)rows[i].value);
+            lii_buf_addf(
+                &out,
+                "# HELP lambdainvoke_database_%s %s\n# TYPE lambdainvoke_database_%s %s\nlambdainvoke_database_%s %llu\n",
+                rows[i].name, rows[i].help, rows[i].name, rows[i].type, rows[i].name,
+                (unsigned long long)rows[i].value);
     }
     status = out.status == LI_OK ? write(user, out.data, out.len) : out.status;
     lii_buf_fini(&out);

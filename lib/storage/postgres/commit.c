@@ -44,7 +44,7 @@ static li_status name_lanes(lii_pg *q, const lii_pg_batch *b)
             lii_pg_call_init(&call, LII_PG_LANE);
             pthread_mutex_lock(&q->lock);
             lane = &q->locked.lanes[r->events[i].header.lane];
-            lii_pg_add_bytes(&call, lane->name, lane->name_len);     /* stays where it is */
+            lii_pg_add_bytes(&call, lane->name, lane->name_len); /* stays where it is */
             pthread_mutex_unlock(&q->lock);
             status = lii_pg_ask(q, &q->commit, &call, 1, &result, NULL);
             if (status == LI_OK) {
@@ -95,7 +95,8 @@ static void note_known(lii_pg *q, const lii_pg_batch *b, const PGresult *found)
 
                 if (memcmp(h->id.bytes, mine.ptr, sizeof h->id.bytes) != 0)
                     continue;
-                q->host->key(q->host->engine, h->lane, key.ptr, key.len, &id, lii_pg_from_db(q, lii_pg_number(found, i, 4)));
+                q->host->key(q->host->engine, h->lane, key.ptr, key.len, &id,
+                             lii_pg_from_db(q, lii_pg_number(found, i, 4)));
                 pthread_mutex_lock(&q->lock);
                 lii_pg_leave_locked(q, h);
                 pthread_mutex_unlock(&q->lock);
@@ -188,7 +189,7 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
         note_results(q, b, results);
     } else if (results[0] && (lii_pg_is_error(results[0], "22012") || lii_pg_is_error(results[0], "25006"))) {
         if (lii_pg_is_error(results[0], "25006"))
-            lii_pg_disconnect(&q->commit);       /* it only reads: there may be another that writes */
+            lii_pg_disconnect(&q->commit); /* it only reads: there may be another that writes */
         status = LI_E_UNKNOWN;
     }
     lii_pg_clear(results, b->n_calls);
@@ -209,7 +210,7 @@ static li_status look_up(lii_pg *q, int *is_there)
     lii_pg_add_number(&call, q->batch.id);
     status = lii_pg_ask(q, &q->commit, &call, 1, &result, NULL);
     if (status == LI_OK && PQntuples(result) == 0) {
-        q->batch.id = 0;         /* our row is gone: nobody has looked for days */
+        q->batch.id = 0; /* our row is gone: nobody has looked for days */
     } else if (status == LI_OK) {
         number = lii_pg_number(result, 0, 0);
         *is_there = number > q->batch.number;
@@ -258,7 +259,7 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
             status = send_batch(q, b);
             q->batch.is_doubted = status == LI_E_UNKNOWN;
             if (status == LI_OK || (q->commit.conn && !q->batch.is_doubted))
-                break;           /* done, or the server has refused it */
+                break; /* done, or the server has refused it */
         }
         if (q->batch.failing_ms == 0)
             q->batch.failing_ms = lii_pg_clock_ms();
@@ -326,11 +327,11 @@ static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
         }
         lii_free(&q->allocator, e);
         if (is_due && q->host && !q->is_closing)
-            q->host->wake(q->host->engine, lane);    /* it may have looked before this was there */
+            q->host->wake(q->host->engine, lane); /* it may have looked before this was there */
     }
 }
 
-static _Thread_local int is_answering;       /* this thread is in a callback: it cannot wait for that to end */
+static _Thread_local int is_answering; /* this thread is in a callback: it cannot wait for that to end */
 
 /* With the turn, which ends before anybody is called: who is called may ask for another. */
 static void commit(lii_pg *q)

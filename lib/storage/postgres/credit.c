@@ -134,7 +134,7 @@ static void give_back(lii_pg *q, lii_pg_credit *c)
     lii_pg_add_number(&call, c->held);
     c->is_doubted = lii_pg_ask(q, &q->lend, &call, 1, &result, NULL) != LI_OK;
     if (!c->is_doubted && lii_pg_number(result, 0, 0) != 0)
-        c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS;       /* it is their turn */
+        c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS; /* it is their turn */
     else if (c->held > 0)
         q->host->lend(q->host->engine, c->name, c->held);
     lii_pg_clear(&result, 1);

@@ -87,14 +87,16 @@ static li_status each_setting(exporter *x, li_error *err)
     for (i = 0; status == LI_OK && i < PQntuples(result); i++) {
         if (lii_slice_is(lii_pg_bytes(result, i, 0), LII_LINES_IMPORTED))
             continue;
-        lii_line_setting_write(&x->line, lii_pg_bytes(result, i, 0), lii_pg_bytes(result, i, 1), lii_pg_bytes(result, i, 2));
+        lii_line_setting_write(&x->line, lii_pg_bytes(result, i, 0), lii_pg_bytes(result, i, 1),
+                               lii_pg_bytes(result, i, 2));
         status = write_line(x);
     }
     lii_pg_clear(&result, 1);
     return status;
 }
 
-li_status li_postgres_export(const char *uri, size_t uri_len, li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+li_status li_postgres_export(const char *uri, size_t uri_len,
+                             li_status (*write)(void *user, const char *text, size_t text_len), void *user,
                              li_error *err)
 {
     exporter x;

@@ -11,8 +11,8 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    LOCK_PATIENCE_MS = 30000,    /* beyond the TTL */
-    HAND_OVER_MS = 200,          /* a waiter that has given up delays the others for so long */
+    LOCK_PATIENCE_MS = 30000, /* beyond the TTL */
+    HAND_OVER_MS = 200,       /* a waiter that has given up delays the others for so long */
     LOCK_POLL_MOST_MS = 16,
     QUICK_FAILURE_MS = 1000
 };
@@ -20,9 +20,9 @@ enum {
 /* ---- the keys that the engine has seen */
 
 typedef struct known_key {
-    uint64_t n_reloads;          /* the last reload that found its row */
+    uint64_t n_reloads; /* the last reload that found its row */
     size_t table_len, len;
-    char text[];                 /* the table, a NUL and the key */
+    char text[]; /* the table, a NUL and the key */
 } known_key;
 
 static int is_followed(li_slice table)
@@ -147,7 +147,7 @@ static li_status ask_follow(lii_pg *q, const lii_pg_call *call, PGresult **resul
     if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - began_ms < QUICK_FAILURE_MS)
         status = lii_pg_ask(q, &q->follow, calls, 2, results, err);
     if (lii_pg_is_error(results[1], "25006"))
-        lii_pg_disconnect(&q->follow);       /* the server only reads; another one of the URI may write */
+        lii_pg_disconnect(&q->follow); /* the server only reads; another one of the URI may write */
     pthread_mutex_unlock(&q->follow.lock);
     lii_pg_clear(results, 1);
     *result = results[1];
@@ -183,10 +183,12 @@ li_status lii_pg_lock(void *self, li_error *err)
 
     while ((status = ask_lock(q, LII_PG_LOCK, q->ttl_ms, &is_held, err)) == LI_OK && !is_held) {
         if (lii_pg_clock_ms() - began_ms > q->ttl_ms + LOCK_PATIENCE_MS)
-            return lii_fail(err, LI_E_TIMEOUT, LI_DETAIL_NONE, NULL, 0,
-                            "%s: another server has been changing the configuration for more than %d seconds; try again", q->place, LOCK_PATIENCE_MS / 1000);
+            return lii_fail(
+                err, LI_E_TIMEOUT, LI_DETAIL_NONE, NULL, 0,
+                "%s: another server has been changing the configuration for more than %d seconds; try again", q->place,
+                LOCK_PATIENCE_MS / 1000);
         if (q->host && !atomic_load(&q->is_threaded))
-            lii_pg_beat(q);      /* a server that waits while it starts is not dead */
+            lii_pg_beat(q); /* a server that waits while it starts is not dead */
         n_tries++;
         if (!lii_pg_pause(q, n_tries / 4 < LOCK_POLL_MOST_MS ? 1 + n_tries / 4 : LOCK_POLL_MOST_MS))
             return lii_fail(err, LI_E_CLOSED, LI_DETAIL_NONE, NULL, 0, "%s: the engine is stopping", q->place);
@@ -236,7 +238,8 @@ static li_status list_changes_locked(lii_pg *q, const PGresult *result, int is_r
 
     q->following.n_reloads += (uint64_t)is_reload;
     for (i = 0; i < PQntuples(result) && !PQgetisnull(result, i, 2); i++) {
-        li_store_change c = { lii_pg_bytes(result, i, 2), lii_pg_bytes(result, i, 3), lii_pg_bytes(result, i, 4), PQgetisnull(result, i, 4), 0 };
+        li_store_change c = { lii_pg_bytes(result, i, 2), lii_pg_bytes(result, i, 3), lii_pg_bytes(result, i, 4),
+                              PQgetisnull(result, i, 4), 0 };
 
         if (!c.is_removal && note_key_locked(q, c.table, c.key) != LI_OK)
             return LI_E_NOMEM;
@@ -244,7 +247,9 @@ static li_status list_changes_locked(lii_pg *q, const PGresult *result, int is_r
     }
     for (at = 0; is_reload && (slot = lii_table_next(&q->following.keys, &at)) != NULL; at++) {
         const known_key *k = slot->value;
-        li_store_change c = { { k->text, k->table_len }, { k->text + k->table_len + 1, k->len - k->table_len - 1 }, { "", 0 }, 1, 0 };
+        li_store_change c = {
+            { k->text, k->table_len }, { k->text + k->table_len + 1, k->len - k->table_len - 1 }, { "", 0 }, 1, 0
+        };
 
         if (k->n_reloads != q->following.n_reloads)
             lii_buf_add(list, &c, sizeof c);
@@ -303,9 +308,11 @@ li_status lii_pg_changes(void *self, li_store_apply apply, void *user, li_error 
         status = ask_follow(q, &call, &result, err);
     }
     if (status == LI_OK && PQntuples(result) == 0)
-        status = lii_fail(err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0, "%s: the table change is empty; run the SQL of: lambdainvoke queue schema", q->place);
+        status = lii_fail(err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0,
+                          "%s: the table change is empty; run the SQL of: lambdainvoke queue schema", q->place);
     else if (status == LI_OK && (status = apply_result(q, result, is_reload, apply, user)) != LI_OK)
-        lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: cannot apply the changes of other servers: %s", q->place, li_strerror(status));
+        lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: cannot apply the changes of other servers: %s", q->place,
+                 li_strerror(status));
     lii_pg_clear(&result, 1);
     return status;
 }

@@ -12,13 +12,13 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    BEATS = 5,                   /* signs of life in a TTL */
-    COUNT_MS = 5000,             /* between two counts, and at least */
-    COUNT_SHARE = 50,            /* so many times as long as one takes */
+    BEATS = 5,        /* signs of life in a TTL */
+    COUNT_MS = 5000,  /* between two counts, and at least */
+    COUNT_SHARE = 50, /* so many times as long as one takes */
     FORGET_MS = 600000,
     FAREWELL_MS = 2000,
     OLD_SNAPSHOT_S = 60,
-    VACUUM_MOVES = 100000        /* of events, by this host */
+    VACUUM_MOVES = 100000 /* of events, by this host */
 };
 
 /* ---- this host's number */
@@ -68,8 +68,8 @@ static li_status inherit(lii_pg *q, li_error *err)
         status = look_for_name(q, &id, &beat, err);
         if (status == LI_OK && (id != first_id || beat != first || n_opened != q->keep.n_opened))
             return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, q->name, LI_Z,
-                            "%s: a running server already has the name \"%s\"; choose another with name=",
-                            q->place, q->name);
+                            "%s: a running server already has the name \"%s\"; choose another with name=", q->place,
+                            q->name);
     }
     if (status == LI_OK && first_id != 0)
         call_gone(q, first_id, first);
@@ -107,7 +107,7 @@ static li_status register_host(lii_pg *q, int *is_taken, li_error *err)
     if (status == LI_OK) {
         PGresult *done;
 
-        if (q->keeping.n_opened == 0)    /* once: what we have in memory goes by it */
+        if (q->keeping.n_opened == 0) /* once: what we have in memory goes by it */
             compare_clocks(q, lii_pg_number(result, 0, 1));
         lii_pg_call_init(&call, LII_PG_OWNER);
         lii_pg_add_number(&call, q->owner);
@@ -134,7 +134,8 @@ static void raise_oldest(lii_pg *q)
         return;
     lii_pg_call_init(&call, LII_PG_RAISE_OLDEST);
     lii_pg_add_number(&call, LII_PG_OLDEST);
-    q->keeping.has_raised_oldest = lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK && lii_pg_number(result, 0, 0) >= LII_PG_OLDEST;
+    q->keeping.has_raised_oldest = lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK &&
+                                   lii_pg_number(result, 0, 0) >= LII_PG_OLDEST;
     lii_pg_clear(&result, 1);
 }
 
@@ -169,7 +170,7 @@ void lii_pg_host_end(lii_pg *q)
     if (q->locked.id != 0) {
         lii_pg_call_init(&call, LII_PG_LEAVE);
         lii_pg_add_number(&call, q->locked.id);
-        q->keep.answer_ms = FAREWELL_MS;         /* without one the others find out by themselves */
+        q->keep.answer_ms = FAREWELL_MS; /* without one the others find out by themselves */
         lii_pg_ask_keep(q, &call, &result, NULL);
         q->keep.answer_ms = LII_PG_ANSWER_MS;
         lii_pg_clear(&result, 1);
@@ -230,7 +231,7 @@ static void keep_gone(lii_pg *q, const uint64_t *ids, size_t n)
     old = q->locked.gone;
     q->locked.gone = copy;
     q->locked.n_gone = n;
-    for (i = 0; is_news && i < q->locked.n_lanes; i++) {     /* what he had taken may lie anywhere */
+    for (i = 0; is_news && i < q->locked.n_lanes; i++) { /* what he had taken may lie anywhere */
         q->locked.lanes[i].from_start_ms = 0;
         q->locked.lanes[i].is_due_known = 0;
     }
@@ -252,14 +253,15 @@ static void read_hosts(lii_pg *q)
     if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK) {
         now_ms = lii_pg_clock_ms();
         if (q->keeping.n_opened != q->keep.n_opened)
-            q->keeping.n_hosts = 0;      /* there was a gap: nobody is known to have stood still */
+            q->keeping.n_hosts = 0; /* there was a gap: nobody is known to have stood still */
         q->keeping.n_opened = q->keep.n_opened;
         rows = PQntuples(result);
         gone = lii_alloc(&q->allocator, ((size_t)rows + 1) * sizeof *gone);
         for (i = 0; gone && i < rows; i++) {
             id = lii_pg_number(result, i, 0);
             beat = lii_pg_number(result, i, 1);
-            if (lii_pg_number(result, i, 2) != 0 || (id != q->locked.id && has_stood_still(q, id, beat, now_ms) && call_gone(q, id, beat)))
+            if (lii_pg_number(result, i, 2) != 0 ||
+                (id != q->locked.id && has_stood_still(q, id, beat, now_ms) && call_gone(q, id, beat)))
                 gone[n++] = id;
         }
         if (gone)
@@ -288,7 +290,8 @@ static void wake_lanes(lii_pg *q)
         for (i = 0; i < PQntuples(results[1]); i++) {
             pthread_mutex_lock(&q->lock);
             number = lii_pg_number_of_locked(q, lii_pg_number(results[1], i, 0));
-            if (number == UINT32_MAX && lii_pg_know_lane_locked(q, lii_pg_number(results[1], i, 0), lii_pg_bytes(results[1], i, 1)) == LI_OK)
+            if (number == UINT32_MAX &&
+                lii_pg_know_lane_locked(q, lii_pg_number(results[1], i, 0), lii_pg_bytes(results[1], i, 1)) == LI_OK)
                 number = lii_pg_number_of_locked(q, lii_pg_number(results[1], i, 0));
             if (number != UINT32_MAX)
                 q->locked.lanes[number].from_start_ms = q->locked.lanes[number].next_due = 0;
@@ -334,8 +337,9 @@ static void give_sign(lii_pg *q)
     lii_pg_clear(&result, 1);
     lii_buf_fini(&running);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
-        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL,
-                    "this server missed its heartbeats and was considered dead, so the events it was running may run twice");
+        lii_pg_note(
+            q, LI_QUEUE_NOTE_STATE, NULL, NULL,
+            "this server missed its heartbeats and was considered dead, so the events it was running may run twice");
 }
 
 /* The heartbeat is a write, so it also finds a database that only reads. One that hangs is reported before the TTL is
@@ -350,8 +354,8 @@ li_status lii_pg_check(void *self, li_error *err)
     if (q->locked.trouble[0])
         status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "cannot write to the database: %s", q->locked.trouble);
     else if (silent_ms > q->ttl_ms / BEATS * (BEATS - 2))
-        status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: the database has not responded for %llu ms", q->place,
-                          (unsigned long long)silent_ms);
+        status = lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: the database has not responded for %llu ms",
+                          q->place, (unsigned long long)silent_ms);
     pthread_mutex_unlock(&q->lock);
     return status;
 }
@@ -463,8 +467,8 @@ void lii_pg_beat(lii_pg *q)
         lii_pg_know_lanes(q, NULL);
         if (q->counting.conn) {
             lii_pg_count_beside(q);
-        } else if (now_ms - q->keeping.counted_ms >
-                   (q->keeping.last_lane == q->keeping.counted_lane ? COUNT_MS : 0) + COUNT_SHARE * q->keeping.count_took_ms) {
+        } else if (now_ms - q->keeping.counted_ms > (q->keeping.last_lane == q->keeping.counted_lane ? COUNT_MS : 0) +
+                                                        COUNT_SHARE * q->keeping.count_took_ms) {
             lii_pg_count_beside(q);
             look_at_health(q);
         }

@@ -4,7 +4,7 @@
 
 #include "storage/postgres/postgres.h"
 
-enum { OVERLAP_MS = 3000 };          /* keys of other hosts are asked for again so long: commits and clocks differ */
+enum { OVERLAP_MS = 3000 }; /* keys of other hosts are asked for again so long: commits and clocks differ */
 
 li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number)
 {
@@ -25,7 +25,8 @@ li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *
         q->locked.cap_lanes = cap;
     }
     copy = lii_copy_text(&q->allocator, name, len);
-    if (!copy || lii_table_put(&q->locked.names, copy, len, (void *)(uintptr_t)(q->locked.n_lanes + 1), NULL) != LI_OK) {
+    if (!copy ||
+        lii_table_put(&q->locked.names, copy, len, (void *)(uintptr_t)(q->locked.n_lanes + 1), NULL) != LI_OK) {
         lii_free(&q->allocator, copy);
         return LI_E_NOMEM;
     }
@@ -161,7 +162,8 @@ static void count_begin(lii_pg *q)
     q->keeping.counted_lane = q->keeping.last_lane;
     pthread_mutex_lock(&q->lock);
     q->keeping.count_moves = q->locked.moves;
-    q->keeping.count_is_quiet = !q->locked.is_committing && !q->locked.first && !q->locked.changed_first && !q->locked.again;
+    q->keeping.count_is_quiet = !q->locked.is_committing && !q->locked.first && !q->locked.changed_first &&
+                                !q->locked.again;
     pthread_mutex_unlock(&q->lock);
 }
 
@@ -175,7 +177,8 @@ static void count_end(lii_pg *q, const PGresult *result)
         all += lii_pg_number(result, i, 1);
     pthread_mutex_lock(&q->lock);
     known = q->locked.events;
-    if ((q->keeping.count_is_quiet && q->keeping.count_moves == q->locked.moves) || (known > all ? known - all : all - known) > 1000 + known / 10)
+    if ((q->keeping.count_is_quiet && q->keeping.count_moves == q->locked.moves) ||
+        (known > all ? known - all : all - known) > 1000 + known / 10)
         take_counts_locked(q, result);
     pthread_mutex_unlock(&q->lock);
     tell_lanes(q, result);
@@ -259,7 +262,8 @@ li_status lii_pg_tell_keys(lii_pg *q, li_error *err)
         memcpy(id.bytes, lii_pg_bytes(result, i, 2).ptr, sizeof id.bytes);
         accepted_ms = lii_pg_from_db(q, lii_pg_number(result, i, 3));
         if (number != UINT32_MAX)
-            status = host->key(host->engine, number, key.ptr, key.len, &id, accepted_ms < now_ms ? accepted_ms : now_ms);
+            status =
+                host->key(host->engine, number, key.ptr, key.len, &id, accepted_ms < now_ms ? accepted_ms : now_ms);
     }
     lii_pg_clear(&result, 1);
     return status;

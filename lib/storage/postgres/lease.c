@@ -81,7 +81,8 @@ void lii_pg_lease_fill(const lii_pg_event *e, uint64_t token, li_lease *lease)
 }
 
 /* Leases of ours that have run out by the engine's clock: the row need not know, the old token does. */
-size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases)
+size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max,
+                                  li_lease *leases)
 {
     lii_pg_event *e, *next;
     size_t n = 0;

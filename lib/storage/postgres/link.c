@@ -72,7 +72,7 @@ void lii_pg_make_null(lii_pg_call *call, int n)
     call->lengths[n] = NO_VALUE;
 }
 
-enum { ARRAY_HEAD = 20, ARRAY_COUNT = 12 };      /* dimensions, has NULL, type, count, first index */
+enum { ARRAY_HEAD = 20, ARRAY_COUNT = 12 }; /* dimensions, has NULL, type, count, first index */
 
 void lii_pg_array_begin(lii_buf *array, uint32_t type)
 {
@@ -144,7 +144,8 @@ static int is_cut_off(lii_pg *q, const lii_pg_link *link)
 /* "canceling wait for synchronous replication": the commit is here, and perhaps not on the standby. */
 static void notice(void *user, const PGresult *result)
 {
-    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE), *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE),
+               *severity = PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
 
     if (state && severity && strcmp(severity, "WARNING") == 0 && strcmp(state, "01000") == 0)
         ((lii_pg_link *)user)->is_doubted = 1;
@@ -176,8 +177,10 @@ static li_slice reason_of(const char *text)
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
 {
     /* What stands before the URI is a default, what stands behind it always holds. */
-    const char *const names[] = { "connect_timeout", "target_session_attrs", "tcp_user_timeout", "keepalives_idle", "fallback_application_name",
-                                  "dbname", "client_encoding", NULL };
+    const char *const names[] = { "connect_timeout",           "target_session_attrs",
+                                  "tcp_user_timeout",          "keepalives_idle",
+                                  "fallback_application_name", "dbname",
+                                  "client_encoding",           NULL };
     const char *const values[] = { "3", "read-write", "10000", "5", "lambdainvoke", q->uri, "UTF8", NULL };
     li_slice why;
     li_status status;
@@ -187,7 +190,7 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     if (link->conn && PQstatus(link->conn) == CONNECTION_OK)
         return LI_OK;
     lii_pg_disconnect(link);
-    if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS)     /* others have just waited for it */
+    if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS) /* others have just waited for it */
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: not connected to the database", q->place);
     link->conn = PQconnectdbParams(names, values, 1);
     if (PQstatus(link->conn) == CONNECTION_OK) {
@@ -214,10 +217,10 @@ int lii_pg_is_error(const PGresult *result, const char *sqlstate)
 static li_status status_of(const PGresult *result)
 {
     static const struct {
-        const char *state;       /* or its class */
+        const char *state; /* or its class */
         li_status status;
-    } known[] = { { "53100", LI_E_NOSPC }, { "42501", LI_E_DENIED }, { "57014", LI_E_TIMEOUT }, { "55P03", LI_E_TIMEOUT }, { "54", LI_E_TOO_LARGE },
-                  { "LI001", LI_E_CONFLICT } };
+    } known[] = { { "53100", LI_E_NOSPC },   { "42501", LI_E_DENIED }, { "57014", LI_E_TIMEOUT },
+                  { "55P03", LI_E_TIMEOUT }, { "54", LI_E_TOO_LARGE }, { "LI001", LI_E_CONFLICT } };
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     size_t i;
 
@@ -281,7 +284,7 @@ static int collect(lii_pg *q, lii_pg_link *link, size_t n, PGresult **results, u
             link->n_unread--;
         } else if (link->n_unread == 0 && at > 0 && at <= n && !results[at - 1]) {
             results[at - 1] = result;
-        } else {                 /* an error behind the last statement is the commit's */
+        } else { /* an error behind the last statement is the commit's */
             int is_bad = link->n_unread == 0 && PQresultStatus(result) == PGRES_FATAL_ERROR;
 
             PQclear(result);
@@ -302,7 +305,8 @@ static int prepare(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_
             continue;
         link->is_prepared[calls[i].sql] = 1;
         link->has_prepared = 1;
-        if (!PQsendPrepare(link->conn, q->names[calls[i].sql], q->sql[calls[i].sql], 0, NULL) || !PQpipelineSync(link->conn))
+        if (!PQsendPrepare(link->conn, q->names[calls[i].sql], q->sql[calls[i].sql], 0, NULL) ||
+            !PQpipelineSync(link->conn))
             return 0;
         link->n_unread++;
     }
@@ -324,15 +328,17 @@ static int send_call(lii_pg *q, lii_pg_link *link, const lii_pg_call *call)
 
 static int begin(lii_pg_link *link)
 {
-    return PQpipelineStatus(link->conn) != PQ_PIPELINE_OFF || (PQsetnonblocking(link->conn, 1) == 0 && PQenterPipelineMode(link->conn));
+    return PQpipelineStatus(link->conn) != PQ_PIPELINE_OFF ||
+           (PQsetnonblocking(link->conn, 1) == 0 && PQenterPipelineMode(link->conn));
 }
 
 /* The statements rely on read committed. A setting of the session would not hold behind a pooler, so each transaction
  * sets it. */
 static int send_transaction(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
 {
-    int ok = begin(link) && prepare(q, link, calls, n) &&
-             PQsendQueryParams(link->conn, "SET transaction_isolation = 'read committed'", 0, NULL, NULL, NULL, NULL, 0);
+    int ok =
+        begin(link) && prepare(q, link, calls, n) &&
+        PQsendQueryParams(link->conn, "SET transaction_isolation = 'read committed'", 0, NULL, NULL, NULL, NULL, 0);
     size_t i;
 
     for (i = 0; i < n && ok; i++)
@@ -350,7 +356,8 @@ static int has_lost_statements(lii_pg *q, lii_pg_link *link, const PGresult *res
     return 1;
 }
 
-li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results, li_error *err)
+li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results,
+                     li_error *err)
 {
     li_status status;
     size_t i;
@@ -362,10 +369,12 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
     if (status != LI_OK)
         return status;
     link->is_doubted = 0;
-    if (!send_transaction(q, link, calls, n) || collect(q, link, n, results, lii_pg_clock_ms() + link->answer_ms) != 0 || link->is_doubted) {
+    if (!send_transaction(q, link, calls, n) ||
+        collect(q, link, n, results, lii_pg_clock_ms() + link->answer_ms) != 0 || link->is_doubted) {
         lii_pg_clear(results, n);
         lii_pg_disconnect(link);
-        return lii_fail(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, 0, "%s: the database connection was lost or timed out", q->place);
+        return lii_fail(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, 0, "%s: the database connection was lost or timed out",
+                        q->place);
     }
     if (link == &q->keep)
         atomic_store(&q->unanswered_ms, 0);
@@ -380,8 +389,9 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
         }
         status = results[i] ? status_of(results[i]) : LI_E_IO;
         lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
-                 results[i] && PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY) ? PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY)
-                                                                                       : "the statement failed");
+                 results[i] && PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY)
+                     ? PQresultErrorField(results[i], PG_DIAG_MESSAGE_PRIMARY)
+                     : "the statement failed");
         break;
     }
     return status;

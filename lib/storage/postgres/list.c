@@ -32,7 +32,7 @@ uint64_t lii_pg_next_due(void *self, uint32_t number)
     lii_pg_add_number(&call, 0);
     pthread_mutex_lock(&q->take.lock);
     if (lii_pg_ask_free(q, &call, &result) != LI_OK)
-        due = 0;                 /* it is asked again by a take, which says what is wrong */
+        due = 0; /* it is asked again by a take, which says what is wrong */
     else if (PQntuples(result) > 0)
         due = lii_pg_from_db(q, lii_pg_number(result, 0, 0));
     PQclear(result);
@@ -47,7 +47,8 @@ uint64_t lii_pg_next_due(void *self, uint32_t number)
 }
 
 /* A page after the other: each begins behind the last one's end. */
-void lii_pg_each(void *self, uint32_t number, int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user)
+void lii_pg_each(void *self, uint32_t number,
+                 int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user)
 {
     lii_pg *q = self;
     uint64_t due = 0, key = 0;

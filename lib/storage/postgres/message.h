@@ -19,8 +19,8 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    LII_PG_A_MESSAGE = 16,       /* the kind of a lii_pg_request */
-    LII_PG_SKEW_MS = 2000,       /* keeper.c tolerates clocks that are this far apart */
+    LII_PG_A_MESSAGE = 16, /* the kind of a lii_pg_request */
+    LII_PG_SKEW_MS = 2000, /* keeper.c tolerates clocks that are this far apart */
     LII_PG_DEDUP_MS = 300000,
     LII_PG_MESSAGE_ARRAYS = 17,
     LII_PG_QUEUE_NAME = 96
@@ -30,35 +30,35 @@ enum {
 typedef struct lii_pg_local {
     struct lii_pg_local *next;
     uint64_t retention_ms;
-    uint64_t count, bytes;       /* at the last count, plus what this server has sent since */
-    uint64_t counted_ms;         /* monotonic; 0: never */
+    uint64_t count, bytes; /* at the last count, plus what this server has sent since */
+    uint64_t counted_ms;   /* monotonic; 0: never */
     uint64_t count_took_ms;
-    uint64_t full_ms;            /* monotonic: until then, a large queue that seems full is not counted again */
-    uint64_t from_ms;            /* a receive can begin its search here, after the dead rows of deleted messages */
-    uint64_t from_start_ms;      /* monotonic: when one last began at the start */
-    void (*on_ready)(void *user);        /* NULL: no consumer waits */
+    uint64_t full_ms;             /* monotonic: until then, a large queue that seems full is not counted again */
+    uint64_t from_ms;             /* a receive can begin its search here, after the dead rows of deleted messages */
+    uint64_t from_start_ms;       /* monotonic: when one last began at the start */
+    void (*on_ready)(void *user); /* NULL: no consumer waits */
     void *user;
-    int is_used;                 /* since the last count */
+    int is_used; /* since the last count */
     char name[LII_PG_QUEUE_NAME];
 } lii_pg_local;
 
 typedef struct lii_pg_messages {
-    lii_pg_link work;            /* receives, leases and checkpoints */
-    lii_pg_link watch;           /* the watcher, and statements that read a whole queue */
-    lii_pg_link care;            /* while the table is vacuumed; the watcher's */
+    lii_pg_link work;  /* receives, leases and checkpoints */
+    lii_pg_link watch; /* the watcher, and statements that read a whole queue */
+    lii_pg_link care;  /* while the table is vacuumed; the watcher's */
     pthread_mutex_t lock;
     pthread_cond_t stopping;
     struct {
         lii_table by_name;
-        lii_pg_local *first;     /* new ones are prepended */
-        uint64_t n_received;     /* since the last vacuum */
-        uint64_t gone;           /* a digest of the servers that were gone at the last cleanup */
-        uint64_t cleaned_ms;     /* monotonic */
+        lii_pg_local *first; /* new ones are prepended */
+        uint64_t n_received; /* since the last vacuum */
+        uint64_t gone;       /* a digest of the servers that were gone at the last cleanup */
+        uint64_t cleaned_ms; /* monotonic */
         int is_stopping;
     } locked;
-    struct {                     /* only the committing thread uses these */
+    struct { /* only the committing thread uses these */
         lii_buf arrays[LII_PG_MESSAGE_ARRAYS];
-        int sends, fifo_sends, settles;  /* which call it is; -1: none */
+        int sends, fifo_sends, settles; /* which call it is; -1: none */
     } batch;
     pthread_t watcher;
     int has_watcher;
@@ -97,18 +97,22 @@ li_status lii_pg_message_submit(void *self, lii_cluster_change *change);
 /* Runs one statement with the planner's options in its own transaction. The caller clears *result, even after an error.
  * options is LII_PG_OPTIONS or LII_PG_QUICKLY. */
 li_status lii_pg_message_ask(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *call, PGresult **result);
-uint32_t lii_pg_host_number(lii_pg *q);              /* 0: this server has none at present */
-li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how, lii_cluster_each each, void *user);
-li_status lii_pg_message_peek(void *self, const lii_cluster_queue *queue, size_t skip, size_t max, lii_cluster_each each, void *user);
+uint32_t lii_pg_host_number(lii_pg *q); /* 0: this server has none at present */
+li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how,
+                                 lii_cluster_each each, void *user);
+li_status lii_pg_message_peek(void *self, const lii_cluster_queue *queue, size_t skip, size_t max,
+                              lii_cluster_each each, void *user);
 li_status lii_pg_delete_older(lii_pg *q, const char *name, uint64_t before_ms);
 li_status lii_pg_delete_ids(lii_pg *q, const char *name, uint64_t before_ms);
 li_status lii_pg_message_purge(void *self, const lii_cluster_queue *queue, int with_deduplication_ids);
-li_status lii_pg_message_move(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source, uint64_t *n_moved);
+li_status lii_pg_message_move(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source,
+                              uint64_t *n_moved);
 
 /* ---- message_watch.c */
-lii_pg_local *lii_pg_local_use(lii_pg *q, const lii_cluster_queue *queue);       /* NULL: out of memory */
+lii_pg_local *lii_pg_local_use(lii_pg *q, const lii_cluster_queue *queue); /* NULL: out of memory */
 /* Returns how many messages of this size the queue can take, and counts up to n_taken of them as sent. */
-uint64_t lii_pg_local_room(lii_pg *q, lii_pg_local *local, const lii_cluster_queue *queue, uint64_t bytes, uint64_t n_taken);
+uint64_t lii_pg_local_room(lii_pg *q, lii_pg_local *local, const lii_cluster_queue *queue, uint64_t bytes,
+                           uint64_t n_taken);
 
 /* ---- message_rows.c */
 /* Builds the row of a message from the columns id, sent, source and data, which begin at this column. */

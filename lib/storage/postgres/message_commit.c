@@ -13,13 +13,13 @@ typedef struct message_waiter {
 } message_waiter;
 
 typedef struct message_request {
-    lii_pg_request request;      /* first, because commit.c frees it */
+    lii_pg_request request; /* first, because commit.c frees it */
     lii_pg *q;
     lii_cluster_change *change;
-    message_waiter *waiter;      /* NULL: change->done is called */
+    message_waiter *waiter; /* NULL: change->done is called */
     uint64_t now_ms;
     uint32_t host;
-    int is_unknown;              /* it was committed, but whether it was a duplicate could not be found out */
+    int is_unknown; /* it was committed, but whether it was a duplicate could not be found out */
 } message_request;
 
 static message_request *message_from(lii_pg_request *r)
@@ -77,7 +77,7 @@ li_status lii_pg_message_submit(void *self, lii_cluster_change *change)
     pthread_mutex_lock(&q->lock);
     m->host = change->is_held ? q->locked.id : 0;
     lii_pg_ask_locked(q, &m->request);
-    while (!waiter.is_done)      /* not left to the committer, which may be in a callback that waits for this thread */
+    while (!waiter.is_done) /* not left to the committer, which may be in a callback that waits for this thread */
         lii_pg_turn_locked(q);
     pthread_mutex_unlock(&q->lock);
     return waiter.status;
@@ -158,7 +158,10 @@ li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
     if (!m)
         return LI_OK;
     a = all->batch.arrays;
-    begin_arrays(a, "bunnb" "bunnbbb" "b" "bbnn");
+    begin_arrays(a, "bunnb"
+                    "bunnbbb"
+                    "b"
+                    "bbnn");
     for (; m; m = message_from(m->request.next)) {
         const lii_cluster_change *c = m->change;
 
@@ -173,7 +176,8 @@ li_status lii_pg_messages_add(lii_pg *q, lii_pg_batch *b)
         has_settles |= c->kind != LII_CLUSTER_SEND;
     }
     all->batch.sends = has_sends ? add_call(b, LII_PG_SEND, &a[OF_SEND], OF_FIFO - OF_SEND, &status) : -1;
-    all->batch.fifo_sends = has_fifo_sends ? add_call(b, LII_PG_SEND_FIFO, &a[OF_FIFO], OF_SETTLE - OF_FIFO, &status) : -1;
+    all->batch.fifo_sends = has_fifo_sends ? add_call(b, LII_PG_SEND_FIFO, &a[OF_FIFO], OF_SETTLE - OF_FIFO, &status)
+                                           : -1;
     if (has_fifo_sends) {
         lii_pg_add_number(&b->calls[all->batch.fifo_sends], LII_PG_DEDUP_MS);
         lii_pg_add_number(&b->calls[all->batch.fifo_sends], 0);

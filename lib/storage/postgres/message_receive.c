@@ -6,13 +6,14 @@
 
 enum {
     RECEIVE_MOST = 1000,
-    FROM_START_MS = 250,         /* a busy queue is searched from its start this often */
-    PAGE_ROWS = 2000,            /* of a purge or a move, in one transaction */
-    PASSES_MOST = 20             /* over a queue whose rows other transactions have locked */
+    FROM_START_MS = 250, /* a busy queue is searched from its start this often */
+    PAGE_ROWS = 2000,    /* of a purge or a move, in one transaction */
+    PASSES_MOST = 20     /* over a queue whose rows other transactions have locked */
 };
 
 /* The last of the n calls has the result. */
-static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *given, size_t n, PGresult **result)
+static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *given, size_t n,
+                         PGresult **result)
 {
     PGresult *results[4];
     lii_pg_call calls[4];
@@ -24,7 +25,7 @@ static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg
     pthread_mutex_lock(&link->lock);
     status = lii_pg_ask(q, link, calls, 2 + n, results, NULL);
     if (lii_pg_is_error(results[1 + n], "25006"))
-        lii_pg_disconnect(link);         /* this database only reads now, and another one may write */
+        lii_pg_disconnect(link); /* this database only reads now, and another one may write */
     pthread_mutex_unlock(&link->lock);
     *result = results[1 + n];
     lii_pg_clear(results, 1 + n);
@@ -34,7 +35,8 @@ static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg
 /* A connection that was idle during a restart of the database fails once. All statements here can be repeated. A
  * repeated receive leaves the messages of the first in flight until their visibility timeout. A statement that timed
  * out is not repeated. */
-static li_status ask_twice(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *calls, size_t n, PGresult **result)
+static li_status ask_twice(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *calls, size_t n,
+                           PGresult **result)
 {
     uint64_t began_ms = lii_pg_clock_ms();
     li_status status = ask_all(q, link, options, calls, n, result);
@@ -61,7 +63,8 @@ uint32_t lii_pg_host_number(lii_pg *q)
 
 /* ---- receiving and peeking */
 
-static li_status show_all(lii_pg *q, const lii_cluster_queue *queue, const PGresult *result, lii_cluster_each each, void *user)
+static li_status show_all(lii_pg *q, const lii_cluster_queue *queue, const PGresult *result, lii_cluster_each each,
+                          void *user)
 {
     li_status status = LI_OK;
     lii_buf row;
@@ -69,8 +72,10 @@ static li_status show_all(lii_pg *q, const lii_cluster_queue *queue, const PGres
 
     lii_buf_init(&row, &q->allocator);
     for (i = 0; status == LI_OK && i < PQntuples(result); i++) {
-        lii_cluster_message m = { .sequence = lii_pg_number(result, i, 1), .receive_count = lii_pg_number(result, i, 2),
-                                  .first_received_ms = lii_pg_number(result, i, 3), .is_in_flight = !PQgetisnull(result, i, 0) };
+        lii_cluster_message m = { .sequence = lii_pg_number(result, i, 1),
+                                  .receive_count = lii_pg_number(result, i, 2),
+                                  .first_received_ms = lii_pg_number(result, i, 3),
+                                  .is_in_flight = !PQgetisnull(result, i, 0) };
 
         if (m.is_in_flight)
             memcpy(&m.receipt, lii_pg_bytes(result, i, 0).ptr, sizeof m.receipt);
@@ -89,7 +94,8 @@ static li_status show_all(lii_pg *q, const lii_cluster_queue *queue, const PGres
 static void add_redrive(lii_pg *q, lii_pg_call *call, const lii_cluster_queue *queue, const lii_cluster_receive *how)
 {
     lii_pg_local *dead = how->dead_letter && how->max_receive_count > 0 ? lii_pg_local_use(q, how->dead_letter) : NULL;
-    int is_on = how->dead_letter ? dead && lii_pg_local_room(q, dead, how->dead_letter, 0, 0) > 0 : queue->is_fifo && how->max_receive_count > 0;
+    int is_on = how->dead_letter ? dead && lii_pg_local_room(q, dead, how->dead_letter, 0, 0) > 0
+                                 : queue->is_fifo && how->max_receive_count > 0;
 
     lii_pg_add_number(call, is_on ? how->max_receive_count : UINT64_MAX);
     lii_pg_add_name(call, dead ? how->dead_letter->name : "");
@@ -139,7 +145,8 @@ static li_status read_received(lii_pg *q, const lii_cluster_queue *queue, PGresu
 
 /* A receive from a standard queue does not wait for the disk: if a failover loses it, the messages are only delivered
  * again. In a FIFO queue they would also overtake each other. */
-li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how, lii_cluster_each each, void *user)
+li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how,
+                                 lii_cluster_each each, void *user)
 {
     lii_pg *q = self;
     lii_pg_local *local = lii_pg_local_use(q, queue);
@@ -165,7 +172,8 @@ li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, con
     lii_pg_add_number(&call, lii_pg_expired_before(now_ms, queue->retention_ms));
     add_redrive(q, &call, queue, how);
     lii_pg_add_number(&call, search_from(q->messages, local));
-    status = lii_pg_message_ask(q, &q->messages->work, queue->is_fifo ? LII_PG_OPTIONS : LII_PG_QUICKLY, &call, &result);
+    status =
+        lii_pg_message_ask(q, &q->messages->work, queue->is_fifo ? LII_PG_OPTIONS : LII_PG_QUICKLY, &call, &result);
     if (status == LI_OK && queue->is_fifo && PQntuples(result) > 0)
         status = read_received(q, queue, &result);
     if (status == LI_OK) {
@@ -176,7 +184,8 @@ li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, con
     return status;
 }
 
-li_status lii_pg_message_peek(void *self, const lii_cluster_queue *queue, size_t skip, size_t max, lii_cluster_each each, void *user)
+li_status lii_pg_message_peek(void *self, const lii_cluster_queue *queue, size_t skip, size_t max,
+                              lii_cluster_each each, void *user)
 {
     lii_pg *q = self;
     uint64_t now_ms = lii_pg_message_now(q);
@@ -201,7 +210,7 @@ li_status lii_pg_message_peek(void *self, const lii_cluster_queue *queue, size_t
 
 typedef struct pass {
     const char *name;
-    PGresult *last;              /* the result of the previous page; NULL before the first */
+    PGresult *last; /* the result of the previous page; NULL before the first */
     uint64_t n_found, n_removed;
     int is_over;
 } pass;
@@ -277,7 +286,8 @@ li_status lii_pg_message_purge(void *self, const lii_cluster_queue *queue, int w
     lii_pg *q = self;
     li_status status = lii_pg_delete_older(q, queue->name, lii_pg_message_now(q) + LII_PG_SKEW_MS);
 
-    return status == LI_OK && with_deduplication_ids && queue->is_fifo ? lii_pg_delete_ids(q, queue->name, UINT64_MAX) : status;
+    return status == LI_OK && with_deduplication_ids && queue->is_fifo ? lii_pg_delete_ids(q, queue->name, UINT64_MAX)
+                                                                       : status;
 }
 
 static li_status last_key(lii_pg *q, const char *name, uint64_t *key)
@@ -295,7 +305,8 @@ static li_status last_key(lii_pg *q, const char *name, uint64_t *key)
 }
 
 /* Messages that fail again meanwhile have higher keys, and stay. */
-li_status lii_pg_message_move(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source, uint64_t *n_moved)
+li_status lii_pg_message_move(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source,
+                              uint64_t *n_moved)
 {
     lii_pg *q = self;
     lii_pg_local *target = lii_pg_local_use(q, to);

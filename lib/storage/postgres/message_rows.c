@@ -13,7 +13,13 @@
 #include "base/random.h"
 #include "storage/postgres/message.h"
 
-enum { NUMBER_SIZE = 8, HEAD_SIZE = sizeof(li_id) + NUMBER_SIZE, SEQUENCE_DIGITS = 16, ADOPTED_AT_ONCE = 100, CALLS_OF_ROW = 3 };
+enum {
+    NUMBER_SIZE = 8,
+    HEAD_SIZE = sizeof(li_id) + NUMBER_SIZE,
+    SEQUENCE_DIGITS = 16,
+    ADOPTED_AT_ONCE = 100,
+    CALLS_OF_ROW = 3
+};
 
 static const char source_name[] = "DeadLetterQueueSourceArn", id_name[] = "MessageDeduplicationId";
 
@@ -115,7 +121,8 @@ static int read_owned(const PGresult *result, int i, owned_row *r)
     const char *colon;
     li_slice texts[3];
 
-    *r = (owned_row){ lii_pg_bytes(result, i, 0), lii_pg_bytes(result, i, 2), lii_pg_bytes(result, i, 3), .owner = lii_pg_number(result, i, 1) };
+    *r = (owned_row){ lii_pg_bytes(result, i, 0), lii_pg_bytes(result, i, 2), lii_pg_bytes(result, i, 3),
+                      .owner = lii_pg_number(result, i, 1) };
     colon = memchr(r->key.ptr, ':', r->key.len);
     r->queue = lii_piece(r->key.ptr, colon ? (size_t)(colon - r->key.ptr) : 0);
     rest = r->key.len - r->queue.len - 1;
@@ -147,11 +154,13 @@ static void add_pair(lii_pg_call *call, int sql, li_slice first, li_slice second
  * visibility timeout, and optionally the receives from other queues. */
 static void add_message(lii_pg *q, lii_pg_call *call, const owned_row *r, uint64_t now_ms)
 {
-    uint64_t visible_ms = lii_pg_to_db(q, number_at(r->state, 3 * NUMBER_SIZE)), first_ms = number_at(r->state, NUMBER_SIZE);
+    uint64_t visible_ms = lii_pg_to_db(q, number_at(r->state, 3 * NUMBER_SIZE)),
+             first_ms = number_at(r->state, NUMBER_SIZE);
     uint64_t sent_ms = lii_pg_to_db(q, number_at(r->value, sizeof(li_id)));
 
     lii_pg_add_bytes(call, r->group.ptr, r->group.len);
-    lii_pg_add_number(call, visible_ms > now_ms ? visible_ms : lii_pg_visible_at(sent_ms < now_ms ? sent_ms : now_ms, 0));
+    lii_pg_add_number(call,
+                      visible_ms > now_ms ? visible_ms : lii_pg_visible_at(sent_ms < now_ms ? sent_ms : now_ms, 0));
     lii_pg_add_number(call, number_at(r->state, 0) & INT32_MAX);
     lii_pg_add_number(call, first_ms > 0 ? lii_pg_to_db(q, first_ms) : 0);
     lii_pg_add_number(call, number_at(r->state, 4 * NUMBER_SIZE) & INT32_MAX);
@@ -219,7 +228,8 @@ li_status lii_pg_messages_adopt(lii_pg *q)
     do {
         last = page;
         lii_pg_call_init(&call, LII_PG_OWNED);
-        lii_pg_add_bytes(&call, last ? lii_pg_bytes(last, ADOPTED_AT_ONCE - 1, 0).ptr : "", last ? lii_pg_bytes(last, ADOPTED_AT_ONCE - 1, 0).len : 0);
+        lii_pg_add_bytes(&call, last ? lii_pg_bytes(last, ADOPTED_AT_ONCE - 1, 0).ptr : "",
+                         last ? lii_pg_bytes(last, ADOPTED_AT_ONCE - 1, 0).len : 0);
         lii_pg_add_number(&call, last ? lii_pg_number(last, ADOPTED_AT_ONCE - 1, 1) : 0);
         lii_pg_add_number(&call, q->owner);
         lii_pg_add_number(&call, ADOPTED_AT_ONCE);
@@ -246,8 +256,10 @@ static li_status export_value(message_export *x, const PGresult *page, int i, co
 {
     char key[LII_PG_QUEUE_NAME + SEQUENCE_DIGITS + 3];
 
-    snprintf(key, sizeof key, "%.*s:%016llx%s", LII_TEXT(lii_pg_bytes(page, i, 0)), (unsigned long long)lii_pg_number(page, i, 2), suffix);
-    return x->value.status == LI_OK ? x->each(x->user, lii_slice(key, LI_Z), lii_piece(x->value.data, x->value.len)) : x->value.status;
+    snprintf(key, sizeof key, "%.*s:%016llx%s", LII_TEXT(lii_pg_bytes(page, i, 0)),
+             (unsigned long long)lii_pg_number(page, i, 2), suffix);
+    return x->value.status == LI_OK ? x->each(x->user, lii_slice(key, LI_Z), lii_piece(x->value.data, x->value.len))
+                                    : x->value.status;
 }
 
 static li_status export_message(message_export *x, const PGresult *page, int i)
@@ -278,7 +290,8 @@ static li_status export_id(message_export *x, const PGresult *page, int i)
     return export_value(x, page, i, "#");
 }
 
-static li_status export_table(message_export *x, int sql, li_status (*one)(message_export *x, const PGresult *page, int i), li_error *err)
+static li_status export_table(message_export *x, int sql,
+                              li_status (*one)(message_export *x, const PGresult *page, int i), li_error *err)
 {
     PGresult *page = NULL, *last;
     lii_pg_call call;
@@ -287,7 +300,8 @@ static li_status export_table(message_export *x, int sql, li_status (*one)(messa
 
     do {
         last = page;
-        add_pair(&call, sql, last ? lii_pg_bytes(last, i - 1, 0) : LII_S(""), last ? lii_pg_bytes(last, i - 1, 1) : LII_S(""));
+        add_pair(&call, sql, last ? lii_pg_bytes(last, i - 1, 0) : LII_S(""),
+                 last ? lii_pg_bytes(last, i - 1, 1) : LII_S(""));
         lii_pg_add_number(&call, last ? lii_pg_number(last, i - 1, 2) : 0);
         status = lii_pg_ask(x->q, &x->q->keep, &call, 1, &page, err);
         PQclear(last);
@@ -298,7 +312,8 @@ static li_status export_table(message_export *x, int sql, li_status (*one)(messa
     return status;
 }
 
-li_status lii_pg_messages_export(lii_pg *q, li_status (*each)(void *user, li_slice key, li_slice value), void *user, li_error *err)
+li_status lii_pg_messages_export(lii_pg *q, li_status (*each)(void *user, li_slice key, li_slice value), void *user,
+                                 li_error *err)
 {
     message_export x = { .q = q, .each = each, .user = user };
     li_status status;

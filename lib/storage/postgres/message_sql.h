@@ -13,13 +13,13 @@
     X(PURGE) X(PURGE_IDS) X(LAST_MESSAGE) X(MOVE) X(RELEASE) X(VACUUM_MESSAGES) X(OWNED) X(LOCK_QUEUE) X(ADOPT) X(ADOPT_ID) X(DROP_OWNED) X(HEAD) \
     X(EXPORT_MESSAGES) X(EXPORT_IDS) X(END_READER) X(NEW_READER) X(READER) X(GIVE_UP) X(OLD_READERS) X(CHECKPOINT)
 
-enum { LII_PG_MESSAGE_CALLS = 3 };       /* statements that messages add to a commit */
+enum { LII_PG_MESSAGE_CALLS = 3 }; /* statements that messages add to a commit */
 
 struct lii_pg;
 struct lii_pg_batch;
 
 /* ---- message_sql.c, message_tables.c */
-extern const char *const lii_pg_message_sql[];       /* by LII_PG_*; NULL for the statements of schema.c */
+extern const char *const lii_pg_message_sql[]; /* by LII_PG_*; NULL for the statements of schema.c */
 extern const char lii_pg_message_tables[], lii_pg_message_writing[], lii_pg_message_receiving[];
 
 /* ---- message_commit.c; called with the turn */
@@ -35,6 +35,7 @@ void lii_pg_messages_free(struct lii_pg *q);
 
 /* ---- message_rows.c */
 /* Calls each with all messages and deduplication IDs, as rows of the table "message" of a store that is not shared. */
-li_status lii_pg_messages_export(struct lii_pg *q, li_status (*each)(void *user, li_slice key, li_slice value), void *user, li_error *err);
+li_status lii_pg_messages_export(struct lii_pg *q, li_status (*each)(void *user, li_slice key, li_slice value),
+                                 void *user, li_error *err);
 
 #endif

@@ -143,8 +143,7 @@ const char lii_pg_message_writing[] =
                      "                is_uncounted = false, receipt = int8send(key) || nonce || q"
 
 const char lii_pg_message_receiving[] =
-    "CREATE OR REPLACE FUNCTION @.message_receive" RECEIVE_ARGUMENTS
-    "DECLARE\n"
+    "CREATE OR REPLACE FUNCTION @.message_receive" RECEIVE_ARGUMENTS "DECLARE\n"
     "    nonce bytea := substring(uuid_send(gen_random_uuid()) FROM 9);\n"
     "    good tid[];\n"
     "    expired tid[];\n"
@@ -168,8 +167,7 @@ const char lii_pg_message_receiving[] =
     "    END LOOP;\n"
     "END $$;\n"
     /* As in SQS, it takes as many messages of one group as it can, which leaves the other groups to other consumers. */
-    "CREATE OR REPLACE FUNCTION @.message_receive_fifo" RECEIVE_ARGUMENTS
-    "DECLARE\n"
+    "CREATE OR REPLACE FUNCTION @.message_receive_fifo" RECEIVE_ARGUMENTS "DECLARE\n"
     "    nonce bytea := substring(uuid_send(gen_random_uuid()) FROM 9);\n"
     "    n bigint := 0;\n"
     "    g bytea;\n"

@@ -10,12 +10,12 @@
 
 enum {
     WATCH_MS = 50,
-    UNWATCHED_MS = 1000,         /* without the watcher, a waiting consumer looks this often */
-    RECOUNT_MS = 5000,           /* between two counts of a queue, plus ... */
-    RECOUNT_SHARE = 50,          /* ... so many times as long as one takes */
-    FULL_SHARE = 10,             /* the same for a queue that is full */
+    UNWATCHED_MS = 1000, /* without the watcher, a waiting consumer looks this often */
+    RECOUNT_MS = 5000,   /* between two counts of a queue, plus ... */
+    RECOUNT_SHARE = 50,  /* ... so many times as long as one takes */
+    FULL_SHARE = 10,     /* the same for a queue that is full */
     CLEAN_MS = 10000,
-    VACUUM_RECEIVES = 20000      /* by this server, plus a fifth of the table */
+    VACUUM_RECEIVES = 20000 /* by this server, plus a fifth of the table */
 };
 
 /* ---- counts */
@@ -37,7 +37,8 @@ static li_status count_rows(lii_pg *q, lii_pg_local *local, lii_cluster_counts *
     lii_pg_add_number(&call, expired_ms);
     status = lii_pg_message_ask(q, &all->watch, LII_PG_OPTIONS, &call, &result);
     if (status == LI_OK) {
-        *counts = (lii_cluster_counts){ lii_pg_number(result, 0, 0), lii_pg_number(result, 0, 1), lii_pg_number(result, 0, 2) };
+        *counts = (lii_cluster_counts){ lii_pg_number(result, 0, 0), lii_pg_number(result, 0, 1),
+                                        lii_pg_number(result, 0, 2) };
         pthread_mutex_lock(&all->lock);
         local->count = counts->all;
         local->bytes = lii_pg_number(result, 0, 3);
@@ -58,23 +59,28 @@ static void tend_queue(lii_pg *q, lii_pg_local *local)
     int is_due;
 
     pthread_mutex_lock(&q->messages->lock);
-    is_due = local->is_used && (local->counted_ms == 0 || clock_ms > local->counted_ms + RECOUNT_MS + RECOUNT_SHARE * local->count_took_ms);
+    is_due = local->is_used && (local->counted_ms == 0 ||
+                                clock_ms > local->counted_ms + RECOUNT_MS + RECOUNT_SHARE * local->count_took_ms);
     if (is_due) {
         local->is_used = 0;
         local->counted_ms = clock_ms;
     }
     pthread_mutex_unlock(&q->messages->lock);
     if (is_due && count_rows(q, local, &counts) == LI_OK && strchr(local->name, '.'))
-        lii_pg_delete_ids(q, local->name, lii_pg_expired_before(lii_pg_message_now(q), LII_PG_DEDUP_MS + LII_PG_SKEW_MS));
+        lii_pg_delete_ids(q, local->name,
+                          lii_pg_expired_before(lii_pg_message_now(q), LII_PG_DEDUP_MS + LII_PG_SKEW_MS));
 }
 
 static uint64_t room_locked(const lii_pg_local *local, const lii_cluster_queue *queue, uint64_t bytes)
 {
-    return local->count < queue->max_messages && local->bytes + bytes <= queue->max_bytes ? queue->max_messages - local->count : 0;
+    return local->count < queue->max_messages && local->bytes + bytes <= queue->max_bytes
+               ? queue->max_messages - local->count
+               : 0;
 }
 
 /* The estimate knows nothing of deletions, so a queue that seems full is counted before a message is refused. */
-uint64_t lii_pg_local_room(lii_pg *q, lii_pg_local *local, const lii_cluster_queue *queue, uint64_t bytes, uint64_t n_taken)
+uint64_t lii_pg_local_room(lii_pg *q, lii_pg_local *local, const lii_cluster_queue *queue, uint64_t bytes,
+                           uint64_t n_taken)
 {
     lii_pg_messages *all = q->messages;
     lii_cluster_counts counts;
@@ -82,7 +88,8 @@ uint64_t lii_pg_local_room(lii_pg *q, lii_pg_local *local, const lii_cluster_que
 
     pthread_mutex_lock(&all->lock);
     if (room_locked(local, queue, bytes) == 0 && lii_pg_clock_ms() >= local->full_ms) {
-        local->full_ms = lii_pg_clock_ms() + (local->count_took_ms > WATCH_MS / FULL_SHARE ? FULL_SHARE * local->count_took_ms : 0);
+        local->full_ms = lii_pg_clock_ms() +
+                         (local->count_took_ms > WATCH_MS / FULL_SHARE ? FULL_SHARE * local->count_took_ms : 0);
         pthread_mutex_unlock(&all->lock);
         count_rows(q, local, &counts);
         pthread_mutex_lock(&all->lock);
@@ -128,7 +135,8 @@ static void clean_up(lii_pg *q)
     lii_pg_call_init(&call, LII_PG_RELEASE);
     lii_pg_add_number(&call, now_ms);
     lii_pg_add_number(&call, lii_pg_visible_at(now_ms, 0));
-    if (lii_pg_message_ask(q, &all->watch, LII_PG_OPTIONS, &call, &result) == LI_OK && lii_pg_messages_adopt(q) == LI_OK) {
+    if (lii_pg_message_ask(q, &all->watch, LII_PG_OPTIONS, &call, &result) == LI_OK &&
+        lii_pg_messages_adopt(q) == LI_OK) {
         PQclear(result);
         lii_pg_call_init(&call, LII_PG_OLD_READERS);
         lii_pg_message_ask(q, &all->watch, LII_PG_OPTIONS, &call, &result);
@@ -144,7 +152,8 @@ lii_pg_local *lii_pg_local_use(lii_pg *q, const lii_cluster_queue *queue)
 
     pthread_mutex_lock(&all->lock);
     local = lii_table_get(&all->locked.by_name, queue->name, len);
-    if (!local && lii_table_reserve(&all->locked.by_name, 1) == LI_OK && (local = lii_calloc(&q->allocator, 1, sizeof *local)) != NULL) {
+    if (!local && lii_table_reserve(&all->locked.by_name, 1) == LI_OK &&
+        (local = lii_calloc(&q->allocator, 1, sizeof *local)) != NULL) {
         snprintf(local->name, sizeof local->name, "%s", queue->name);
         local->next = all->locked.first;
         all->locked.first = local;
@@ -224,7 +233,8 @@ static void vacuum_messages(lii_pg *q, const lii_pg_local *local)
     if (is_due)
         all->locked.n_received = 0;
     pthread_mutex_unlock(&all->lock);
-    if (is_due && lii_pg_connect(q, &all->care, NULL) == LI_OK && !PQsendQuery(all->care.conn, q->sql[LII_PG_VACUUM_MESSAGES]))
+    if (is_due && lii_pg_connect(q, &all->care, NULL) == LI_OK &&
+        !PQsendQuery(all->care.conn, q->sql[LII_PG_VACUUM_MESSAGES]))
         lii_pg_disconnect(&all->care);
 }
 
@@ -239,7 +249,8 @@ static int watcher_pause(lii_pg_messages *all, long ms, lii_pg_local **first)
     until.tv_sec += until.tv_nsec / 1000000000;
     until.tv_nsec %= 1000000000;
     pthread_mutex_lock(&all->lock);
-    while (ms > 0 && !all->locked.is_stopping && pthread_cond_timedwait(&all->stopping, &all->lock, &until) != ETIMEDOUT)
+    while (ms > 0 && !all->locked.is_stopping &&
+           pthread_cond_timedwait(&all->stopping, &all->lock, &until) != ETIMEDOUT)
         continue;
     is_stopping = all->locked.is_stopping;
     if (first)
@@ -324,7 +335,7 @@ static uint64_t watch_queue(void *self, const lii_cluster_queue *queue, void (*o
         return UINT64_MAX;
     ready_ms = first_ready_from(q, queue->name, 0);
     if (ready_ms <= now_ms)
-        return now_ms + 1;       /* another server may have locked it */
+        return now_ms + 1; /* another server may have locked it */
     return q->store_host->is_virtual || ready_ms < now_ms + UNWATCHED_MS ? ready_ms : now_ms + UNWATCHED_MS;
 }
 
@@ -371,16 +382,18 @@ void lii_pg_messages_free(lii_pg *q)
 
 li_status lii_pg_messages_open(lii_pg *q, void (*value)(void *user, const char *data, size_t len), void *user)
 {
-    static const lii_cluster_ops ops = { lii_pg_message_submit, flush_messages, lii_pg_message_receive, lii_pg_message_peek, count_messages,
-                                         next_visible_ms, watch_queue, lii_pg_message_purge, lii_pg_message_move, lii_pg_reader_lease,
-                                         lii_pg_reader_give_up, lii_pg_reader_holds, lii_pg_reader_save };
+    static const lii_cluster_ops ops = { lii_pg_message_submit, flush_messages,        lii_pg_message_receive,
+                                         lii_pg_message_peek,   count_messages,        next_visible_ms,
+                                         watch_queue,           lii_pg_message_purge,  lii_pg_message_move,
+                                         lii_pg_reader_lease,   lii_pg_reader_give_up, lii_pg_reader_holds,
+                                         lii_pg_reader_save };
     const lii_cluster cluster = { &ops, q };
     pthread_condattr_t monotonic;
     lii_pg_link *links[3];
     lii_pg_messages *all;
     size_t i;
 
-    if (q->host)                 /* the engine asks before it opens its queue */
+    if (q->host) /* the engine asks before it opens its queue */
         return LI_E_NOT_FOUND;
     lii_pg_messages_free(q);
     all = q->messages = lii_calloc(&q->allocator, 1, sizeof *all);
@@ -399,7 +412,7 @@ li_status lii_pg_messages_open(lii_pg *q, void (*value)(void *user, const char *
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&all->stopping, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    lii_pg_messages_adopt(q);    /* if this fails, clean_up tries again */
+    lii_pg_messages_adopt(q); /* if this fails, clean_up tries again */
     value(user, (const char *)&cluster, sizeof cluster);
     return LI_OK;
 }

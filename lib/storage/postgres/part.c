@@ -33,7 +33,7 @@ static void destroy(lii_pg *q)
         lii_pg_disconnect(links[i]);
         pthread_mutex_destroy(&links[i]->lock);
     }
-    while ((e = q->locked.again) != NULL) {      /* of a database that did not come back: their leases end with this host */
+    while ((e = q->locked.again) != NULL) { /* of a database that did not come back: their leases end with this host */
         q->locked.again = e->next;
         lii_free(&allocator, e);
     }
@@ -114,7 +114,7 @@ static lii_pg *make(const li_allocator *allocator)
 static int is_option_of_libpq(li_slice name)
 {
     PQconninfoOption *all = PQconndefaults(), *o;
-    int is_known = lii_slice_is(name, "ssl");    /* as JDBC has it */
+    int is_known = lii_slice_is(name, "ssl"); /* as JDBC has it */
 
     for (o = all; o && o->keyword; o++)
         is_known |= lii_slice_is(name, o->keyword);
@@ -140,7 +140,8 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
     }
     if (lii_slice_is(name, "name")) {
         if (value.len == 0 || value.len > 200 || memchr(value.ptr, '%', value.len))
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "name", LI_Z, "name must have 1 to 200 characters, and must not contain %%");
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "name", LI_Z,
+                            "name must have 1 to 200 characters, and must not contain %%");
         lii_free(&q->allocator, q->name);
         q->name = lii_copy_text(&q->allocator, value.ptr, value.len);
         return q->name ? 1 : lii_no_memory(err, "a queue");
@@ -152,12 +153,14 @@ static int read_pair(lii_pg *q, li_slice pair, li_error *err)
             memcpy(digits, value.ptr, value.len);
         q->ttl_ms = strtoull(digits, &end, 10);
         if (*end || q->ttl_ms < 100 || q->ttl_ms > 3600000 || digits[0] < '0' || digits[0] > '9')
-            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "ttl", LI_Z, "ttl must be between 100 and 3600000 milliseconds");
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "ttl", LI_Z,
+                            "ttl must be between 100 and 3600000 milliseconds");
         return 1;
     }
     if (!is_option_of_libpq(name))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, name.ptr, name.len,
-                        "\"%.*s\" is no option of a database; there are schema, name, ttl and those of libpq", LII_TEXT(name));
+                        "\"%.*s\" is no option of a database; there are schema, name, ttl and those of libpq",
+                        LII_TEXT(name));
     return 0;
 }
 
@@ -169,7 +172,8 @@ static li_status read_uri(lii_pg *q, li_slice uri, li_error *err)
     int is_ours = 0;
 
     if (uri.len > 4000 || memchr(uri.ptr, '\0', uri.len))
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the URI must have at most 4000 characters, and must not contain NUL");
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                        "the URI must have at most 4000 characters, and must not contain NUL");
     lii_buf_init(&kept, &q->allocator);
     lii_buf_add(&kept, uri.ptr, (size_t)((rest ? rest : end) - uri.ptr));
     for (; rest && rest < end; rest = next) {
@@ -197,10 +201,11 @@ static li_status name_place(lii_pg *q, li_error *err)
     PQconninfoOption *all = PQconninfoParse(q->uri, NULL), *o;
     const char *host = NULL, *database = NULL, *service = NULL;
 
-    if (!all)                    /* libpq's own text would show all of it */
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
-                        "invalid PostgreSQL URI; use postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE[?name=value&…], and encode special "
-                        "characters as %%XX");
+    if (!all) /* libpq's own text would show all of it */
+        return lii_fail(
+            err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+            "invalid PostgreSQL URI; use postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE[?name=value&…], and encode special "
+            "characters as %%XX");
     for (o = all; o->keyword; o++) {
         if (strcmp(o->keyword, "host") == 0)
             host = o->val;
@@ -209,7 +214,11 @@ static li_status name_place(lii_pg *q, li_error *err)
         else if (strcmp(o->keyword, "service") == 0)
             service = o->val;
     }
-    snprintf(q->place, sizeof q->place, "postgresql://%.60s/%.40s", host ? host : service ? service : "", database ? database : "");
+    snprintf(q->place, sizeof q->place, "postgresql://%.60s/%.40s",
+             host      ? host
+             : service ? service
+                       : "",
+             database ? database : "");
     /* libpq takes the rest of a password with @ or / for the host or the database */
     li_uri_redact(q->place, sizeof q->place, q->uri, LI_Z);
     PQconninfoFree(all);
@@ -239,7 +248,8 @@ static li_status begin(lii_pg *q, li_error *err)
 
     if (status != LI_OK)
         return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0,
-                        "%s: the database role has no write permission on the tables in the schema %s", q->place, q->schema);
+                        "%s: the database role has no write permission on the tables in the schema %s", q->place,
+                        q->schema);
     q->owner = q->batch.id;
     lii_pg_call_init(&calls[0], LII_PG_INHERIT);
     lii_pg_add_number(&calls[0], q->owner);
@@ -283,7 +293,7 @@ li_status lii_pg_open(li_slice uri, const li_allocator *given, int may_make, lii
         status = lii_pg_connect(q, &q->commit, err);
     if (status == LI_OK)
         status = lii_pg_schema_ready(q, may_make, err);
-    q->lend.answer_ms = q->ttl_ms / 2;       /* who waits longer may be held for dead */
+    q->lend.answer_ms = q->ttl_ms / 2; /* who waits longer may be held for dead */
     if (status == LI_OK && may_make)
         status = begin(q, err);
     if (status != LI_OK) {

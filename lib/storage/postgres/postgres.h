@@ -40,19 +40,19 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 3,           /* version of the tables */
-    LII_PG_OLDEST = 3,           /* the lowest version whose hosts leave these tables intact */
-    LII_PG_HOST_SHIFT = 40,      /* of a lease: where the host's number begins */
-    LII_PG_BATCH = 4096,         /* events, and changes, of one transaction */
+    LII_PG_SCHEMA = 3,      /* version of the tables */
+    LII_PG_OLDEST = 3,      /* the lowest version whose hosts leave these tables intact */
+    LII_PG_HOST_SHIFT = 40, /* of a lease: where the host's number begins */
+    LII_PG_BATCH = 4096,    /* events, and changes, of one transaction */
     LII_PG_BATCH_BYTES = 8 << 20,
-    LII_PG_ANSWER_MS = 15000,    /* a statement is waited for so long */
-    LII_PG_PATIENCE_MS = 10000,  /* so long a commit is tried before its callers are told that it failed */
-    LII_PG_AGAIN_MS = 100,       /* between two tries */
-    LII_PG_CHANGES_MS = 1000,    /* and, when only changes are left that nobody waits for */
-    LII_PG_FOLLOW_MS = 5000,     /* a statement of follow.c is waited for so long */
+    LII_PG_ANSWER_MS = 15000,   /* a statement is waited for so long */
+    LII_PG_PATIENCE_MS = 10000, /* so long a commit is tried before its callers are told that it failed */
+    LII_PG_AGAIN_MS = 100,      /* between two tries */
+    LII_PG_CHANGES_MS = 1000,   /* and, when only changes are left that nobody waits for */
+    LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
-    LII_PG_ARRAYS = 46,          /* arguments of a commit */
+    LII_PG_ARRAYS = 46,                      /* arguments of a commit */
     LII_PG_CALLS = 12 + LII_PG_MESSAGE_CALLS /* and its statements */
 };
 
@@ -76,22 +76,22 @@ enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) L
 typedef struct lii_pg lii_pg;
 
 typedef struct lii_pg_link {
-    pthread_mutex_t lock;        /* whoever asks holds it */
-    PGconn *conn;                /* NULL: not connected */
-    uint64_t n_opened;           /* connections so far: another number means that there was a gap */
-    int is_doubted;              /* the server said that a commit may not have reached its standby */
-    uint64_t failed_ms;          /* monotonic: when connecting failed last; 0: it did not */
-    uint32_t n_unread;           /* results of statements that were sent and not waited for */
-    uint8_t is_prepared[LII_PG_N_SQL];   /* the statements that this connection has */
-    int has_prepared;            /* any of them */
-    uint64_t answer_ms;          /* a statement is waited for so long */
+    pthread_mutex_t lock;              /* whoever asks holds it */
+    PGconn *conn;                      /* NULL: not connected */
+    uint64_t n_opened;                 /* connections so far: another number means that there was a gap */
+    int is_doubted;                    /* the server said that a commit may not have reached its standby */
+    uint64_t failed_ms;                /* monotonic: when connecting failed last; 0: it did not */
+    uint32_t n_unread;                 /* results of statements that were sent and not waited for */
+    uint8_t is_prepared[LII_PG_N_SQL]; /* the statements that this connection has */
+    int has_prepared;                  /* any of them */
+    uint64_t answer_ms;                /* a statement is waited for so long */
 } lii_pg_link;
 
 /* One statement with its arguments, which are borrowed; numbers are kept here. */
 typedef struct lii_pg_call {
-    int sql;                     /* LII_PG_… */
+    int sql; /* LII_PG_… */
     int n;
-    const char *values[12];      /* NULL: the number */
+    const char *values[12]; /* NULL: the number */
     int lengths[12];
     char numbers[12][8];
 } lii_pg_call;
@@ -100,28 +100,29 @@ void lii_pg_call_init(lii_pg_call *call, int sql);
 void lii_pg_add_number(lii_pg_call *call, uint64_t value);
 void lii_pg_add_bytes(lii_pg_call *call, const void *data, size_t len);
 void lii_pg_add_array(lii_pg_call *call, const lii_buf *array);
-void lii_pg_make_null(lii_pg_call *call, int n);                 /* the argument with this number, from 0 */
+void lii_pg_make_null(lii_pg_call *call, int n); /* the argument with this number, from 0 */
 
-enum { LII_PG_INT8 = 20, LII_PG_BYTEA = 17, LII_PG_UUID = 2950 };   /* types of elements, as pg_type has them */
+enum { LII_PG_INT8 = 20, LII_PG_BYTEA = 17, LII_PG_UUID = 2950 }; /* types of elements, as pg_type has them */
 void lii_pg_array_begin(lii_buf *array, uint32_t type);
 void lii_pg_array_add(lii_buf *array, const void *data, size_t len); /* data NULL: NULL */
 void lii_pg_array_add_number(lii_buf *array, uint64_t value);
 
 uint64_t lii_pg_number(const PGresult *result, int row, int column);
-li_slice lii_pg_bytes(const PGresult *result, int row, int column);  /* ptr is never NULL */
+li_slice lii_pg_bytes(const PGresult *result, int row, int column); /* ptr is never NULL */
 
 /* Run n statements as one transaction; all of this with link->lock. results has n places, of which each gets a result
  * or NULL; lii_pg_clear ends them. LI_E_UNKNOWN: no answer came, and the link is closed. Any other error: nothing has
  * changed. */
-li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results, li_error *err);
+li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results,
+                     li_error *err);
 void lii_pg_clear(PGresult **results, size_t n);
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err);
 void lii_pg_disconnect(lii_pg_link *link);
 /* one transaction, and do not wait for it */
 void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n);
 int lii_pg_is_error(const PGresult *result, const char *sqlstate);
-uint64_t lii_pg_silent_ms(lii_pg *q);                                        /* for how long the keeper has had no answer */
-uint64_t lii_pg_clock_ms(void);                                              /* monotonic */
+uint64_t lii_pg_silent_ms(lii_pg *q); /* for how long the keeper has had no answer */
+uint64_t lii_pg_clock_ms(void);       /* monotonic */
 
 /* ---- events and lanes */
 
@@ -131,43 +132,43 @@ enum { LII_PG_ENDED = 1, LII_PG_DELAYED = 2, LII_PG_SET_ASIDE = 3 };
 typedef struct lii_pg_event lii_pg_event;
 struct lii_pg_event {
     li_event_header header;
-    lii_pg_event *next;          /* of its lane's leases; of the changes */
+    lii_pg_event *next; /* of its lane's leases; of the changes */
     lii_pg_event *prev;
     uint64_t key;
     uint64_t lease;
     uint64_t until_ms;
-    const char *record;          /* in data */
+    const char *record; /* in data */
     uint32_t record_len;
     uint32_t slot;
     uint8_t lost;
     uint8_t outcome;
-    uint8_t change;              /* LII_PG_ENDED, …; 0: leased */
+    uint8_t change; /* LII_PG_ENDED, …; 0: leased */
     uint8_t reserved;
-    char data[];                 /* payload, tail, record */
+    char data[]; /* payload, tail, record */
 };
 
 typedef struct lii_pg_slot {
-    lii_pg_event *event;         /* NULL: free */
+    lii_pg_event *event; /* NULL: free */
     uint32_t generation;
-    uint32_t next;               /* free one */
+    uint32_t next; /* free one */
 } lii_pg_slot;
 
 typedef struct lii_pg_lane {
     char *name;
     uint32_t name_len;
-    uint32_t id;                 /* in the database; 0: it has none yet, and so no events */
-    uint64_t events;             /* of all hosts, as far as we know: counted from time to time, and by what we do in between */
-    uint64_t leased;             /* by us */
+    uint32_t id;     /* in the database; 0: it has none yet, and so no events */
+    uint64_t events; /* of all hosts, as far as we know: counted from time to time, and by what we do in between */
+    uint64_t leased; /* by us */
     uint64_t bytes;
-    uint64_t oldest_ms;          /* accepted; 0: none */
-    uint64_t first_until_ms;     /* the first of our leases that ends by its time */
+    uint64_t oldest_ms;      /* accepted; 0: none */
+    uint64_t first_until_ms; /* the first of our leases that ends by its time */
     lii_pg_event *leases;
-    uint64_t from_due;           /* a take begins where the last one ended: what ended before may still lie there */
+    uint64_t from_due; /* a take begins where the last one ended: what ended before may still lie there */
     uint64_t from_key;
-    uint64_t from_start_ms;      /* monotonic: when one last began at the start */
-    uint64_t next_due;           /* what next_due says, if it is known */
+    uint64_t from_start_ms; /* monotonic: when one last began at the start */
+    uint64_t next_due;      /* what next_due says, if it is known */
     int is_due_known;
-    int is_asked_for;            /* the engine knows it */
+    int is_asked_for; /* the engine knows it */
 } lii_pg_lane;
 
 /* ---- requests: what a commit answers */
@@ -183,9 +184,9 @@ typedef struct lii_pg_cursor {
 
 /* The conditions of a write of settings. */
 typedef struct lii_pg_guard {
-    lii_pg_cursor applied;       /* no other writer has changed its rows after this */
-    uint64_t writer;             /* 0: the write has no conditions */
-    uint64_t holder;             /* this host still holds the lock; 0: it need not */
+    lii_pg_cursor applied; /* no other writer has changed its rows after this */
+    uint64_t writer;       /* 0: the write has no conditions */
+    uint64_t holder;       /* this host still holds the lock; 0: it need not */
 } lii_pg_guard;
 
 typedef struct lii_pg_request {
@@ -195,17 +196,17 @@ typedef struct lii_pg_request {
     li_status status;
     int32_t kind;
     uint64_t bytes;
-    uint64_t key;                /* RESOLVE */
+    uint64_t key; /* RESOLVE */
     uint64_t lease;
     int32_t outcome;
     uint32_t reserved;
-    size_t n;                    /* events or changes */
-    li_queue_event *events;      /* PUT: behind, with their bytes */
+    size_t n;                       /* events or changes */
+    li_queue_event *events;         /* PUT: behind, with their bytes */
     const li_store_change *changes; /* WRITE: the caller's until the answer */
     /* WRITE: the change whose row must be new, or another host was first and nothing is written; n: none */
     size_t first;
-    lii_pg_guard guard;          /* WRITE: one with conditions has a transaction of its own */
-    const char *record;          /* RESOLVE: behind */
+    lii_pg_guard guard; /* WRITE: one with conditions has a transaction of its own */
+    const char *record; /* RESOLVE: behind */
     size_t record_len;
 } lii_pg_request;
 
@@ -219,113 +220,113 @@ typedef struct lii_pg_watched {
 /* Reserved concurrency of a function. */
 typedef struct lii_pg_credit {
     char name[72];
-    uint64_t made;               /* rows that there are at least */
-    uint64_t held;               /* of them, ours */
-    uint64_t next;               /* so many are asked for next time */
-    uint64_t again_ms;           /* monotonic: not before */
-    int is_doubted;              /* more may be ours */
+    uint64_t made;     /* rows that there are at least */
+    uint64_t held;     /* of them, ours */
+    uint64_t next;     /* so many are asked for next time */
+    uint64_t again_ms; /* monotonic: not before */
+    int is_doubted;    /* more may be ours */
     int reserved;
 } lii_pg_credit;
 
 struct lii_pg {
     li_allocator allocator;
-    char *uri;                   /* without our own options; may hold a password: never shown */
+    char *uri; /* without our own options; may hold a password: never shown */
     char *schema;
-    char *name;                  /* of this host */
+    char *name; /* of this host */
     char *sql[LII_PG_N_SQL];
     /* of prepared statements: by their text, since sessions behind a pooler may have those of another version */
     char names[LII_PG_N_SQL][24];
     lii_crc_words crc;
-    char place[128];             /* for messages: server and database */
+    char place[128]; /* for messages: server and database */
     uint64_t ttl_ms;
-    atomic_uint refs;            /* queue, store */
+    atomic_uint refs; /* queue, store */
     atomic_int is_threaded;
     /* monotonic: since when the keeper has been trying to reach the database; 0: it has reached it */
     atomic_ullong unanswered_ms;
-    atomic_int is_leaving;       /* its process ends soon */
+    atomic_int is_leaving; /* its process ends soon */
     /* a connection is one session of the server's: no pooler gives us another for each transaction */
     atomic_int is_direct;
-    struct {                     /* for metrics */
+    struct { /* for metrics */
         atomic_ullong commits;
         atomic_ullong commit_ms;
         atomic_ullong looked_up;
         atomic_ullong dead_rows;
         atomic_ullong snapshot_s;
     } told;
-    atomic_int is_changed;       /* another host has changed settings since we read them */
-    uint64_t seen_change;        /* the last one of that time */
-    int64_t ahead_ms;            /* of the database's clock, by which rows have their times, is the engine's */
-    uint64_t owner;              /* our row of batches when we opened: what is in our memory is under it */
+    atomic_int is_changed; /* another host has changed settings since we read them */
+    uint64_t seen_change;  /* the last one of that time */
+    int64_t ahead_ms;      /* of the database's clock, by which rows have their times, is the engine's */
+    uint64_t owner;        /* our row of batches when we opened: what is in our memory is under it */
 
-    lii_pg_link commit;          /* whoever has the turn */
-    lii_pg_link take;            /* takes, questions */
-    lii_pg_link keep;            /* the keeper */
-    lii_pg_link starts;          /* starts of handlers: sent, and not waited for */
-    lii_pg_link care;            /* while the table is vacuumed; the keeper's */
-    lii_pg_link lend;            /* credits */
-    lii_pg_link follow;          /* changes of settings, and their lock */
-    lii_pg_link counting;        /* while events are counted, which takes seconds when there are millions; the keeper's */
+    lii_pg_link commit;   /* whoever has the turn */
+    lii_pg_link take;     /* takes, questions */
+    lii_pg_link keep;     /* the keeper */
+    lii_pg_link starts;   /* starts of handlers: sent, and not waited for */
+    lii_pg_link care;     /* while the table is vacuumed; the keeper's */
+    lii_pg_link lend;     /* credits */
+    lii_pg_link follow;   /* changes of settings, and their lock */
+    lii_pg_link counting; /* while events are counted, which takes seconds when there are millions; the keeper's */
 
     const li_queue_host *host;
     const li_store_host *store_host;
-    int is_closing;              /* the engine is told nothing any more */
+    int is_closing; /* the engine is told nothing any more */
 
-    struct {                     /* of who has the turn */
-        uint64_t id;             /* of our row of batches; 0: none yet */
-        uint64_t number;         /* of the last commit that is known to be there */
-        int is_doubted;          /* the next one may be there, too */
-        uint64_t failing_ms;     /* monotonic: when the first commit of a row failed; 0: they go well */
+    struct {                 /* of who has the turn */
+        uint64_t id;         /* of our row of batches; 0: none yet */
+        uint64_t number;     /* of the last commit that is known to be there */
+        int is_doubted;      /* the next one may be there, too */
+        uint64_t failing_ms; /* monotonic: when the first commit of a row failed; 0: they go well */
         lii_buf arrays[LII_PG_ARRAYS];
     } batch;
 
     pthread_mutex_t lock;
-    pthread_cond_t work;         /* for the committer and the keeper */
-    pthread_cond_t idle;         /* a turn ended, or a write was answered */
+    pthread_cond_t work; /* for the committer and the keeper */
+    pthread_cond_t idle; /* a turn ended, or a write was answered */
     struct {
-        lii_table names;         /* lane name -> number + 1 */
+        lii_table names; /* lane name -> number + 1 */
         lii_pg_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
-        lii_pg_slot *slots;      /* the first is not used */
+        lii_pg_slot *slots; /* the first is not used */
         uint32_t n_slots;
         uint32_t cap_slots;
         uint32_t free_slot;
         uint32_t reserved;
         uint64_t events;
         uint64_t bytes;
-        uint64_t moves;          /* of events into and out of the queue, by us */
+        uint64_t moves; /* of events into and out of the queue, by us */
         lii_pg_request *first, *last;
         lii_pg_event *changed_first, *changed_last;
-        lii_pg_event *again;     /* changes of a commit that failed */
-        uint64_t asked;          /* requests ever */
-        uint64_t settled;        /* of them, those that a commit has decided */
-        uint64_t answered;       /* and those whose callers know */
-        uint64_t changed;        /* changes ever */
-        uint64_t written;        /* of them, those that a commit has tried */
+        lii_pg_event *again; /* changes of a commit that failed */
+        uint64_t asked;      /* requests ever */
+        uint64_t settled;    /* of them, those that a commit has decided */
+        uint64_t answered;   /* and those whose callers know */
+        uint64_t changed;    /* changes ever */
+        uint64_t written;    /* of them, those that a commit has tried */
         int is_committing;
         int is_stopping;
-        uint32_t *by_id;         /* number + 1 of the lane with this id in the database; 0: none */
+        uint32_t *by_id; /* number + 1 of the lane with this id in the database; 0: none */
         uint32_t cap_by_id;
-        uint32_t id;             /* this host's number; 0: it has none now, and takes nothing */
+        uint32_t id; /* this host's number; 0: it has none now, and takes nothing */
         uint64_t next_lease;
-        uint64_t alive_ms;       /* monotonic: our last sign of life that was written */
-        uint64_t *gone;          /* numbers of hosts that are gone and may still have leases */
+        uint64_t alive_ms; /* monotonic: our last sign of life that was written */
+        uint64_t *gone;    /* numbers of hosts that are gone and may still have leases */
         size_t n_gone;
         uint64_t lost_takes[LII_PG_LOST_TAKES]; /* leases whose answer did not come */
         size_t n_lost_takes;
-        char trouble[200];       /* why the last heartbeat failed; "": it did not */
-        uint64_t late;           /* ends that came too late */
+        char trouble[200]; /* why the last heartbeat failed; "": it did not */
+        uint64_t late;     /* ends that came too late */
     } locked;
-    struct {                     /* of who holds keep.lock */
-        lii_pg_watched *hosts;   /* the others, by number */
+    struct {                   /* of who holds keep.lock */
+        lii_pg_watched *hosts; /* the others, by number */
         size_t n_hosts;
         size_t cap_hosts;
-        uint64_t n_opened;       /* of the connection on which they were watched */
-        uint64_t beat_ms;        /* monotonic: when we last did what we do from time to time */
+        uint64_t n_opened; /* of the connection on which they were watched */
+        uint64_t beat_ms;  /* monotonic: when we last did what we do from time to time */
         uint64_t counted_ms;
         uint64_t count_took_ms;
-        uint64_t count_moves;    /* locked.moves when the count under way began */
-        int count_is_quiet;      /* nothing was on its way then */
+        uint64_t count_moves; /* locked.moves when the count under way began */
+        int count_is_quiet;   /* nothing was on its way then */
         uint64_t looked_ms;
         uint64_t forgot_ms;
         int has_raised_oldest;   /* older releases are locked out */
@@ -337,27 +338,27 @@ struct lii_pg {
         char *told[LII_PG_TOLD]; /* and the texts */
         size_t n_told;
     } keeping;
-    struct {                     /* of who holds lend.lock */
-        pthread_cond_t work;     /* for the lender */
+    struct {                 /* of who holds lend.lock */
+        pthread_cond_t work; /* for the lender */
         lii_pg_credit *credits;
         size_t n;
         size_t cap;
-        uint64_t host;           /* our number when we borrowed them */
+        uint64_t host; /* our number when we borrowed them */
         int is_stopping;
         int reserved;
     } lending;
-    struct {                     /* follow.c */
-        pthread_mutex_t lock;    /* nothing is locked or asked under it */
-        lii_pg_cursor applied;   /* the last change that the engine has */
-        uint64_t writer;         /* marks our own changes, which the engine need not apply */
-        lii_table keys;          /* of all rows that the engine may have a copy of */
-        uint64_t n_reloads;      /* how often all settings were read again */
-        uint64_t renewed_ms;     /* monotonic: when our lease on the lock was last extended */
-        pthread_t holder;        /* while is_holding */
+    struct {                   /* follow.c */
+        pthread_mutex_t lock;  /* nothing is locked or asked under it */
+        lii_pg_cursor applied; /* the last change that the engine has */
+        uint64_t writer;       /* marks our own changes, which the engine need not apply */
+        lii_table keys;        /* of all rows that the engine may have a copy of */
+        uint64_t n_reloads;    /* how often all settings were read again */
+        uint64_t renewed_ms;   /* monotonic: when our lease on the lock was last extended */
+        pthread_t holder;      /* while is_holding */
         int is_holding;
-        int is_active;           /* the engine applies changes, so its writes have conditions */
+        int is_active; /* the engine applies changes, so its writes have conditions */
     } following;
-    struct lii_pg_messages *messages;    /* message.h; NULL unless one engine has both the queue and the store */
+    struct lii_pg_messages *messages; /* message.h; NULL unless one engine has both the queue and the store */
     pthread_t committer;
     pthread_t keeper;
     pthread_t lender;
@@ -374,8 +375,8 @@ static inline uint64_t lii_pg_from_db(const lii_pg *q, uint64_t ms)
 }
 
 /* ---- schema.c */
-char *lii_pg_sql_text(const lii_pg *q, const char *text);        /* with the schema's name; NULL: no memory */
-int lii_pg_sql_make(lii_pg *q);                                  /* all statements; -1: no memory */
+char *lii_pg_sql_text(const lii_pg *q, const char *text); /* with the schema's name; NULL: no memory */
+int lii_pg_sql_make(lii_pg *q);                           /* all statements; -1: no memory */
 
 /* ---- tables.c */
 li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err);
@@ -387,12 +388,12 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err);
 /* A transaction in the making: what it writes, and the calls that write it. */
 typedef struct lii_pg_batch {
     lii_pg_request *requests;
-    lii_pg_event *changes;       /* by next */
+    lii_pg_event *changes; /* by next */
     size_t n_requests;
-    size_t n_changes;            /* without those that are tried again */
+    size_t n_changes; /* without those that are tried again */
     lii_pg_call calls[LII_PG_CALLS];
     size_t n_calls;
-    int keys;                    /* which call it is; -1: none */
+    int keys; /* which call it is; -1: none */
     int appends;
     int resolves;
     int n_resolves;
@@ -402,76 +403,79 @@ typedef struct lii_pg_batch {
 
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b);
 li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b);
-lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind);         /* r, or the next of its kind */
+lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind); /* r, or the next of its kind */
 uint32_t lii_pg_lane_id(lii_pg *q, uint32_t number);
 
 /* ---- commit.c */
-li_status lii_pg_new_number(lii_pg *q);                          /* our row of batches; with the turn, or before anybody has us */
+li_status lii_pg_new_number(lii_pg *q); /* our row of batches; with the turn, or before anybody has us */
 void lii_pg_ask_locked(lii_pg *q, lii_pg_request *r);
 void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e);
-void lii_pg_turn_locked(lii_pg *q);                              /* one commit, or the wait for one */
-void lii_pg_flush(lii_pg *q);                                    /* until all that was asked before is decided */
-int lii_pg_pause(lii_pg *q, unsigned ms);                       /* 0: the queue is being closed */
+void lii_pg_turn_locked(lii_pg *q);       /* one commit, or the wait for one */
+void lii_pg_flush(lii_pg *q);             /* until all that was asked before is decided */
+int lii_pg_pause(lii_pg *q, unsigned ms); /* 0: the queue is being closed */
 void *lii_pg_committer(void *user);
 
 /* ---- take.c */
-li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases, size_t *n);
+li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
+                      size_t *n);
 li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t until_ms, li_lease *lease);
 uint64_t lii_pg_next_due(void *self, uint32_t number);
-void lii_pg_each(void *self, uint32_t number, int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased),
-                 void *user);
-void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e);       /* its slot is free; it is on no list */
+void lii_pg_each(void *self, uint32_t number,
+                 int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user);
+void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e); /* its slot is free; it is on no list */
 /* with take.lock; the two arguments below go last */
 li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result);
-uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number);                          /* in the database; 0: none */
+uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number); /* in the database; 0: none */
 /* Two arguments more: leases and hosts whose events are free, beside those that nobody took. */
 void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2]);
 void lii_pg_end_free(lii_buf arrays[2]);
-uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint32_t payload_len, const char *tail, uint32_t tail_len);
+uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint32_t payload_len, const char *tail,
+                    uint32_t tail_len);
 
 /* ---- lease.c */
 li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n);
-uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms);       /* there is room for its slot */
+uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms); /* there is room for its slot */
 void lii_pg_lease_fill(const lii_pg_event *e, uint64_t token, li_lease *lease);
-size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases);
+size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max,
+                                  li_lease *leases);
 
 /* ---- queue.c */
 li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number);
-void lii_pg_leave_locked(lii_pg *q, const li_event_header *h);  /* one event less, in what we count */
+void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* one event less, in what we count */
 void lii_pg_note(lii_pg *q, int32_t what, const li_id *id, const char *lane, const char *why);
 extern const li_queue_ops lii_pg_queue_ops;
 
 /* ---- lanes.c; those that ask hold keep.lock */
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);
 li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name);
-int lii_pg_tell_lane(lii_pg *q, uint32_t number);                /* 1: the engine did not know it, and does now */
-li_status lii_pg_know_lanes(lii_pg *q, li_error *err);           /* those that were made since we asked last */
-li_status lii_pg_count(lii_pg *q, li_error *err);                /* also finds the lanes that others made */
-void lii_pg_count_beside(lii_pg *q);                             /* begins it, or reads it: signs of life do not wait for it */
+int lii_pg_tell_lane(lii_pg *q, uint32_t number);      /* 1: the engine did not know it, and does now */
+li_status lii_pg_know_lanes(lii_pg *q, li_error *err); /* those that were made since we asked last */
+li_status lii_pg_count(lii_pg *q, li_error *err);      /* also finds the lanes that others made */
+void lii_pg_count_beside(lii_pg *q);                   /* begins it, or reads it: signs of life do not wait for it */
 li_status lii_pg_tell_keys(lii_pg *q, li_error *err);
 
 /* ---- keeper.c */
 li_status lii_pg_host_begin(lii_pg *q, li_error *err);
 void lii_pg_host_end(lii_pg *q);
-void lii_pg_beat(lii_pg *q);                                     /* what is due now; by the keeper, or by whom drives the engine */
-li_status lii_pg_lanes_load(lii_pg *q, li_error *err);           /* names, and what is in them; asks with keep */
+void lii_pg_beat(lii_pg *q); /* what is due now; by the keeper, or by whom drives the engine */
+li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* names, and what is in them; asks with keep */
 li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err);
 void *lii_pg_keeper(void *user);
 li_status lii_pg_check(void *self, li_error *err);
 
 /* ---- credit.c */
 void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
-void lii_pg_give_back(lii_pg *q);                                /* what is not used; by the lender, or by whom drives the engine */
-void lii_pg_lending_end(lii_pg *q);                              /* no handler runs any more */
+void lii_pg_give_back(lii_pg *q);   /* what is not used; by the lender, or by whom drives the engine */
+void lii_pg_lending_end(lii_pg *q); /* no handler runs any more */
 void *lii_pg_lender(void *user);
 
 /* ---- follow.c */
 li_status lii_pg_changes(void *self, li_store_apply apply, void *user, li_error *err);
 li_status lii_pg_lock(void *self, li_error *err);
 void lii_pg_unlock(void *self);
-li_status lii_pg_note_row(lii_pg *q, li_slice table, li_slice key);          /* the engine is about to get this row */
+li_status lii_pg_note_row(lii_pg *q, li_slice table, li_slice key); /* the engine is about to get this row */
 li_status lii_pg_guard_write(lii_pg *q, const li_store_change *changes, size_t n, lii_pg_guard *guard);
-void lii_pg_doubt_write(lii_pg *q);                              /* a write with conditions may or may not have been committed */
+void lii_pg_doubt_write(lii_pg *q); /* a write with conditions may or may not have been committed */
 void lii_pg_following_free(lii_pg *q);
 
 /* ---- cluster.c */

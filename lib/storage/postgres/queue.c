@@ -7,7 +7,7 @@
 #include "base/room.h"
 #include "storage/postgres/postgres.h"
 
-enum { MAX_BYTES = 64 << 20 };       /* of one event */
+enum { MAX_BYTES = 64 << 20 }; /* of one event */
 
 void lii_pg_note(lii_pg *q, int32_t what, const li_id *id, const char *lane, const char *why)
 {
@@ -30,7 +30,8 @@ static li_status queue_lane(void *self, const char *name, size_t name_len, uint3
     return status == LI_OK ? LI_OK : lii_no_memory(err, "a lane");
 }
 
-static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len), void *user)
+static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len),
+                        void *user)
 {
     lii_pg *q = self;
     const char *name;
@@ -58,7 +59,8 @@ static li_status check_room_locked(lii_pg *q, const li_queue_event *events, size
     for (i = 0; i < n; i++)
         if (events[i].header.lane >= q->locked.n_lanes)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
-                            "invalid lane number %u: pass a number that the queue's lane() returned", events[i].header.lane);
+                            "invalid lane number %u: pass a number that the queue's lane() returned",
+                            events[i].header.lane);
     return lii_room_for(q->host, q->locked.events, q->locked.bytes, n, bytes, err);
 }
 
@@ -112,7 +114,8 @@ static void put_locked(lii_pg *q, lii_pg_request *r)
     lii_pg_ask_locked(q, r);
 }
 
-static li_status queue_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user, li_error *err)
+static li_status queue_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
+                           li_error *err)
 {
     lii_pg *q = self;
     uint64_t bytes = 0;
@@ -122,8 +125,8 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
 
     for (i = 0; i < n; i++) {
         if ((uint64_t)events[i].header.payload_len + events[i].header.tail_len > MAX_BYTES)
-            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0, "an event stored in PostgreSQL must have at most %d bytes",
-                            MAX_BYTES);
+            return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0,
+                            "an event stored in PostgreSQL must have at most %d bytes", MAX_BYTES);
         bytes += (uint64_t)events[i].header.payload_len + events[i].header.tail_len;
     }
     r = copy_events(q, events, n, bytes);
@@ -183,7 +186,7 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
     if (e) {
         lii_pg_lease_end_locked(q, e);
         if (header->starts != e->header.starts)
-            e->lost = 0;         /* it was entered, and its end is known */
+            e->lost = 0; /* it was entered, and its end is known */
         e->header.due_ms = header->due_ms;
         e->header.starts = header->starts;
         e->header.function_failures = header->function_failures;
@@ -195,8 +198,8 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
     return e ? LI_OK : LI_E_NOT_FOUND;
 }
 
-static li_status queue_resolve(void *self, uint64_t token, int32_t outcome, const char *record, size_t record_len, li_queue_done done,
-                               void *user)
+static li_status queue_resolve(void *self, uint64_t token, int32_t outcome, const char *record, size_t record_len,
+                               li_queue_done done, void *user)
 {
     lii_pg *q = self;
     lii_pg_request *r = record_len <= MAX_BYTES ? lii_alloc(&q->allocator, sizeof *r + record_len) : NULL;
@@ -292,7 +295,7 @@ static void queue_interrupt(void *self)
         is_connected = q->starts.conn != NULL;
         pthread_mutex_unlock(&q->starts.lock);
         if (!is_connected)
-            return;              /* each further attempt to connect would delay the shutdown */
+            return; /* each further attempt to connect would delay the shutdown */
         pthread_mutex_lock(&q->lock);
     }
     pthread_mutex_unlock(&q->lock);
@@ -333,11 +336,14 @@ static void tell_safety(lii_pg *q)
     pthread_mutex_lock(&q->keep.lock);
     if (lii_pg_ask(q, &q->keep, &call, 1, &result, NULL) == LI_OK) {
         if (lii_slice_is(lii_pg_bytes(result, 0, 0), "off"))
-            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, "the database has fsync=off: a crash of its machine may lose or damage everything");
+            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL,
+                        "the database has fsync=off: a crash of its machine may lose or damage everything");
         if (lii_slice_is(lii_pg_bytes(result, 0, 1), "off"))
-            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, "the database has synchronous_commit=off: if it crashes, it may lose accepted events");
+            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL,
+                        "the database has synchronous_commit=off: if it crashes, it may lose accepted events");
         else if (lii_pg_bytes(result, 0, 2).len == 0 || lii_slice_is(lii_pg_bytes(result, 0, 1), "local"))
-            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, "the database has no synchronous standby: a failover may lose accepted events");
+            lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL,
+                        "the database has no synchronous standby: a failover may lose accepted events");
     }
     lii_pg_clear(&result, 1);
     pthread_mutex_unlock(&q->keep.lock);
@@ -349,7 +355,8 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     li_status status;
 
     if (q->host)
-        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this queue is already in use by another engine", q->place);
+        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this queue is already in use by another engine",
+                        q->place);
     q->host = host;
     pthread_mutex_lock(&q->keep.lock);
     status = lii_pg_host_begin(q, err);
@@ -444,8 +451,30 @@ static void queue_free(void *self)
     lii_pg_release(self);
 }
 
-const li_queue_ops lii_pg_queue_ops = {
-    sizeof(li_queue_ops), 1, LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_SHARED, "postgresql", queue_open, queue_lane, queue_lanes, queue_put,
-    lii_pg_take, lii_pg_next_due, queue_ack, queue_delay, queue_resolve, queue_extend, queue_stats, queue_close, queue_free,
-    lii_pg_take_id, lii_pg_each, queue_drive, queue_flush, queue_start, NULL, NULL, lii_pg_check, lii_pg_borrow, queue_interrupt
-};
+const li_queue_ops lii_pg_queue_ops = { sizeof(li_queue_ops),
+                                        1,
+                                        LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_SHARED,
+                                        "postgresql",
+                                        queue_open,
+                                        queue_lane,
+                                        queue_lanes,
+                                        queue_put,
+                                        lii_pg_take,
+                                        lii_pg_next_due,
+                                        queue_ack,
+                                        queue_delay,
+                                        queue_resolve,
+                                        queue_extend,
+                                        queue_stats,
+                                        queue_close,
+                                        queue_free,
+                                        lii_pg_take_id,
+                                        lii_pg_each,
+                                        queue_drive,
+                                        queue_flush,
+                                        queue_start,
+                                        NULL,
+                                        NULL,
+                                        lii_pg_check,
+                                        lii_pg_borrow,
+                                        queue_interrupt };

@@ -29,164 +29,209 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* a lease that is lost repeats an event, no more: it need not wait for the disk */
     [LII_PG_QUICKLY] = "SELECT " PLANS ", set_config('synchronous_commit', 'off', true)",
     /* Of two copies of a batch one finds its number taken, divides by zero and changes nothing. */
-    [LII_PG_FENCE] = "WITH b AS (UPDATE @.batch SET number = $2::bigint, at = now() WHERE id = $1::bigint AND number = $2::bigint - 1 RETURNING 1) "
-                     "SELECT 1 / count(*), " PLANS " FROM b",
+    [LII_PG_FENCE] =
+        "WITH b AS (UPDATE @.batch SET number = $2::bigint, at = now() WHERE id = $1::bigint AND number = $2::bigint - 1 RETURNING 1) "
+        "SELECT 1 / count(*), " PLANS " FROM b",
     /* It waits for a commit that is under way; and when it is safe itself, so is what was there before. */
     [LII_PG_LOOK_UP] = "UPDATE @.batch SET looked_up = looked_up + 1 WHERE id = $1::bigint RETURNING number",
     [LII_PG_NEW_BATCH] = "INSERT INTO @.batch DEFAULT VALUES RETURNING id::bigint",
     /* Unnested in FROM, the arrays would be copied row by row first. Those of an event that was never tried, and of
      * tails, may be NULL. */
-    [LII_PG_PUT] = "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
-                   "SELECT lane, id, accepted, due, coalesce(starts, 0), coalesce(failures, 0), coalesce(throttles, 0), sum, payload, tail "
-                   "FROM (SELECT unnest($1::bigint[]) AS lane, unnest($2::uuid[]) AS id, unnest($3::bigint[]) AS accepted, unnest($4::bigint[]) AS due, "
-                   "unnest($5::bigint[]) AS starts, unnest($6::bigint[]) AS failures, unnest($7::bigint[]) AS throttles, "
-                   "unnest($8::bigint[]) AS sum, unnest($9::bytea[]) AS payload, unnest($10::bytea[]) AS tail) AS e",
+    [LII_PG_PUT] =
+        "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
+        "SELECT lane, id, accepted, due, coalesce(starts, 0), coalesce(failures, 0), coalesce(throttles, 0), sum, payload, tail "
+        "FROM (SELECT unnest($1::bigint[]) AS lane, unnest($2::uuid[]) AS id, unnest($3::bigint[]) AS accepted, unnest($4::bigint[]) AS due, "
+        "unnest($5::bigint[]) AS starts, unnest($6::bigint[]) AS failures, unnest($7::bigint[]) AS throttles, "
+        "unnest($8::bigint[]) AS sum, unnest($9::bytea[]) AS payload, unnest($10::bytea[]) AS tail) AS e",
     /* An event whose key another host has accepted is not put a second time. $12: older keys are over. */
-    [LII_PG_PUT_KEYED] = "WITH e AS MATERIALIZED (SELECT * FROM unnest($1::bigint[], $2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], "
-                         "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[]) AS e (lane, id, accepted, due, "
-                         "starts, failures, throttles, sum, payload, tail, key)), "
-                         "k AS (INSERT INTO @.idempotency AS i SELECT DISTINCT ON (lane, key) lane, key, id, accepted FROM e "
-                         "ORDER BY lane, key, accepted DESC ON CONFLICT (lane, key) DO UPDATE SET id = excluded.id, accepted = excluded.accepted "
-                         "WHERE i.accepted < $12::bigint RETURNING id) "
-                         "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
-                         "SELECT lane, id, accepted, due, starts, failures, throttles, sum, payload, tail FROM e WHERE id IN (SELECT id FROM k)",
+    [LII_PG_PUT_KEYED] =
+        "WITH e AS MATERIALIZED (SELECT * FROM unnest($1::bigint[], $2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], "
+        "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[]) AS e (lane, id, accepted, due, "
+        "starts, failures, throttles, sum, payload, tail, key)), "
+        "k AS (INSERT INTO @.idempotency AS i SELECT DISTINCT ON (lane, key) lane, key, id, accepted FROM e "
+        "ORDER BY lane, key, accepted DESC ON CONFLICT (lane, key) DO UPDATE SET id = excluded.id, accepted = excluded.accepted "
+        "WHERE i.accepted < $12::bigint RETURNING id) "
+        "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
+        "SELECT lane, id, accepted, due, starts, failures, throttles, sum, payload, tail FROM e WHERE id IN (SELECT id FROM k)",
     /* Those of its keys that another host was first to put. A statement of its own: it sees what the one before waited
      * for. */
-    [LII_PG_KNOWN_KEYS] = "SELECT e.lane, e.key, e.id, i.id, i.accepted FROM unnest($1::bigint[], $2::uuid[], $3::bytea[]) AS e (lane, id, key), "
-                          "LATERAL (SELECT id, accepted FROM @.idempotency WHERE lane = e.lane AND key = e.key OFFSET 0) AS i WHERE i.id <> e.id",
-    [LII_PG_RESOLVE] = "UPDATE @.event e SET outcome = r.outcome, record = r.record "
-                       "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bytea[]) AS r (key, lease, outcome, record) "
-                       "WHERE e.key = ANY($1::bigint[]) AND e.key = r.key AND e.lease = r.lease RETURNING e.key",
+    [LII_PG_KNOWN_KEYS] =
+        "SELECT e.lane, e.key, e.id, i.id, i.accepted FROM unnest($1::bigint[], $2::uuid[], $3::bytea[]) AS e (lane, id, key), "
+        "LATERAL (SELECT id, accepted FROM @.idempotency WHERE lane = e.lane AND key = e.key OFFSET 0) AS i WHERE i.id <> e.id",
+    [LII_PG_RESOLVE] =
+        "UPDATE @.event e SET outcome = r.outcome, record = r.record "
+        "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bytea[]) AS r (key, lease, outcome, record) "
+        "WHERE e.key = ANY($1::bigint[]) AND e.key = r.key AND e.lease = r.lease RETURNING e.key",
     [LII_PG_END] = "DELETE FROM @.event WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[])",
-    [LII_PG_DELAY] = "UPDATE @.event e SET due = d.due, starts = d.starts, failures = d.failures, throttles = d.throttles, lost = d.lost, "
-                     "is_entered = false, lease = 0 FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], "
-                     "$6::bigint[], $7::bigint[]) AS d (key, lease, due, starts, failures, throttles, lost) "
-                     "WHERE e.key = ANY($1::bigint[]) AND e.key = d.key AND e.lease = d.lease",
-    [LII_PG_ASIDE] = "WITH e AS (DELETE FROM @.event WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[]) RETURNING *) "
-                     "INSERT INTO @.aside (" ALL_COLUMNS ") SELECT " ALL_COLUMNS " FROM e",
+    [LII_PG_DELAY] =
+        "UPDATE @.event e SET due = d.due, starts = d.starts, failures = d.failures, throttles = d.throttles, lost = d.lost, "
+        "is_entered = false, lease = 0 FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], "
+        "$6::bigint[], $7::bigint[]) AS d (key, lease, due, starts, failures, throttles, lost) "
+        "WHERE e.key = ANY($1::bigint[]) AND e.key = d.key AND e.lease = d.lease",
+    [LII_PG_ASIDE] =
+        "WITH e AS (DELETE FROM @.event WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[]) RETURNING *) "
+        "INSERT INTO @.aside (" ALL_COLUMNS ") SELECT " ALL_COLUMNS " FROM e",
     /* The last change of a row counts. $4 has 1 where other hosts need not know, $5 who owns the row; $6 is who
      * asks. */
-    [LII_PG_SETTINGS] = "WITH c AS MATERIALIZED (SELECT DISTINCT ON (tab, key) * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], "
-                        "$5::bigint[]) WITH ORDINALITY AS c (tab, key, value, is_quiet, owner, n) ORDER BY tab, key, n DESC), "
-                        "m AS (UPDATE @.meta SET changed = changed + 1 WHERE EXISTS (SELECT FROM c WHERE is_quiet = 0) RETURNING changed), "
-                        "d AS (DELETE FROM @.setting s USING c WHERE s.tab = c.tab AND s.key = c.key AND s.owner = c.owner AND c.value IS NULL "
-                        "AND c.is_quiet = 1) "
-                        "INSERT INTO @.setting AS s (tab, key, owner, value, changed, changed_by) SELECT tab, key, owner, value, "
-                        "CASE is_quiet WHEN 1 THEN 0 ELSE (SELECT changed FROM m) END, $6::bigint FROM c WHERE value IS NOT NULL OR is_quiet = 0 "
-                        "ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value, changed = excluded.changed, "
-                        "changed_by = excluded.changed_by WHERE s.value IS DISTINCT FROM excluded.value",
+    [LII_PG_SETTINGS] =
+        "WITH c AS MATERIALIZED (SELECT DISTINCT ON (tab, key) * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], "
+        "$5::bigint[]) WITH ORDINALITY AS c (tab, key, value, is_quiet, owner, n) ORDER BY tab, key, n DESC), "
+        "m AS (UPDATE @.meta SET changed = changed + 1 WHERE EXISTS (SELECT FROM c WHERE is_quiet = 0) RETURNING changed), "
+        "d AS (DELETE FROM @.setting s USING c WHERE s.tab = c.tab AND s.key = c.key AND s.owner = c.owner AND c.value IS NULL "
+        "AND c.is_quiet = 1) "
+        "INSERT INTO @.setting AS s (tab, key, owner, value, changed, changed_by) SELECT tab, key, owner, value, "
+        "CASE is_quiet WHEN 1 THEN 0 ELSE (SELECT changed FROM m) END, $6::bigint FROM c WHERE value IS NOT NULL OR is_quiet = 0 "
+        "ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value, changed = excluded.changed, "
+        "changed_by = excluded.changed_by WHERE s.value IS DISTINCT FROM excluded.value",
     /* Histories of durable executions: of two hosts that have the same next row the first goes on, and of the other's
      * request ($4) nothing is written. $5 has 1 for the row that decides. All hosts take those first, in one order. */
-    [LII_PG_APPEND] = "WITH c AS MATERIALIZED (SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
-                      "AS c (tab, key, value, request, is_first)), "
-                      "w AS (INSERT INTO @.setting (tab, key, value, changed_by) SELECT tab, key, value, $6::bigint FROM c WHERE is_first = 1 "
-                      "ORDER BY tab, key ON CONFLICT DO NOTHING RETURNING tab, key) "
-                      "INSERT INTO @.setting (tab, key, value, changed_by) SELECT DISTINCT ON (c.tab, c.key) c.tab, c.key, c.value, $6::bigint "
-                      "FROM c JOIN c AS f ON f.request = c.request AND f.is_first = 1 JOIN w ON w.tab = f.tab AND w.key = f.key "
-                      "WHERE c.is_first = 0 ORDER BY c.tab, c.key "
-                      "ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value, changed_by = excluded.changed_by",
+    [LII_PG_APPEND] =
+        "WITH c AS MATERIALIZED (SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
+        "AS c (tab, key, value, request, is_first)), "
+        "w AS (INSERT INTO @.setting (tab, key, value, changed_by) SELECT tab, key, value, $6::bigint FROM c WHERE is_first = 1 "
+        "ORDER BY tab, key ON CONFLICT DO NOTHING RETURNING tab, key) "
+        "INSERT INTO @.setting (tab, key, value, changed_by) SELECT DISTINCT ON (c.tab, c.key) c.tab, c.key, c.value, $6::bigint "
+        "FROM c JOIN c AS f ON f.request = c.request AND f.is_first = 1 JOIN w ON w.tab = f.tab AND w.key = f.key "
+        "WHERE c.is_first = 0 ORDER BY c.tab, c.key "
+        "ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value, changed_by = excluded.changed_by",
     /* The requests that were first: asked again when no answer came. */
-    [LII_PG_APPENDED] = "SELECT c.request FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
-                        "AS c (tab, key, value, request, is_first), LATERAL (SELECT value, changed_by FROM @.setting WHERE tab = c.tab AND key = c.key "
-                        "AND owner = 0 OFFSET 0) AS s WHERE c.is_first = 1 AND s.value = c.value AND s.changed_by = $6::bigint",
-    [LII_PG_CHANGED] = "SELECT changed, EXISTS (SELECT FROM @.setting WHERE changed > $1::bigint AND changed_by <> $2::bigint)::int::bigint FROM @.meta",
-    [LII_PG_FORGET_CHANGES] = "DELETE FROM @.setting WHERE value IS NULL AND changed > 0 AND changed < (SELECT changed - 10000 FROM @.meta)",
+    [LII_PG_APPENDED] =
+        "SELECT c.request FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
+        "AS c (tab, key, value, request, is_first), LATERAL (SELECT value, changed_by FROM @.setting WHERE tab = c.tab AND key = c.key "
+        "AND owner = 0 OFFSET 0) AS s WHERE c.is_first = 1 AND s.value = c.value AND s.changed_by = $6::bigint",
+    [LII_PG_CHANGED] =
+        "SELECT changed, EXISTS (SELECT FROM @.setting WHERE changed > $1::bigint AND changed_by <> $2::bigint)::int::bigint FROM @.meta",
+    [LII_PG_FORGET_CHANGES] =
+        "DELETE FROM @.setting WHERE value IS NULL AND changed > 0 AND changed < (SELECT changed - 10000 FROM @.meta)",
     /* What a host that is gone had in memory goes to one that starts: one owner's, since two may have the same keys. */
-    [LII_PG_INHERIT] = "UPDATE @.setting SET owner = $1::bigint WHERE owner = (SELECT s.owner FROM @.setting s JOIN @.batch b ON b.id = s.owner "
-                       "JOIN @.host h ON h.id = b.host WHERE s.owner > 0 AND h.is_gone LIMIT 1)",
+    [LII_PG_INHERIT] =
+        "UPDATE @.setting SET owner = $1::bigint WHERE owner = (SELECT s.owner FROM @.setting s JOIN @.batch b ON b.id = s.owner "
+        "JOIN @.host h ON h.id = b.host WHERE s.owner > 0 AND h.is_gone LIMIT 1)",
     [LII_PG_OWNER] = "UPDATE @.batch SET host = $2::bigint WHERE id = $1::bigint",
-    [LII_PG_LANE] = "INSERT INTO @.lane (name) VALUES ($1::bytea) ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id::bigint",
+    [LII_PG_LANE] =
+        "INSERT INTO @.lane (name) VALUES ($1::bytea) ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id::bigint",
     [LII_PG_LANES] = "SELECT id::bigint, name FROM @.lane WHERE id > $1::bigint ORDER BY id",
-    [LII_PG_COUNTS] = "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, min(accepted) "
-                      "FROM @.event GROUP BY lane",
+    [LII_PG_COUNTS] =
+        "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, min(accepted) "
+        "FROM @.event GROUP BY lane",
     [LII_PG_OLD_KEYS] = "DELETE FROM @.idempotency WHERE accepted < $1::bigint",
-    [LII_PG_TELL_KEYS] = "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",
+    [LII_PG_TELL_KEYS] =
+        "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",
     /* $1 the new lease, $2 lane, $3 now, $4 and $5 where to begin, $6 how many */
-    [LII_PG_TAKE] = "UPDATE @.event SET lease = $1::bigint, lost = CASE WHEN is_entered AND lost < 255 THEN lost + 1 ELSE lost END, "
-                    "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND due <= $3::bigint "
-                    "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE("$7", "$8") " ORDER BY due, key LIMIT $6::bigint "
-                    "FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
-    [LII_PG_TAKE_ID] = "UPDATE @.event SET lease = $1::bigint, lost = CASE WHEN is_entered AND lost < 255 THEN lost + 1 ELSE lost END, "
-                       "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND id = $3::uuid "
-                       "AND " IS_FREE("$4", "$5") " LIMIT 1 FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
+    [LII_PG_TAKE] =
+        "UPDATE @.event SET lease = $1::bigint, lost = CASE WHEN is_entered AND lost < 255 THEN lost + 1 ELSE lost END, "
+        "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND due <= $3::bigint "
+        "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE(
+            "$7", "$8") " ORDER BY due, key LIMIT $6::bigint "
+                        "FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
+    [LII_PG_TAKE_ID] =
+        "UPDATE @.event SET lease = $1::bigint, lost = CASE WHEN is_entered AND lost < 255 THEN lost + 1 ELSE lost END, "
+        "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND id = $3::uuid "
+        "AND " IS_FREE("$4", "$5") " LIMIT 1 FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS,
     [LII_PG_FIND_ID] = "SELECT 1 FROM @.event WHERE lane = $1::bigint AND id = $2::uuid LIMIT 1",
-    [LII_PG_NEXT_DUE] = "SELECT due FROM @.event WHERE lane = $1::bigint AND (due, key) >= ($2::bigint, $3::bigint) AND " IS_FREE("$4", "$5")
-                        " ORDER BY due, key LIMIT 1",
-    [LII_PG_EACH] = "SELECT id, accepted, due, starts::bigint, failures::bigint, throttles::bigint, octet_length(payload)::bigint, "
-                    "coalesce(octet_length(tail), 0)::bigint, (NOT " IS_FREE("$4", "$5") ")::int::bigint, key FROM @.event "
-                    "WHERE lane = $1::bigint AND (due, key) > ($2::bigint, $3::bigint) ORDER BY due, key LIMIT 1000",
+    [LII_PG_NEXT_DUE] =
+        "SELECT due FROM @.event WHERE lane = $1::bigint AND (due, key) >= ($2::bigint, $3::bigint) AND " IS_FREE(
+            "$4", "$5") " ORDER BY due, key LIMIT 1",
+    [LII_PG_EACH] =
+        "SELECT id, accepted, due, starts::bigint, failures::bigint, throttles::bigint, octet_length(payload)::bigint, "
+        "coalesce(octet_length(tail), 0)::bigint, (NOT " IS_FREE(
+            "$4",
+            "$5") ")::int::bigint, key FROM @.event "
+                  "WHERE lane = $1::bigint AND (due, key) > ($2::bigint, $3::bigint) ORDER BY due, key LIMIT 1000",
     [LII_PG_INTERRUPT] = "UPDATE @.event SET is_entered = false WHERE key = $1::bigint AND lease = $2::bigint",
-    [LII_PG_START] = "UPDATE @.event SET starts = $3::bigint, is_entered = true WHERE key = $1::bigint AND lease = $2::bigint",
-    [LII_PG_GET] = "SELECT value FROM @.setting WHERE tab = $1::bytea AND key = $2::bytea AND owner IN (0, $3::bigint) AND value IS NOT NULL",
-    [LII_PG_ROWS] = "SELECT key, value FROM @.setting WHERE tab = $1::bytea AND owner IN (0, $2::bigint) AND value IS NOT NULL ORDER BY key",
+    [LII_PG_START] =
+        "UPDATE @.event SET starts = $3::bigint, is_entered = true WHERE key = $1::bigint AND lease = $2::bigint",
+    [LII_PG_GET] =
+        "SELECT value FROM @.setting WHERE tab = $1::bytea AND key = $2::bytea AND owner IN (0, $3::bigint) AND value IS NOT NULL",
+    [LII_PG_ROWS] =
+        "SELECT key, value FROM @.setting WHERE tab = $1::bytea AND owner IN (0, $2::bigint) AND value IS NOT NULL ORDER BY key",
     /* Whether a host lives, by its row of batches. */
     [LII_PG_LIVES] = "SELECT 1 FROM @.batch b JOIN @.host h ON h.id = b.host WHERE b.id = $1::bigint AND NOT h.is_gone",
-    [LII_PG_HOST] = "INSERT INTO @.host (name, place, version) VALUES (convert_from($1::bytea, 'UTF8'), convert_from($2::bytea, 'UTF8'), $3::bigint) "
-                    "RETURNING id::bigint, (extract(epoch FROM clock_timestamp()) * 1000)::bigint",
+    [LII_PG_HOST] =
+        "INSERT INTO @.host (name, place, version) VALUES (convert_from($1::bytea, 'UTF8'), convert_from($2::bytea, 'UTF8'), $3::bigint) "
+        "RETURNING id::bigint, (extract(epoch FROM clock_timestamp()) * 1000)::bigint",
     [LII_PG_RAISE_OLDEST] = "SELECT @.raise_oldest($1::bigint::integer)::bigint",
-    [LII_PG_HOST_OF_NAME] = "SELECT id::bigint, beat FROM @.host WHERE name = convert_from($1::bytea, 'UTF8') AND NOT is_gone",
-    [LII_PG_BEAT] = "UPDATE @.host SET beat = beat + 1, running = convert_from($2::bytea, 'UTF8')::json, is_leaving = $3::bigint <> 0 "
-                    "WHERE id = $1::bigint AND NOT is_gone RETURNING beat",
+    [LII_PG_HOST_OF_NAME] =
+        "SELECT id::bigint, beat FROM @.host WHERE name = convert_from($1::bytea, 'UTF8') AND NOT is_gone",
+    [LII_PG_BEAT] =
+        "UPDATE @.host SET beat = beat + 1, running = convert_from($2::bytea, 'UTF8')::json, is_leaving = $3::bigint <> 0 "
+        "WHERE id = $1::bigint AND NOT is_gone RETURNING beat",
     [LII_PG_HOSTS] = "SELECT id::bigint, beat, is_gone::int::bigint FROM @.host ORDER BY id",
-    [LII_PG_GONE] = "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint AND beat = $2::bigint AND NOT is_gone RETURNING 1",
+    [LII_PG_GONE] =
+        "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint AND beat = $2::bigint AND NOT is_gone RETURNING 1",
     [LII_PG_LEAVE] = "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint",
-    [LII_PG_DUE_LANES] = "SELECT l.id::bigint, l.name FROM @.lane l WHERE EXISTS (SELECT FROM @.event e WHERE e.lane = l.id AND e.due <= $1::bigint "
-                         "AND " IS_FREE("$2", "$3") ")",
+    [LII_PG_DUE_LANES] =
+        "SELECT l.id::bigint, l.name FROM @.lane l WHERE EXISTS (SELECT FROM @.event e WHERE e.lane = l.id AND e.due <= $1::bigint "
+        "AND " IS_FREE("$2", "$3") ")",
     /* One host at a time: it walks over the whole table. */
-    [LII_PG_FORGET_HOSTS] = "WITH old AS MATERIALIZED (SELECT id FROM @.host WHERE is_gone AND ended < now() - interval '1 hour' "
-                            "AND pg_try_advisory_xact_lock(1279347017, 1)), "
-                            "c AS (UPDATE @.credit SET host = 0 WHERE host IN (SELECT id FROM old)), "
-                            "e AS (UPDATE @.event SET lease = 0 WHERE EXISTS (SELECT FROM old) AND lease >> 40 IN (SELECT id FROM old)) "
-                            "DELETE FROM @.host WHERE id IN (SELECT id FROM old) AND NOT EXISTS (SELECT FROM @.setting s JOIN @.batch b ON b.id = s.owner "
-                            "WHERE s.owner > 0 AND b.host IN (SELECT id FROM old))",
+    [LII_PG_FORGET_HOSTS] =
+        "WITH old AS MATERIALIZED (SELECT id FROM @.host WHERE is_gone AND ended < now() - interval '1 hour' "
+        "AND pg_try_advisory_xact_lock(1279347017, 1)), "
+        "c AS (UPDATE @.credit SET host = 0 WHERE host IN (SELECT id FROM old)), "
+        "e AS (UPDATE @.event SET lease = 0 WHERE EXISTS (SELECT FROM old) AND lease >> 40 IN (SELECT id FROM old)) "
+        "DELETE FROM @.host WHERE id IN (SELECT id FROM old) AND NOT EXISTS (SELECT FROM @.setting s JOIN @.batch b ON b.id = s.owner "
+        "WHERE s.owner > 0 AND b.host IN (SELECT id FROM old))",
     /* A row for each unit of a function's reserved concurrency. host 0: it is free; so is one whose host has been gone
      * for as long as a handler may run. $1 function, $2 how many there are, $3 who asks, $4 its longest time-out, $5
      * for how many. */
-    [LII_PG_CREDITS] = "INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n ON CONFLICT DO NOTHING",
-    [LII_PG_BORROW] = "UPDATE @.credit SET host = $3::bigint, timeout_ms = $4::bigint WHERE function = $1::bytea AND number = ANY(ARRAY("
-                      "SELECT number FROM @.credit c WHERE function = $1::bytea AND number <= $2::bigint AND (host = 0 OR EXISTS ("
-                      "SELECT FROM @.host h WHERE h.id = c.host AND h.is_gone AND h.ended + c.timeout_ms * interval '1 millisecond' < clock_timestamp())) "
-                      "ORDER BY number LIMIT $5::bigint FOR UPDATE OF c SKIP LOCKED)) RETURNING number::bigint",
-    [LII_PG_WANT] = "UPDATE @.credit SET wanted = clock_timestamp(), wanted_by = $2::bigint WHERE function = $1::bytea AND number = 1",
+    [LII_PG_CREDITS] =
+        "INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n ON CONFLICT DO NOTHING",
+    [LII_PG_BORROW] =
+        "UPDATE @.credit SET host = $3::bigint, timeout_ms = $4::bigint WHERE function = $1::bytea AND number = ANY(ARRAY("
+        "SELECT number FROM @.credit c WHERE function = $1::bytea AND number <= $2::bigint AND (host = 0 OR EXISTS ("
+        "SELECT FROM @.host h WHERE h.id = c.host AND h.is_gone AND h.ended + c.timeout_ms * interval '1 millisecond' < clock_timestamp())) "
+        "ORDER BY number LIMIT $5::bigint FOR UPDATE OF c SKIP LOCKED)) RETURNING number::bigint",
+    [LII_PG_WANT] =
+        "UPDATE @.credit SET wanted = clock_timestamp(), wanted_by = $2::bigint WHERE function = $1::bytea AND number = 1",
     /* Keep $3 of them, and learn whether others wait. */
-    [LII_PG_GIVE_BACK] = "WITH g AS (UPDATE @.credit SET host = 0 WHERE function = $1::bytea AND number = ANY(ARRAY(SELECT number FROM @.credit "
-                         "WHERE function = $1::bytea AND host = $2::bigint ORDER BY number OFFSET $3::bigint FOR UPDATE))) "
-                         "SELECT count(*) FROM @.credit WHERE function = $1::bytea AND number = 1 AND wanted_by <> $2::bigint "
-                         "AND wanted > clock_timestamp() - interval '1 second'",
+    [LII_PG_GIVE_BACK] =
+        "WITH g AS (UPDATE @.credit SET host = 0 WHERE function = $1::bytea AND number = ANY(ARRAY(SELECT number FROM @.credit "
+        "WHERE function = $1::bytea AND host = $2::bigint ORDER BY number OFFSET $3::bigint FOR UPDATE))) "
+        "SELECT count(*) FROM @.credit WHERE function = $1::bytea AND number = 1 AND wanted_by <> $2::bigint "
+        "AND wanted > clock_timestamp() - interval '1 second'",
     [LII_PG_VACUUM] = "VACUUM (SKIP_LOCKED, TRUNCATE false) @.event",
-    [LII_PG_EXPORT] = "SELECT e.key, e.id, e.accepted, e.due, e.starts::bigint, e.failures::bigint, e.throttles::bigint, e.outcome::bigint, "
-                      "e.payload, coalesce(e.tail, ''), coalesce(e.record, ''), l.name FROM @.event e JOIN @.lane l ON l.id = e.lane "
-                      "WHERE e.key > $1::bigint ORDER BY e.key LIMIT 500",
+    [LII_PG_EXPORT] =
+        "SELECT e.key, e.id, e.accepted, e.due, e.starts::bigint, e.failures::bigint, e.throttles::bigint, e.outcome::bigint, "
+        "e.payload, coalesce(e.tail, ''), coalesce(e.record, ''), l.name FROM @.event e JOIN @.lane l ON l.id = e.lane "
+        "WHERE e.key > $1::bigint ORDER BY e.key LIMIT 500",
     [LII_PG_EXPORT_SETTINGS] = "SELECT tab, key, value FROM @.setting WHERE value IS NOT NULL ORDER BY tab, key",
-    [LII_PG_CLUSTER] = "SELECT json_build_object('Hosts', (SELECT coalesce(json_agg(json_build_object('Name', name, 'Place', place, 'Started', "
-                       "started, 'State', CASE WHEN is_gone THEN 'gone' WHEN is_leaving THEN 'leaving' ELSE 'alive' END, 'Running', running) "
-                       "ORDER BY id), '[]') FROM @.host WHERE NOT is_gone OR ended > now() - interval '1 minute'), 'OldestSnapshot', (SELECT "
-                       "json_build_object('Pid', pid, 'Application', application_name, 'User', usename, 'Seconds', "
-                       "extract(epoch FROM now() - xact_start)::bigint) " OLDEST_SNAPSHOT "))::text",
-    [LII_PG_HEALTH] = "SELECT coalesce((SELECT n_dead_tup FROM pg_stat_all_tables WHERE relid = '@.event'::regclass), 0)::bigint, "
-                      "coalesce(extract(epoch FROM now() - o.xact_start), 0)::bigint, coalesce(o.pid, 0)::bigint, "
-                      "convert_to(regexp_replace(format('session %s (%s, user %s) has kept its transaction open for over a minute: ended events cannot be cleaned "
-                      "away, and every host gets slower', o.pid, o.application_name, o.usename), '[^ -~]|[\"\\\\]', '?', 'g'), 'UTF8') "
-                      "FROM (SELECT) AS one LEFT JOIN (SELECT pid, application_name, usename, xact_start " OLDEST_SNAPSHOT ") AS o ON true",
+    [LII_PG_CLUSTER] =
+        "SELECT json_build_object('Hosts', (SELECT coalesce(json_agg(json_build_object('Name', name, 'Place', place, 'Started', "
+        "started, 'State', CASE WHEN is_gone THEN 'gone' WHEN is_leaving THEN 'leaving' ELSE 'alive' END, 'Running', running) "
+        "ORDER BY id), '[]') FROM @.host WHERE NOT is_gone OR ended > now() - interval '1 minute'), 'OldestSnapshot', (SELECT "
+        "json_build_object('Pid', pid, 'Application', application_name, 'User', usename, 'Seconds', "
+        "extract(epoch FROM now() - xact_start)::bigint) " OLDEST_SNAPSHOT "))::text",
+    [LII_PG_HEALTH] =
+        "SELECT coalesce((SELECT n_dead_tup FROM pg_stat_all_tables WHERE relid = '@.event'::regclass), 0)::bigint, "
+        "coalesce(extract(epoch FROM now() - o.xact_start), 0)::bigint, coalesce(o.pid, 0)::bigint, "
+        "convert_to(regexp_replace(format('session %s (%s, user %s) has kept its transaction open for over a minute: ended events cannot be cleaned "
+        "away, and every host gets slower', o.pid, o.application_name, o.usename), '[^ -~]|[\"\\\\]', '?', 'g'), 'UTF8') "
+        "FROM (SELECT) AS one LEFT JOIN (SELECT pid, application_name, usename, xact_start " OLDEST_SNAPSHOT
+        ") AS o ON true",
     [LII_PG_LAST_CHANGE] = LAST_CHANGE,
     /* The last change, and the rows that writers other than $3 have changed after the change $1 with the stamp $2.
      * Without such rows, tab is NULL. The result is empty if the log does not have that change any more. */
-    [LII_PG_NEW_CHANGES] = "SELECT l.revision, l.stamp, c.tab, c.key, (SELECT value FROM @.setting WHERE tab = c.tab AND key = c.key AND owner = 0) "
-                           "FROM (" LAST_CHANGE ") AS l LEFT JOIN (SELECT DISTINCT tab, key FROM @.change WHERE revision > $1::bigint "
-                           "AND writer <> $3::bigint) AS c ON true WHERE EXISTS (SELECT FROM @.change WHERE revision = $1::bigint AND stamp = $2::bigint)",
-    [LII_PG_ALL_SETTINGS] = "SELECT l.revision, l.stamp, s.tab, s.key, s.value FROM (" LAST_CHANGE ") AS l LEFT JOIN @.setting s "
+    [LII_PG_NEW_CHANGES] =
+        "SELECT l.revision, l.stamp, c.tab, c.key, (SELECT value FROM @.setting WHERE tab = c.tab AND key = c.key AND owner = 0) "
+        "FROM (" LAST_CHANGE ") AS l LEFT JOIN (SELECT DISTINCT tab, key FROM @.change WHERE revision > $1::bigint "
+        "AND writer <> $3::bigint) AS c ON true WHERE EXISTS (SELECT FROM @.change WHERE revision = $1::bigint AND stamp = $2::bigint)",
+    [LII_PG_ALL_SETTINGS] = "SELECT l.revision, l.stamp, s.tab, s.key, s.value FROM (" LAST_CHANGE
+                            ") AS l LEFT JOIN @.setting s "
                             "ON " LII_PG_IS_FOLLOWED("s.tab") " AND s.owner = 0 AND s.value IS NOT NULL",
-    [LII_PG_GUARD] = "SELECT @.guard_change($1::bytea[], $2::bytea[], $3::bigint, $4::bigint, $5::bigint, $6::bigint, $7::bigint)",
+    [LII_PG_GUARD] =
+        "SELECT @.guard_change($1::bytea[], $2::bytea[], $3::bigint, $4::bigint, $5::bigint, $6::bigint, $7::bigint)",
     /* $1 takes the lock for $2 milliseconds, or joins the waiters. */
-    [LII_PG_LOCK] = "WITH t AS (UPDATE @.change_lock SET holder = $1::bigint, " LOCK_ENDS("$2::bigint") ", waiters = array_remove(waiters, $1::bigint) "
-                    "WHERE id = 1 AND (holder IN (0, $1::bigint) OR expires < clock_timestamp()) RETURNING 1), "
-                    "w AS (UPDATE @.change_lock SET waiters = waiters || $1::bigint WHERE id = 1 AND NOT EXISTS (SELECT FROM t) "
-                    "AND holder <> $1::bigint AND $1::bigint <> ALL(waiters)) SELECT FROM t",
+    [LII_PG_LOCK] = "WITH t AS (UPDATE @.change_lock SET holder = $1::bigint, " LOCK_ENDS(
+        "$2::bigint") ", waiters = array_remove(waiters, $1::bigint) "
+                      "WHERE id = 1 AND (holder IN (0, $1::bigint) OR expires < clock_timestamp()) RETURNING 1), "
+                      "w AS (UPDATE @.change_lock SET waiters = waiters || $1::bigint WHERE id = 1 AND NOT EXISTS (SELECT FROM t) "
+                      "AND holder <> $1::bigint AND $1::bigint <> ALL(waiters)) SELECT FROM t",
     [LII_PG_RENEW_LOCK] = "UPDATE @.change_lock SET " LOCK_ENDS("$2::bigint") " WHERE id = 1 AND holder = $1::bigint",
     /* The first waiter has $2 milliseconds to take it. */
-    [LII_PG_UNLOCK] = "UPDATE @.change_lock SET holder = coalesce(waiters[1], 0), waiters = waiters[2:], " LOCK_ENDS("$2::bigint")
-                      " WHERE id = 1 AND holder = $1::bigint",
-    [LII_PG_SAFETY] = "SELECT current_setting('fsync'), current_setting('synchronous_commit'), current_setting('synchronous_standby_names')",
+    [LII_PG_UNLOCK] = "UPDATE @.change_lock SET holder = coalesce(waiters[1], 0), waiters = waiters[2:], " LOCK_ENDS(
+        "$2::bigint") " WHERE id = 1 AND holder = $1::bigint",
+    [LII_PG_SAFETY] =
+        "SELECT current_setting('fsync'), current_setting('synchronous_commit'), current_setting('synchronous_standby_names')",
 };
 
 char *lii_pg_sql_text(const lii_pg *q, const char *text)
@@ -215,7 +260,8 @@ int lii_pg_sql_make(lii_pg *q)
         q->sql[i] = lii_pg_sql_text(q, texts[i] ? texts[i] : lii_pg_message_sql[i]);
         if (!q->sql[i])
             return -1;
-        snprintf(q->names[i], sizeof q->names[i], "lambdainvoke %08x", (unsigned)lii_crc32(q->sql[i], strlen(q->sql[i])));
+        snprintf(q->names[i], sizeof q->names[i], "lambdainvoke %08x",
+                 (unsigned)lii_crc32(q->sql[i], strlen(q->sql[i])));
     }
     return 0;
 }

@@ -12,7 +12,8 @@ static li_status store_open(void *self, const li_store_host *host, li_error *err
     lii_pg *q = self;
 
     if (q->store_host)
-        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this store is already in use by another engine", q->place);
+        return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this store is already in use by another engine",
+                        q->place);
     q->store_host = host;
     return LI_OK;
 }
@@ -23,7 +24,7 @@ static li_status ask(lii_pg *q, const lii_pg_call *call, PGresult **result)
 
     pthread_mutex_lock(&q->take.lock);
     status = lii_pg_ask(q, &q->take, call, 1, result, NULL);
-    if (status == LI_E_UNKNOWN)          /* a question may be asked again */
+    if (status == LI_E_UNKNOWN) /* a question may be asked again */
         status = lii_pg_ask(q, &q->take, call, 1, result, NULL);
     pthread_mutex_unlock(&q->take.lock);
     return status == LI_E_UNKNOWN ? LI_E_IO : status;
@@ -51,7 +52,8 @@ static li_status get_host(lii_pg *q, li_slice key, void (*value)(void *user, con
     return status;
 }
 
-static li_status store_get(void *self, li_slice table, li_slice key, void (*value)(void *user, const char *data, size_t len), void *user)
+static li_status store_get(void *self, li_slice table, li_slice key,
+                           void (*value)(void *user, const char *data, size_t len), void *user)
 {
     PGresult *result;
     lii_pg_call call;
@@ -77,7 +79,8 @@ static li_status store_get(void *self, li_slice table, li_slice key, void (*valu
     return status;
 }
 
-static li_status store_each(void *self, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value), void *user)
+static li_status store_each(void *self, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value),
+                            void *user)
 {
     PGresult *result;
     lii_pg_call call;
@@ -109,7 +112,7 @@ static lii_pg_request *request_new(lii_pg *q, const li_store_change *changes, si
     r->n = n;
     while (r->first < n && changes[r->first].reserved != LII_ROW_IS_NEW)
         r->first++;
-    r->status = LI_E_UNKNOWN;            /* unless somebody learns more */
+    r->status = LI_E_UNKNOWN; /* unless somebody learns more */
     for (i = 0; i < n; i++)
         r->bytes += changes[i].key.len + changes[i].value.len + 1;
     r->done = done;
@@ -148,7 +151,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     r->guard = guard;
     pthread_mutex_lock(&q->lock);
     lii_pg_ask_locked(q, r);
-    while (!w.is_done)           /* not left to the committer: it may be in a callback that waits for what we hold */
+    while (!w.is_done) /* not left to the committer: it may be in a callback that waits for what we hold */
         lii_pg_turn_locked(q);
     pthread_mutex_unlock(&q->lock);
     if (w.status == LI_OK)
@@ -157,11 +160,12 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
         lii_pg_doubt_write(q);
     /* callers take LI_E_CONFLICT for "it exists already", and would not try again */
     if (w.status == LI_E_CONFLICT && guard.holder)
-        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "another server changed the settings during this change; try again");
+        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+                        "another server changed the settings during this change; try again");
     if (w.status == LI_E_CONFLICT)
         return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "another server changed this setting first");
-    return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "%s: a setting change could not be written: %s",
-                    q->place, li_strerror(w.status));
+    return lii_fail(err, w.status, LI_DETAIL_NONE, NULL, 0, "%s: a setting change could not be written: %s", q->place,
+                    li_strerror(w.status));
 }
 
 /* The committer writes it, or the flush of our queue. Without a queue that the same engine has, nobody would. */
@@ -192,5 +196,7 @@ static void store_free(void *self)
     lii_pg_release(self);
 }
 
-const li_store_ops lii_pg_store_ops = { sizeof(li_store_ops), 1, LI_STORE_DURABLE, "postgresql", store_open, store_get, store_write,
-                                        store_each, store_close, store_free, store_submit, lii_pg_changes, lii_pg_lock, lii_pg_unlock };
+const li_store_ops lii_pg_store_ops = {
+    sizeof(li_store_ops), 1,           LI_STORE_DURABLE, "postgresql", store_open,     store_get,   store_write,
+    store_each,           store_close, store_free,       store_submit, lii_pg_changes, lii_pg_lock, lii_pg_unlock
+};

@@ -41,13 +41,16 @@ static const char change_log[] =
     "DO $$ BEGIN\n"
     "    IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = '@.setting'::regclass AND tgname = 'log_insert') THEN\n"
     "        CREATE TRIGGER log_insert AFTER INSERT ON @.setting FOR EACH ROW\n"
-    "            WHEN (" LII_PG_IS_FOLLOWED("NEW.tab") " AND NEW.value IS NOT NULL) EXECUTE FUNCTION @.log_change();\n"
-    "        CREATE TRIGGER log_update AFTER UPDATE ON @.setting FOR EACH ROW\n"
-    "            WHEN (" LII_PG_IS_FOLLOWED("NEW.tab") " AND NEW.value IS DISTINCT FROM OLD.value) EXECUTE FUNCTION @.log_change();\n"
-    "        CREATE TRIGGER log_delete AFTER DELETE ON @.setting FOR EACH ROW\n"
-    "            WHEN (" LII_PG_IS_FOLLOWED("OLD.tab") " AND OLD.value IS NOT NULL) EXECUTE FUNCTION @.log_change();\n"
-    "    END IF;\n"
-    "END $$;\n";
+    "            WHEN (" LII_PG_IS_FOLLOWED(
+        "NEW.tab") " AND NEW.value IS NOT NULL) EXECUTE FUNCTION @.log_change();\n"
+                   "        CREATE TRIGGER log_update AFTER UPDATE ON @.setting FOR EACH ROW\n"
+                   "            WHEN (" LII_PG_IS_FOLLOWED(
+                       "NEW.tab") " AND NEW.value IS DISTINCT FROM OLD.value) EXECUTE FUNCTION @.log_change();\n"
+                                  "        CREATE TRIGGER log_delete AFTER DELETE ON @.setting FOR EACH ROW\n"
+                                  "            WHEN (" LII_PG_IS_FOLLOWED(
+                                      "OLD.tab") " AND OLD.value IS NOT NULL) EXECUTE FUNCTION @.log_change();\n"
+                                                 "    END IF;\n"
+                                                 "END $$;\n";
 
 /* The lock for changes is a lease, which passes to the waiters in their order. Hosts are named by their row in batch.
  * guard_change() runs before a write of settings in the same transaction. Its arguments are those of lii_pg_guard, and
@@ -107,58 +110,60 @@ static const struct {
     int version;
     const char *sql;
 } tables[] = {
-    { 1, "CREATE SCHEMA IF NOT EXISTS @;\n"
-    "CREATE TABLE IF NOT EXISTS @.meta (application text PRIMARY KEY, version integer NOT NULL, changed bigint NOT NULL DEFAULT 0);\n"
-    "INSERT INTO @.meta VALUES ('lambdainvoke', 1) ON CONFLICT DO NOTHING;\n"
-    "CREATE TABLE IF NOT EXISTS @.host (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL, place text NOT NULL,\n"
-    "    beat bigint NOT NULL DEFAULT 0, is_gone boolean NOT NULL DEFAULT false, started timestamptz NOT NULL DEFAULT now(),\n"
-    "    ended timestamptz, is_leaving boolean NOT NULL DEFAULT false, running json NOT NULL DEFAULT '{}') WITH (fillfactor = 50);\n"
-    "CREATE UNIQUE INDEX IF NOT EXISTS host_name ON @.host (name) WHERE NOT is_gone;\n"
-    "CREATE TABLE IF NOT EXISTS @.batch (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, number bigint NOT NULL DEFAULT 0,\n"
-    "    looked_up bigint NOT NULL DEFAULT 0, host integer, at timestamptz NOT NULL DEFAULT now()) WITH (fillfactor = 50);\n"
-    "CREATE TABLE IF NOT EXISTS @.lane (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name bytea NOT NULL UNIQUE);\n"
-    "CREATE TABLE IF NOT EXISTS @.event (key bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, due bigint NOT NULL, accepted bigint NOT NULL,\n"
-    "    lease bigint NOT NULL DEFAULT 0, lane integer NOT NULL, throttles integer NOT NULL DEFAULT 0, id uuid NOT NULL, sum bigint,\n"
-    "    starts smallint NOT NULL DEFAULT 0, failures smallint NOT NULL DEFAULT 0, lost smallint NOT NULL DEFAULT 0,\n"
-    "    outcome smallint NOT NULL DEFAULT 0, is_entered boolean NOT NULL DEFAULT false, payload bytea NOT NULL, tail bytea,\n"
-    "    record bytea) WITH (fillfactor = 50, autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 100000);\n"
-    "CREATE INDEX IF NOT EXISTS event_due ON @.event (lane, due, key) WHERE lane IS NOT NULL;\n"
-    "CREATE TABLE IF NOT EXISTS @.aside (LIKE @.event, at timestamptz NOT NULL DEFAULT now());\n"
-    "CREATE TABLE IF NOT EXISTS @.idempotency (lane integer NOT NULL, key bytea NOT NULL, id uuid NOT NULL, accepted bigint NOT NULL,\n"
-    "    PRIMARY KEY (lane, key));\n"
-    "CREATE INDEX IF NOT EXISTS idempotency_accepted ON @.idempotency (accepted);\n"
-    "CREATE TABLE IF NOT EXISTS @.setting (tab bytea NOT NULL, key bytea NOT NULL, owner integer NOT NULL DEFAULT 0, value bytea,\n"
-    "    changed bigint NOT NULL DEFAULT 0, changed_by integer NOT NULL DEFAULT 0, PRIMARY KEY (tab, key, owner));\n"
-    "CREATE INDEX IF NOT EXISTS setting_owner ON @.setting (owner) WHERE owner > 0;\n"
-    "CREATE INDEX IF NOT EXISTS setting_changed ON @.setting (changed) WHERE changed > 0;\n"
-    "CREATE TABLE IF NOT EXISTS @.credit (function bytea NOT NULL, number integer NOT NULL, host integer NOT NULL DEFAULT 0,\n"
-    "    timeout_ms bigint NOT NULL DEFAULT 0, wanted timestamptz, wanted_by integer, PRIMARY KEY (function, number)) WITH (fillfactor = 50);\n" },
-    { 1, "CREATE OR REPLACE VIEW @.cluster AS SELECT name, place, started, (SELECT count(*) FROM @.event e WHERE e.lease >> 40 = h.id) AS running\n"
-    "    FROM @.host h WHERE NOT is_gone ORDER BY id;\n"
-    "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval DEFAULT '0') RETURNS uuid LANGUAGE plpgsql AS $$\n"
-    "DECLARE\n"
-    "    number integer;\n"
-    "    made uuid := gen_random_uuid();\n"
-    "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
-    "BEGIN\n"
-    "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n"
-    "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n"
-    "    END IF;\n"
-    "    IF octet_length(payload::text) > 1048576 THEN\n"
-    "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n"
-    "    END IF;\n"
-    "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n"
-    "    IF number IS NULL THEN\n"
-    "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n"
-    "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n"
-    "    END IF;\n"
-    "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
-    "        VALUES (number, made, now_ms, now_ms + extract(epoch FROM delay) * 1000, convert_to(payload::text, 'UTF8'));\n"
-    "    RETURN made;\n"
-    "END $$;\n" },
+    { 1,
+      "CREATE SCHEMA IF NOT EXISTS @;\n"
+      "CREATE TABLE IF NOT EXISTS @.meta (application text PRIMARY KEY, version integer NOT NULL, changed bigint NOT NULL DEFAULT 0);\n"
+      "INSERT INTO @.meta VALUES ('lambdainvoke', 1) ON CONFLICT DO NOTHING;\n"
+      "CREATE TABLE IF NOT EXISTS @.host (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL, place text NOT NULL,\n"
+      "    beat bigint NOT NULL DEFAULT 0, is_gone boolean NOT NULL DEFAULT false, started timestamptz NOT NULL DEFAULT now(),\n"
+      "    ended timestamptz, is_leaving boolean NOT NULL DEFAULT false, running json NOT NULL DEFAULT '{}') WITH (fillfactor = 50);\n"
+      "CREATE UNIQUE INDEX IF NOT EXISTS host_name ON @.host (name) WHERE NOT is_gone;\n"
+      "CREATE TABLE IF NOT EXISTS @.batch (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, number bigint NOT NULL DEFAULT 0,\n"
+      "    looked_up bigint NOT NULL DEFAULT 0, host integer, at timestamptz NOT NULL DEFAULT now()) WITH (fillfactor = 50);\n"
+      "CREATE TABLE IF NOT EXISTS @.lane (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name bytea NOT NULL UNIQUE);\n"
+      "CREATE TABLE IF NOT EXISTS @.event (key bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, due bigint NOT NULL, accepted bigint NOT NULL,\n"
+      "    lease bigint NOT NULL DEFAULT 0, lane integer NOT NULL, throttles integer NOT NULL DEFAULT 0, id uuid NOT NULL, sum bigint,\n"
+      "    starts smallint NOT NULL DEFAULT 0, failures smallint NOT NULL DEFAULT 0, lost smallint NOT NULL DEFAULT 0,\n"
+      "    outcome smallint NOT NULL DEFAULT 0, is_entered boolean NOT NULL DEFAULT false, payload bytea NOT NULL, tail bytea,\n"
+      "    record bytea) WITH (fillfactor = 50, autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 100000);\n"
+      "CREATE INDEX IF NOT EXISTS event_due ON @.event (lane, due, key) WHERE lane IS NOT NULL;\n"
+      "CREATE TABLE IF NOT EXISTS @.aside (LIKE @.event, at timestamptz NOT NULL DEFAULT now());\n"
+      "CREATE TABLE IF NOT EXISTS @.idempotency (lane integer NOT NULL, key bytea NOT NULL, id uuid NOT NULL, accepted bigint NOT NULL,\n"
+      "    PRIMARY KEY (lane, key));\n"
+      "CREATE INDEX IF NOT EXISTS idempotency_accepted ON @.idempotency (accepted);\n"
+      "CREATE TABLE IF NOT EXISTS @.setting (tab bytea NOT NULL, key bytea NOT NULL, owner integer NOT NULL DEFAULT 0, value bytea,\n"
+      "    changed bigint NOT NULL DEFAULT 0, changed_by integer NOT NULL DEFAULT 0, PRIMARY KEY (tab, key, owner));\n"
+      "CREATE INDEX IF NOT EXISTS setting_owner ON @.setting (owner) WHERE owner > 0;\n"
+      "CREATE INDEX IF NOT EXISTS setting_changed ON @.setting (changed) WHERE changed > 0;\n"
+      "CREATE TABLE IF NOT EXISTS @.credit (function bytea NOT NULL, number integer NOT NULL, host integer NOT NULL DEFAULT 0,\n"
+      "    timeout_ms bigint NOT NULL DEFAULT 0, wanted timestamptz, wanted_by integer, PRIMARY KEY (function, number)) WITH (fillfactor = 50);\n" },
+    { 1,
+      "CREATE OR REPLACE VIEW @.cluster AS SELECT name, place, started, (SELECT count(*) FROM @.event e WHERE e.lease >> 40 = h.id) AS running\n"
+      "    FROM @.host h WHERE NOT is_gone ORDER BY id;\n"
+      "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval DEFAULT '0') RETURNS uuid LANGUAGE plpgsql AS $$\n"
+      "DECLARE\n"
+      "    number integer;\n"
+      "    made uuid := gen_random_uuid();\n"
+      "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
+      "BEGIN\n"
+      "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n"
+      "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n"
+      "    END IF;\n"
+      "    IF octet_length(payload::text) > 1048576 THEN\n"
+      "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n"
+      "    END IF;\n"
+      "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n"
+      "    IF number IS NULL THEN\n"
+      "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n"
+      "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n"
+      "    END IF;\n"
+      "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
+      "        VALUES (number, made, now_ms, now_ms + extract(epoch FROM delay) * 1000, convert_to(payload::text, 'UTF8'));\n"
+      "    RETURN made;\n"
+      "END $$;\n" },
     /* an older library may use newer tables as long as its version is not below oldest */
     { 2, "ALTER TABLE @.meta ADD COLUMN IF NOT EXISTS oldest integer NOT NULL DEFAULT 1;\n"
-    "UPDATE @.meta SET version = 2 WHERE version < 2;\n" },
+         "UPDATE @.meta SET version = 2 WHERE version < 2;\n" },
     { 2, partial_index },
     { 3, lii_pg_message_tables },
     { 3, lii_pg_message_writing },
@@ -195,11 +200,13 @@ static li_status wrong_tables(const lii_pg *q, const PGresult *result, li_error 
 
     if (state && strcmp(state, "42501") == 0)
         return lii_fail(err, LI_E_DENIED, LI_DETAIL_NONE, NULL, 0,
-                        "%s: the database role has no permission to use the tables in the schema %s", q->place, q->schema);
+                        "%s: the database role has no permission to use the tables in the schema %s", q->place,
+                        q->schema);
     if (PQresultStatus(result) == PGRES_TUPLES_OK || (state && strcmp(state, "42703") == 0))
-        return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0,
-                        "%s: the schema %s contains tables that do not belong to lambdainvoke; choose another with schema=",
-                        q->place, q->schema);
+        return lii_fail(
+            err, LI_E_CORRUPT, LI_DETAIL_NONE, NULL, 0,
+            "%s: the schema %s contains tables that do not belong to lambdainvoke; choose another with schema=",
+            q->place, q->schema);
     return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
                     state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
 }
@@ -207,8 +214,10 @@ static li_status wrong_tables(const lii_pg *q, const PGresult *result, li_error 
 /* *version: of the tables; 0: there are none. *oldest: the lowest version of a library that may use them. */
 static li_status look(lii_pg *q, int *version, int *oldest, li_error *err)
 {
-    static const char *const questions[] = { "SELECT 1 WHERE to_regclass('@.meta') IS NOT NULL",
-                                             "SELECT application, version, coalesce(to_json(m) ->> 'oldest', version::text) FROM @.meta m" };
+    static const char *const questions[] = {
+        "SELECT 1 WHERE to_regclass('@.meta') IS NOT NULL",
+        "SELECT application, version, coalesce(to_json(m) ->> 'oldest', version::text) FROM @.meta m"
+    };
     li_status status = LI_OK;
     int i, is_there = 1;
 
@@ -242,9 +251,9 @@ static li_status try_statements(lii_pg *q, li_error *err)
         result = PQprepare(q->commit.conn, "", q->sql[i], 0, NULL);
         state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
         if (PQresultStatus(result) != PGRES_COMMAND_OK)
-            status = lii_fail(err, state && strncmp(state, "42", 2) == 0 ? LI_E_CORRUPT : LI_E_IO, LI_DETAIL_NONE, NULL, 0,
-                              "%s: the tables in the schema %s do not have the expected structure: %s", q->place, q->schema,
-                              state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
+            status = lii_fail(err, state && strncmp(state, "42", 2) == 0 ? LI_E_CORRUPT : LI_E_IO, LI_DETAIL_NONE, NULL,
+                              0, "%s: the tables in the schema %s do not have the expected structure: %s", q->place,
+                              q->schema, state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
         PQclear(result);
     }
     return status;
@@ -253,8 +262,10 @@ static li_status try_statements(lii_pg *q, li_error *err)
 /* To one version, unless another host has done it: those that start together wait for each other here. */
 static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
 {
-    li_status status = run(q, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; SELECT pg_advisory_xact_lock(1279347017, 0)",
-                           err);
+    li_status status = run(
+        q,
+        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; SELECT pg_advisory_xact_lock(1279347017, 0)",
+        err);
     int version = 0, oldest;
     size_t i;
 
@@ -285,11 +296,12 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
     if (status != LI_OK)
         return status;
     if (version == 0 && !may_make)
-        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, 0, "%s: there is no queue in the schema %s", q->place, q->schema);
+        return lii_fail(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, 0, "%s: there is no queue in the schema %s",
+                        q->place, q->schema);
     if (version > LII_PG_SCHEMA && (oldest > LII_PG_SCHEMA || oldest == 0))
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
-                        "%s: the tables have schema version %d, but this library supports version %d",
-                        q->place, version, LII_PG_SCHEMA);
+                        "%s: the tables have schema version %d, but this library supports version %d", q->place,
+                        version, LII_PG_SCHEMA);
     while (version < LII_PG_SCHEMA && status == LI_OK)
         status = bring_up_to(q, ++version, err);
     if (may_make && version == LII_PG_SCHEMA && status == LI_OK)
@@ -298,8 +310,9 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
     return status == LI_OK && version >= LII_PG_SCHEMA ? try_statements(q, err) : status;
 }
 
-li_status li_postgres_schema(const char *schema, size_t schema_len, li_status (*write)(void *user, const char *text, size_t text_len),
-                             void *user, li_error *err)
+li_status li_postgres_schema(const char *schema, size_t schema_len,
+                             li_status (*write)(void *user, const char *text, size_t text_len), void *user,
+                             li_error *err)
 {
     li_slice name = lii_slice(schema, schema_len);
     char quoted[68];
@@ -327,7 +340,8 @@ li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err)
     size_t i;
 
     for (i = 0; i < name.len && i < 64; i++)
-        if (!((name.ptr[i] >= 'a' && name.ptr[i] <= 'z') || name.ptr[i] == '_' || (i > 0 && name.ptr[i] >= '0' && name.ptr[i] <= '9')))
+        if (!((name.ptr[i] >= 'a' && name.ptr[i] <= 'z') || name.ptr[i] == '_' ||
+              (i > 0 && name.ptr[i] >= '0' && name.ptr[i] <= '9')))
             break;
     if (i == 0 || i != name.len || i > 63)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "schema", LI_Z,

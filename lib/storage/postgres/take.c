@@ -4,21 +4,24 @@
 
 #include "storage/postgres/postgres.h"
 
-uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint32_t payload_len, const char *tail, uint32_t tail_len)
+uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint32_t payload_len, const char *tail,
+                    uint32_t tail_len)
 {
-    uint32_t sum = lii_crc_by_words(&q->crc, 0, id->bytes, sizeof id->bytes) ^ lii_crc_by_words(&q->crc, 0, payload, payload_len) * 3;
+    uint32_t sum = lii_crc_by_words(&q->crc, 0, id->bytes, sizeof id->bytes) ^
+                   lii_crc_by_words(&q->crc, 0, payload, payload_len) * 3;
 
     return sum ^ lii_crc_by_words(&q->crc, 0, tail, tail_len) * 5 ^ payload_len;
 }
 
-enum { FROM_START_MS = 1000, MOST = 256 };       /* events of one take */
+enum { FROM_START_MS = 1000, MOST = 256 }; /* events of one take */
 
 /* ---- rows become events */
 
 /* Columns as EVENT_COLUMNS has them. */
 static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint32_t lane, uint64_t lease)
 {
-    li_slice payload = lii_pg_bytes(result, row, 10), tail = lii_pg_bytes(result, row, 11), record = lii_pg_bytes(result, row, 12);
+    li_slice payload = lii_pg_bytes(result, row, 10), tail = lii_pg_bytes(result, row, 11),
+             record = lii_pg_bytes(result, row, 12);
     lii_pg_event *e = lii_alloc(&q->allocator, sizeof *e + payload.len + tail.len + record.len + 1);
     li_event_header *h;
 
@@ -52,7 +55,8 @@ static int is_whole(const lii_pg *q, const PGresult *result, int row, const lii_
     const li_event_header *h = &e->header;
 
     return PQgetisnull(result, row, 9) ||
-           (uint32_t)lii_pg_number(result, row, 9) == lii_pg_sum(q, &h->id, e->data, h->payload_len, e->data + h->payload_len, h->tail_len);
+           (uint32_t)lii_pg_number(result, row, 9) ==
+               lii_pg_sum(q, &h->id, e->data, h->payload_len, e->data + h->payload_len, h->tail_len);
 }
 
 static int by_due(const void *a, const void *b)
@@ -80,7 +84,8 @@ static void set_aside(lii_pg *q, lii_pg_event *e)
 }
 
 /* All rows of a take, in order; events has room for them. LI_E_NOMEM: none. */
-static li_status read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events, size_t *n)
+static li_status read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
+                             size_t *n)
 {
     int i, rows = PQntuples(result);
     lii_pg_event *e;
@@ -148,7 +153,7 @@ static void lose_take(lii_pg *q, uint64_t lease)
 {
     pthread_mutex_lock(&q->lock);
     if (q->locked.n_lost_takes == LII_PG_LOST_TAKES)
-        q->locked.id = 0;        /* so many: this host gives itself up, and all that it has with it */
+        q->locked.id = 0; /* so many: this host gives itself up, and all that it has with it */
     else
         q->locked.lost_takes[q->locked.n_lost_takes++] = lease;
     pthread_mutex_unlock(&q->lock);
@@ -174,7 +179,8 @@ static li_status lease_all(lii_pg *q, lii_pg_event **events, size_t n, uint64_t 
     return status;
 }
 
-static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases, size_t *n)
+static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
+                           size_t *n)
 {
     uint64_t lease, clock_ms = lii_pg_clock_ms(), from_due = 0, from_key = 0;
     lii_pg_event *events[MOST];
@@ -208,7 +214,7 @@ static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t
     }
     lane->from_due = from_due;
     lane->from_key = from_key;
-    lane->is_due_known = 1;      /* what is put from now on lowers it */
+    lane->is_due_known = 1; /* what is put from now on lowers it */
     lane->next_due = UINT64_MAX;
     lii_pg_add_number(&calls[1], lease);
     lii_pg_add_number(&calls[1], lane->id);
@@ -251,7 +257,8 @@ static li_status take_rows(lii_pg *q, uint32_t number, uint64_t now_ms, uint64_t
     return status;
 }
 
-li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases, size_t *n)
+li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
+                      size_t *n)
 {
     lii_pg *q = self;
     li_status status = LI_OK;
@@ -259,7 +266,7 @@ li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t unt
 
     *n = 0;
     if (!atomic_load(&q->is_threaded)) {
-        lii_pg_flush(q);         /* nobody else writes what was delayed */
+        lii_pg_flush(q); /* nobody else writes what was delayed */
         lii_pg_beat(q);
     }
     pthread_mutex_lock(&q->lock);

@@ -7,13 +7,13 @@
 
 #include "storage/sqlite/sqlite.h"
 
-enum { ROOM = 0x1ffff };         /* SQLite's VFS for Unix takes no more at once: it says that the disk is full */
+enum { ROOM = 0x1ffff }; /* SQLite's VFS for Unix takes no more at once: it says that the disk is full */
 
 struct lii_sq_frames {
-    sqlite3_io_methods methods;  /* first: the file's pointer to them is one to all of this */
+    sqlite3_io_methods methods; /* first: the file's pointer to them is one to all of this */
     const sqlite3_io_methods *below;
     sqlite3_file *file;
-    sqlite3_int64 at;            /* of the first byte, in the file */
+    sqlite3_int64 at; /* of the first byte, in the file */
     int len;
     int is_gathering;
     char bytes[ROOM];
@@ -85,8 +85,9 @@ li_status lii_sq_frames_begin(lii_sq *q)
     sqlite3_file *file = NULL;
     lii_sq_frames *f;
 
-    if (q->options.sync != LI_SYNC_FULL || sqlite3_file_control(q->db.writer, "main", SQLITE_FCNTL_JOURNAL_POINTER, &file) != SQLITE_OK ||
-        !file || !file->pMethods)
+    if (q->options.sync != LI_SYNC_FULL ||
+        sqlite3_file_control(q->db.writer, "main", SQLITE_FCNTL_JOURNAL_POINTER, &file) != SQLITE_OK || !file ||
+        !file->pMethods)
         return LI_OK;
     f = lii_alloc(&q->allocator, sizeof *f);
     if (!f)
@@ -94,7 +95,7 @@ li_status lii_sq_frames_begin(lii_sq *q)
     f->file = file;
     f->below = file->pMethods;
     f->methods = *f->below;
-    f->methods.iVersion = f->below->iVersion < 3 ? f->below->iVersion : 3;       /* as many methods as this struct has */
+    f->methods.iVersion = f->below->iVersion < 3 ? f->below->iVersion : 3; /* as many methods as this struct has */
     f->methods.xWrite = frames_write;
     f->methods.xRead = frames_read;
     f->methods.xTruncate = frames_truncate;

@@ -30,7 +30,9 @@ li_status lii_sq_paths(lii_sq *q, li_slice path)
     int n, len;
 
     q->path = text_of(q, none, path);
-    for (n = 0; q->path && n < LINKS && (len = lii_os_readlink(q->path, link, sizeof link)) > 0 && len < (int)sizeof link; n++) {
+    for (n = 0;
+         q->path && n < LINKS && (len = lii_os_readlink(q->path, link, sizeof link)) > 0 && len < (int)sizeof link;
+         n++) {
         slash = link[0] == '/' ? NULL : strrchr(q->path, '/');
         folder = lii_slice(q->path, slash ? (size_t)(slash - q->path) + 1 : 0);
         next = text_of(q, folder, lii_slice(link, (size_t)len));
@@ -65,14 +67,17 @@ static li_status read_header(const char *path, const unsigned char *h, int64_t n
     uint32_t schema = lii_sq_big32(h + 60);
 
     if (n < 100 || memcmp(h, "SQLite format 3", 16) != 0 || lii_sq_big32(h + 68) != LII_SQ_APPLICATION)
-        return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, path, LI_Z,
-                        "%s is not a lambdainvoke queue file (or its first page is damaged); it was not changed. Use another file, or run: "
-                        "lambdainvoke queue check FILE", path);
+        return lii_fail(
+            err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, path, LI_Z,
+            "%s is not a lambdainvoke queue file (or its first page is damaged); it was not changed. Use another file, or run: "
+            "lambdainvoke queue check FILE",
+            path);
     if (schema > LII_SQ_SCHEMA)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, path, LI_Z,
-                        "%s has schema version %u, but this library supports version %d; it was not changed. Use the library that wrote "
-                        "it, or a newer one",
-                        path, schema, LII_SQ_SCHEMA);
+        return lii_fail(
+            err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, path, LI_Z,
+            "%s has schema version %u, but this library supports version %d; it was not changed. Use the library that wrote "
+            "it, or a newer one",
+            path, schema, LII_SQ_SCHEMA);
     out->page_bytes = (uint32_t)h[16] << 8 | h[17];
     if (out->page_bytes == 1)
         out->page_bytes = 65536;
@@ -83,7 +88,7 @@ static li_status read_header(const char *path, const unsigned char *h, int64_t n
 /* The first bytes, and what is to be known of the file itself. How many there are; less: why there are none. */
 static int64_t read_first(const lii_io *io, const char *path, unsigned char *h, size_t len, lii_os_info *st)
 {
-    int fd = lii_io_open(io, path, O_RDONLY | O_NONBLOCK, 0);    /* a pipe in its place does not wait */
+    int fd = lii_io_open(io, path, O_RDONLY | O_NONBLOCK, 0); /* a pipe in its place does not wait */
     int64_t n;
 
     if (fd < 0)
@@ -107,7 +112,8 @@ li_status lii_sq_look(lii_sq *q, lii_sq_outside *out, li_error *err)
     if (n == -ENOENT)
         return LI_OK;
     if (n < 0)
-        return lii_fail(err, lii_io_status((int)n), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: %s", q->path, strerror((int)-n));
+        return lii_fail(err, lii_io_status((int)n), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: %s", q->path,
+                        strerror((int)-n));
     if (st.type != LII_OS_FILE)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s is %s, not a file", q->path,
                         st.type == LII_OS_FOLDER ? "a directory"
@@ -131,7 +137,7 @@ li_status lii_sq_log_look(lii_sq *q, const lii_sq_outside *file, lii_sq_log *log
     status = lii_sq_log_scan(&q->io, q->side, file->page_bytes, file->number, &q->allocator, log, &why);
     *kind = lii_sq_log_kind(file->number, log);
     if (status == LI_E_CORRUPT && log->is_there && *kind != LII_SQ_LOG_OWN)
-        return LI_OK;            /* not this file's damage */
+        return LI_OK; /* not this file's damage */
     if (status == LI_E_CORRUPT)
         *kind = LII_SQ_LOG_OWN;
     if (status != LI_OK)
@@ -141,10 +147,11 @@ li_status lii_sq_log_look(lii_sq *q, const lii_sq_outside *file, lii_sq_log *log
 
 li_status lii_sq_log_lost(const lii_sq *q, const lii_sq_log *log, li_error *err)
 {
-    return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_WAL, q->path, LI_Z,
-                    "the write-ahead log is missing: %s%s. Restore it, or restore a copy made by \"lambdainvoke queue backup\". To read "
-                    "the events without it, run \"lambdainvoke queue export\"", q->path,
-                    log->is_there ? "-wal belongs to another file or an older state" : "-wal");
+    return lii_fail(
+        err, LI_E_CORRUPT, LI_DETAIL_SQLITE_WAL, q->path, LI_Z,
+        "the write-ahead log is missing: %s%s. Restore it, or restore a copy made by \"lambdainvoke queue backup\". To read "
+        "the events without it, run \"lambdainvoke queue export\"",
+        q->path, log->is_there ? "-wal belongs to another file or an older state" : "-wal");
 }
 
 /* ---- what is not the file's */
@@ -166,9 +173,10 @@ static li_status check_empty(lii_sq *q, li_error *err)
         snprintf(q->notes[3], sizeof q->notes[3], "the file existed but was empty, so a new queue was created");
         return LI_OK;
     }
-    return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_DAMAGED, q->path, LI_Z,
-                    "%s is empty, but %s%s shows that it held a queue. Restore it from a backup, or delete it to start a new queue",
-                    q->path, q->path, shown);
+    return lii_fail(
+        err, LI_E_CORRUPT, LI_DETAIL_SQLITE_DAMAGED, q->path, LI_Z,
+        "%s is empty, but %s%s shows that it held a queue. Restore it from a backup, or delete it to start a new queue",
+        q->path, q->path, shown);
 }
 
 /* FILE-wal is called FILE-wal-old from now on, in place of an earlier one. */
@@ -185,8 +193,8 @@ static li_status put_aside(lii_sq *q, li_error *err)
     lii_free(&q->allocator, old);
     if (got < 0)
         return lii_fail(err, lii_io_status(got), LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
-                        "%s is not the write-ahead log of %s, and cannot be moved: %s",
-                        q->side, q->path, strerror(-got));
+                        "%s is not the write-ahead log of %s, and cannot be moved: %s", q->side, q->path,
+                        strerror(-got));
     snprintf(q->notes[2], sizeof q->notes[2],
              "the write-ahead log belonged to another file or an older state, and was renamed to end in -wal-old");
     return LI_OK;
@@ -203,7 +211,7 @@ li_status lii_sq_clear_way(lii_sq *q, const lii_sq_outside *file, int *has_log, 
         return status;
     if (file->page_bytes == 0) {
         if (has_bytes(q, "-journal"))
-            lii_io_unlink(&q->io, q->side);      /* as SQLite does beside an empty file */
+            lii_io_unlink(&q->io, q->side); /* as SQLite does beside an empty file */
         return has_bytes(q, "-wal") ? put_aside(q, err) : LI_OK;
     }
     status = lii_sq_log_look(q, file, &log, &kind, err);
@@ -215,7 +223,7 @@ li_status lii_sq_clear_way(lii_sq *q, const lii_sq_outside *file, int *has_log, 
     q->torn_frames = *has_log ? log.torn : 0;
     if (kind == LII_SQ_LOG_OTHER && log.has_more)
         return put_aside(q, err);
-    if (kind == LII_SQ_LOG_OTHER)        /* of an opening that was cut off: nothing was accepted in it */
+    if (kind == LII_SQ_LOG_OTHER) /* of an opening that was cut off: nothing was accepted in it */
         lii_io_unlink(&q->io, q->side);
     return LI_OK;
 }

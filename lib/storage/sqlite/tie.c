@@ -79,7 +79,7 @@ static int fill(lii_sq *q, int mode, int *is_over)
     int n_log = 0, n_done = -1, rc = set_to_copy(q, FILLING);
 
     *is_over = 0;
-    if (rc == SQLITE_OK || (rc & 0xff) == SQLITE_FULL)       /* this is how room is made */
+    if (rc == SQLITE_OK || (rc & 0xff) == SQLITE_FULL) /* this is how room is made */
         rc = sqlite3_wal_checkpoint_v2(q->db.writer, NULL, mode, &n_log, &n_done);
     *is_over = rc == SQLITE_OK && n_log == n_done;
     return rc;

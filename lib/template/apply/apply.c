@@ -16,24 +16,32 @@ static const lii_apply_operation operations[] = {
     { "PutParameter", "Name", NULL, NULL, NULL },
     { "CreateSecret", "Name", NULL, NULL, NULL },
     { "PublishLayerVersion", "LayerName", "POST /2018-10-31/layers/{LayerName}/versions", NULL, NULL },
-    { "CreateFunction", "FunctionName", "POST /2015-03-31/functions", "PUT /2015-03-31/" FUNCTION "/configuration", "DELETE /2015-03-31/" FUNCTION },
+    { "CreateFunction", "FunctionName", "POST /2015-03-31/functions", "PUT /2015-03-31/" FUNCTION "/configuration",
+      "DELETE /2015-03-31/" FUNCTION },
     { "PublishVersion", "FunctionName", "POST /2015-03-31/" FUNCTION "/versions", NULL, NULL },
-    { "CreateAlias", "FunctionName Name", "POST /2015-03-31/" FUNCTION "/aliases", "PUT /2015-03-31/" FUNCTION "/aliases/{Name}",
-      "DELETE /2015-03-31/" FUNCTION "/aliases/{Name}" },
-    { "CreateFunctionUrlConfig", "FunctionName Qualifier", "POST /2021-10-31/" FUNCTION "/url{?Qualifier}", "PUT /2021-10-31/" FUNCTION "/url{?Qualifier}",
-      "DELETE /2021-10-31/" FUNCTION "/url{?Qualifier}" },
-    { "CreateEventSourceMapping", "FunctionName EventSourceArn SelfManagedEventSource Topics Queues StartingPosition StartingPositionTimestamp",
-      "POST /2015-03-31/event-source-mappings", "PUT /2015-03-31/event-source-mappings/{Id}", "DELETE /2015-03-31/event-source-mappings/{Id}" },
-    { "PutFunctionEventInvokeConfig", "FunctionName Qualifier", "PUT /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}",
-      "PUT /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}", "DELETE /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}" },
-    { "PutFunctionConcurrency", "FunctionName", "PUT /2017-10-31/" FUNCTION "/concurrency", "PUT /2017-10-31/" FUNCTION "/concurrency",
-      "DELETE /2017-10-31/" FUNCTION "/concurrency" },
-    { "PutFunctionRecursionConfig", "FunctionName", "PUT /2024-08-31/" FUNCTION "/recursion-config", "PUT /2024-08-31/" FUNCTION "/recursion-config", NULL },
-    { "PutProvisionedConcurrencyConfig", "FunctionName Qualifier", "PUT /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}",
-      "PUT /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}", "DELETE /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}" },
-    { "AddTrigger", NULL, NULL, NULL, NULL },    /* its whole input identifies it */
-    { "AddRoute", NULL, NULL, NULL, NULL },      /* a trigger without a function */
-    { "AddFeed", NULL, NULL, NULL, NULL },       /* a trigger that delivers to a queue, a topic, an event bus or a stream */
+    { "CreateAlias", "FunctionName Name", "POST /2015-03-31/" FUNCTION "/aliases",
+      "PUT /2015-03-31/" FUNCTION "/aliases/{Name}", "DELETE /2015-03-31/" FUNCTION "/aliases/{Name}" },
+    { "CreateFunctionUrlConfig", "FunctionName Qualifier", "POST /2021-10-31/" FUNCTION "/url{?Qualifier}",
+      "PUT /2021-10-31/" FUNCTION "/url{?Qualifier}", "DELETE /2021-10-31/" FUNCTION "/url{?Qualifier}" },
+    { "CreateEventSourceMapping",
+      "FunctionName EventSourceArn SelfManagedEventSource Topics Queues StartingPosition StartingPositionTimestamp",
+      "POST /2015-03-31/event-source-mappings", "PUT /2015-03-31/event-source-mappings/{Id}",
+      "DELETE /2015-03-31/event-source-mappings/{Id}" },
+    { "PutFunctionEventInvokeConfig", "FunctionName Qualifier",
+      "PUT /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}",
+      "PUT /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}",
+      "DELETE /2019-09-25/" FUNCTION "/event-invoke-config{?Qualifier}" },
+    { "PutFunctionConcurrency", "FunctionName", "PUT /2017-10-31/" FUNCTION "/concurrency",
+      "PUT /2017-10-31/" FUNCTION "/concurrency", "DELETE /2017-10-31/" FUNCTION "/concurrency" },
+    { "PutFunctionRecursionConfig", "FunctionName", "PUT /2024-08-31/" FUNCTION "/recursion-config",
+      "PUT /2024-08-31/" FUNCTION "/recursion-config", NULL },
+    { "PutProvisionedConcurrencyConfig", "FunctionName Qualifier",
+      "PUT /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}",
+      "PUT /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}",
+      "DELETE /2019-09-30/" FUNCTION "/provisioned-concurrency{?Qualifier}" },
+    { "AddTrigger", NULL, NULL, NULL, NULL }, /* its whole input identifies it */
+    { "AddRoute", NULL, NULL, NULL, NULL },   /* a trigger without a function */
+    { "AddFeed", NULL, NULL, NULL, NULL }, /* a trigger that delivers to a queue, a topic, an event bus or a stream */
 };
 
 static const lii_apply_operation *find_operation(const char *name)
@@ -43,7 +51,7 @@ static const lii_apply_operation *find_operation(const char *name)
     for (i = 0; i < sizeof operations / sizeof operations[0]; i++)
         if (strcmp(operations[i].name, name) == 0)
             return &operations[i];
-    return NULL;                 /* Skip, Output and CreateApi create nothing in an engine */
+    return NULL; /* Skip, Output and CreateApi create nothing in an engine */
 }
 
 /* ---- deleting */
@@ -57,15 +65,17 @@ static void remove_entry(lii_apply *a, const cJSON *entry)
     const char *name;
     lii_apply_response r;
 
-    if (!op) {                   /* a later release has saved it */
+    if (!op) { /* a later release has saved it */
         cJSON_Delete(own);
         return;
     }
     lii_apply_note_changed(a, input);
     if (strcmp(op->name, "CreateFunction") == 0)
-        lii_apply_report(a, LI_LOG_INFO, "%s: deleted, because it was removed from the template", lii_member_text(input, "FunctionName"));
-    if (strcmp(op->name, "PutFunctionRecursionConfig") == 0)     /* the API has no call that deletes it */
-        li_function_set_recursion(a->stack->engine, lii_member_text(input, "FunctionName"), LI_Z, LI_RECURSION_TERMINATE, NULL);
+        lii_apply_report(a, LI_LOG_INFO, "%s: deleted, because it was removed from the template",
+                         lii_member_text(input, "FunctionName"));
+    if (strcmp(op->name, "PutFunctionRecursionConfig") == 0) /* the API has no call that deletes it */
+        li_function_set_recursion(a->stack->engine, lii_member_text(input, "FunctionName"), LI_Z,
+                                  LI_RECURSION_TERMINATE, NULL);
     if (!op->keys)
         li_trigger_remove(a->stack->engine, lii_member_text(entry, "Id"), LI_Z, NULL);
     else if (strcmp(op->name, "CreateQueue") == 0) {
@@ -73,14 +83,18 @@ static void remove_entry(lii_apply *a, const cJSON *entry)
         if (li_local_queue_find(a->stack->engine, name, LI_Z, &queue) != LI_OK)
             queue = NULL;
         if (queue && li_local_queue_count(queue) == 0)
-            lii_apply_report(a, LI_LOG_INFO, "the queue %s was removed from the template, but stays until DeleteQueue deletes it", name);
+            lii_apply_report(a, LI_LOG_INFO,
+                             "the queue %s was removed from the template, but stays until DeleteQueue deletes it",
+                             name);
         else if (queue)
-            lii_apply_report(a, LI_LOG_WARN, "the queue %s was removed from the template, but is not deleted because it holds %llu messages", name,
-                             (unsigned long long)li_local_queue_count(queue));
+            lii_apply_report(
+                a, LI_LOG_WARN,
+                "the queue %s was removed from the template, but is not deleted because it holds %llu messages", name,
+                (unsigned long long)li_local_queue_count(queue));
     } else if (strcmp(op->name, "CreateTopic") == 0) {
         li_local_topic_remove(a->stack->engine, lii_member_text(input, "Name"), LI_Z, NULL);
     } else if (op->remove) {
-        lii_apply_request(a, op->remove, input, lii_member_text(entry, "Id"), &r);       /* it may be gone already */
+        lii_apply_request(a, op->remove, input, lii_member_text(entry, "Id"), &r); /* it may be gone already */
         cJSON_Delete(r.body);
     }
     cJSON_Delete(own);
@@ -160,8 +174,8 @@ static char *choose_key(lii_apply *a, const cJSON *input, char *key)
     char *route;
     size_t i;
 
-    if (!key || a->op->keys || !lii_member(options, "apiId") || !(lii_member(options, "routeKey") || lii_member(options, "path")) ||
-        lii_json_map_get(a->stack->entries, key))
+    if (!key || a->op->keys || !lii_member(options, "apiId") ||
+        !(lii_member(options, "routeKey") || lii_member(options, "path")) || lii_json_map_get(a->stack->entries, key))
         return key;
     route = add_word(strdup("Route"), lii_member_text(input, "Kind"));
     for (i = 0; i < sizeof members / sizeof members[0]; i++)
@@ -200,17 +214,18 @@ static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
 
     if (strcmp(a->op->name, "CreateFunction") == 0 || strcmp(a->op->name, "PublishLayerVersion") == 0)
         return lii_apply_code(a, entry, input);
-    if (!a->op->create && a->op->keys)           /* also at each start, because the template's attributes take precedence */
+    if (!a->op->create && a->op->keys) /* also at each start, because the template's attributes take precedence */
         return lii_apply_source(a, entry, input, lii_apply_remote(a, key, entry, input));
     /* release 0.2 has stored it */
     if (strcmp(a->op->name, "AddFeed") == 0 && a->is_first && lii_member(before, "FunctionName"))
         return lii_apply_trigger(a, key, entry, input);
     lii_apply_destinations(a, input);
     if (before && cJSON_Compare(before, input, 1) &&
-        !(strcmp(a->op->name, "PublishVersion") == 0 && lii_json_map_get(a->updated, lii_member_text(input, "FunctionName"))))
+        !(strcmp(a->op->name, "PublishVersion") == 0 &&
+          lii_json_map_get(a->updated, lii_member_text(input, "FunctionName"))))
         return 0;
     if (!a->op->keys) {
-        if (!a->has_removed_triggers) {          /* an old trigger may overlap with a new one */
+        if (!a->has_removed_triggers) { /* an old trigger may overlap with a new one */
             remove_unwanted(a, "AddTrigger");
             remove_unwanted(a, "AddRoute");
             remove_unwanted(a, "AddFeed");
@@ -221,10 +236,13 @@ static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
     sent = cJSON_Duplicate(input, 1);
     if (before)
         lii_apply_add_defaults(before, sent);
-    result = lii_apply_request(a, before && a->op->update ? a->op->update : a->op->create, sent, lii_member_text(entry, "Id"), &r);
+    result = lii_apply_request(a, before && a->op->update ? a->op->update : a->op->create, sent,
+                               lii_member_text(entry, "Id"), &r);
     /* a previous run created it, and ended before it saved the stack */
     if (r.status == 409 && a->op->update && !before)
-        result = strcmp(a->op->name, "CreateEventSourceMapping") == 0 ? 0 : (cJSON_Delete(r.body), lii_apply_request(a, a->op->update, sent, "", &r));
+        result = strcmp(a->op->name, "CreateEventSourceMapping") == 0
+                     ? 0
+                     : (cJSON_Delete(r.body), lii_apply_request(a, a->op->update, sent, "", &r));
     if (result == 0 && strcmp(a->op->name, "PublishVersion") == 0) {
         lii_json_map_remove(a->updated, lii_member_text(input, "FunctionName"));
         if (before)
@@ -232,7 +250,8 @@ static int make(lii_apply *a, const char *key, cJSON *entry, cJSON *input)
     }
     if (result == 0) {
         if (lii_member_text(r.body, "UUID")[0] || lii_member_text(r.body, "Version")[0])
-            lii_entry_set(entry, "Id", lii_member_text(r.body, lii_member_text(r.body, "UUID")[0] ? "UUID" : "Version"));
+            lii_entry_set(entry, "Id",
+                          lii_member_text(r.body, lii_member_text(r.body, "UUID")[0] ? "UUID" : "Version"));
         if (strstr(lii_member_text(r.body, "FunctionUrl"), "/_aws/"))
             /* the rest can be another one after a restart */
             lii_entry_set(entry, "Url", strstr(lii_member_text(r.body, "FunctionUrl"), "/_aws/"));
@@ -288,7 +307,7 @@ static void apply_call(lii_apply *a)
         free(key);
         return;
     }
-    lii_json_map_add(a->wanted, key);     /* another service may just have changed its ARN */
+    lii_json_map_add(a->wanted, key); /* another service may just have changed its ARN */
     entry = lii_json_map_get(a->stack->entries, key);
     is_new = !entry;
     if (is_new)
@@ -402,12 +421,14 @@ static int begin(lii_apply *a)
            (a->wanted || !stack->entries->object->child);
 }
 
-li_status lii_apply_templates(li_stack *stack, const li_template *const *templates, size_t n, const li_apply_options *options,
-                              const lii_apply_project *project, li_error *err)
+li_status lii_apply_templates(li_stack *stack, const li_template *const *templates, size_t n,
+                              const li_apply_options *options, const lii_apply_project *project, li_error *err)
 {
     li_apply_options o = LI_APPLY_OPTIONS_INIT;
     li_status status = options ? lii_options_read(&o, sizeof o, options, "li_apply_options", err) : LI_OK;
-    lii_apply a = { .stack = stack, .options = &o, .project = project, .templates = templates, .n_templates = n, .err = err };
+    lii_apply a = {
+        .stack = stack, .options = &o, .project = project, .templates = templates, .n_templates = n, .err = err
+    };
 
     if (status != LI_OK)
         return status;
@@ -415,10 +436,12 @@ li_status lii_apply_templates(li_stack *stack, const li_template *const *templat
         return lii_is_null(err, "stack or templates");
     o.url = o.url ? o.url : "http://localhost";
     if (strncmp(o.url, "http://", 7) != 0 && strncmp(o.url, "https://", 8) != 0)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, o.url, "url must begin with http:// or https://, but is \"%.100s\"", o.url);
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, o.url,
+                         "url must begin with http:// or https://, but is \"%.100s\"", o.url);
     if (o.variables && !cJSON_IsObject(a.variables = cJSON_Parse(o.variables))) {
         cJSON_Delete(a.variables);
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "variables must be a JSON object such as {\"FUNCTION\":{\"NAME\":\"VALUE\"}}");
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL,
+                         "variables must be a JSON object such as {\"FUNCTION\":{\"NAME\":\"VALUE\"}}");
     }
     a.is_first = !stack->is_applied;
     if (a.is_first)
@@ -435,7 +458,8 @@ li_status lii_apply_templates(li_stack *stack, const li_template *const *templat
     return status == LI_OK && a.n_errors > 0 ? LI_E_INVALID : status;
 }
 
-li_status li_template_apply(li_stack *stack, const li_template *const *templates, size_t n, const li_apply_options *options, li_error *err)
+li_status li_template_apply(li_stack *stack, const li_template *const *templates, size_t n,
+                            const li_apply_options *options, li_error *err)
 {
     static const lii_apply_project no_project = { .user = NULL };
 

@@ -8,10 +8,10 @@
 
 void lii_entry_set(cJSON *entry, const char *name, const char *text)
 {
-    cJSON *value = text[0] ? cJSON_CreateString(text) : NULL;    /* lii_member_text reads a missing member as "" */
+    cJSON *value = text[0] ? cJSON_CreateString(text) : NULL; /* lii_member_text reads a missing member as "" */
 
     cJSON_DeleteItemFromObjectCaseSensitive(entry, name);
-    if (value && !cJSON_AddItemToObjectCS(entry, name, value))   /* entry is NULL if memory ran out */
+    if (value && !cJSON_AddItemToObjectCS(entry, name, value)) /* entry is NULL if memory ran out */
         cJSON_Delete(value);
 }
 

@@ -6,7 +6,8 @@
  * no client can delete that function meanwhile. */
 static const char *find_sent(const lii_apply *a, const char *text)
 {
-    return a->is_first && strcmp(lii_member_text(a->sent, "Code"), text) == 0 ? lii_member_text(a->sent, "CodeSha256") : "";
+    return a->is_first && strcmp(lii_member_text(a->sent, "Code"), text) == 0 ? lii_member_text(a->sent, "CodeSha256")
+                                                                              : "";
 }
 
 /* After an update, $LATEST.PUBLISHED follows it, or is deleted if the template no longer asks for it. */
@@ -20,8 +21,11 @@ static int publish_latest(lii_apply *a, const cJSON *before, const cJSON *input)
     cJSON_AddStringToObject(request, "FunctionName", lii_member_text(input, "FunctionName"));
     cJSON_AddStringToObject(request, "PublishTo", "LATEST_PUBLISHED");
     if (publishes || lii_member(before, "PublishTo"))
-        result = lii_apply_request_hash(a, publishes ? "POST /2015-03-31/functions/{FunctionName}/versions"
-                                                     : "DELETE /2015-03-31/functions/{FunctionName}?Qualifier=%24LATEST.PUBLISHED", request, hash, &status);
+        result = lii_apply_request_hash(
+            a,
+            publishes ? "POST /2015-03-31/functions/{FunctionName}/versions"
+                      : "DELETE /2015-03-31/functions/{FunctionName}?Qualifier=%24LATEST.PUBLISHED",
+            request, hash, &status);
     cJSON_Delete(request);
     return result;
 }
@@ -39,7 +43,7 @@ static int send_function(lii_apply *a, cJSON *entry, cJSON *input, const char *p
         cJSON_AddItemToObjectCS(input, "Code", code);
         result = lii_apply_request_hash(a, a->op->create, input, hash, &status);
         cJSON_DetachItemViaPointer(input, code);
-        if (status == 409) {                     /* a previous run created it, and ended before it saved the stack */
+        if (status == 409) { /* a previous run created it, and ended before it saved the stack */
             is_new = 0;
             result = 0;
         }
@@ -98,13 +102,14 @@ static char *pack_inline(const lii_apply *a, const cJSON *input)
 /* Send the code if it is new, and the configuration. *packed is its package, or NULL until one is needed. */
 static int send_changes(lii_apply *a, cJSON *entry, cJSON *input, const li_stack_code *code, char **packed)
 {
-    int is_function = strcmp(a->op->name, "CreateFunction") == 0, is_new_code = strcmp(code->previous, code->version) != 0, is_same;
+    int is_function = strcmp(a->op->name, "CreateFunction") == 0,
+        is_new_code = strcmp(code->previous, code->version) != 0, is_same;
     const char *known = is_new_code && is_function ? find_sent(a, code->version) : "";
     cJSON *own;
 
     is_same = cJSON_Compare(lii_entry_input(entry, &own), input, 1);
     cJSON_Delete(own);
-    if (!is_new_code && (is_same || !is_function))       /* a layer version cannot be changed */
+    if (!is_new_code && (is_same || !is_function)) /* a layer version cannot be changed */
         return 0;
     if (is_new_code && !known[0] && !*packed &&
         (*packed = code->zip.len > 0 ? lii_zip_encode(code->zip) : lii_zip_of_file("README", code->version)) == NULL) {
@@ -113,7 +118,8 @@ static int send_changes(lii_apply *a, cJSON *entry, cJSON *input, const li_stack
     }
     lii_apply_note_changed(a, input);
     lii_json_map_add(a->updated, lii_member_text(input, is_function ? "FunctionName" : "LayerName"));
-    return is_function ? send_function(a, entry, input, is_new_code && !known[0] ? *packed : NULL, known) : send_layer(a, entry, input, *packed);
+    return is_function ? send_function(a, entry, input, is_new_code && !known[0] ? *packed : NULL, known)
+                       : send_layer(a, entry, input, *packed);
 }
 
 /* In the second pass, the code is the same as in the first. */

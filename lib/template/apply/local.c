@@ -38,7 +38,8 @@ static li_status refuse_record(void *user, const li_record *record)
 {
     (void)user;
     if (record->error)
-        snprintf(record->error, record->error_size, "S3 has no endpoint, so the record was not written to %.*s", LII_TEXT(record->target));
+        snprintf(record->error, record->error_size, "S3 has no endpoint, so the record was not written to %.*s",
+                 LII_TEXT(record->target));
     return LI_E_NOT_FOUND;
 }
 
@@ -72,13 +73,16 @@ static uint64_t number_in(const cJSON *map, const char *name, int standard, int 
 {
     const cJSON *given = lii_member(map, name);
     char *end = NULL;
-    double number = cJSON_IsNumber(given) ? given->valuedouble : cJSON_IsString(given) ? strtod(given->valuestring, &end) : standard;
+    double number = cJSON_IsNumber(given)   ? given->valuedouble
+                    : cJSON_IsString(given) ? strtod(given->valuestring, &end)
+                                            : standard;
 
-    if (end && (*end || end == given->valuestring))      /* only AWS knows the value, which the reader has reported */
+    if (end && (*end || end == given->valuestring)) /* only AWS knows the value, which the reader has reported */
         return (uint64_t)standard;
     if (number >= lowest && number <= highest)
         return (uint64_t)number;
-    lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, name, "%s must be between %d and %d, but is %.0f", name, lowest, highest, number);
+    lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, name, "%s must be between %d and %d, but is %.0f", name,
+              lowest, highest, number);
     return (uint64_t)standard;
 }
 
@@ -137,7 +141,8 @@ static li_status make_bus(lii_apply *a, const cJSON *input, li_error *err)
     char any[100];
 
     snprintf(any, sizeof any, "arn:%s:events:::event-bus", li_engine_get_partition(a->stack->engine));
-    return has_destination(a, any) ? LI_OK : li_local_bus_new(a->stack->engine, lii_member_text(input, "Name"), LI_Z, err);
+    return has_destination(a, any) ? LI_OK
+                                   : li_local_bus_new(a->stack->engine, lii_member_text(input, "Name"), LI_Z, err);
 }
 
 static li_status make_stream(lii_apply *a, const cJSON *input, li_error *err)
@@ -154,17 +159,25 @@ static li_status make_stream(lii_apply *a, const cJSON *input, li_error *err)
 static li_status make_table_stream(lii_apply *a, const cJSON *input, li_error *err)
 {
     li_local_table_options o = LI_LOCAL_TABLE_OPTIONS_INIT;
-    const char *name = lii_member_text(input, "TableName"), *view = lii_member_text(lii_member(input, "StreamSpecification"), "StreamViewType");
+    const char *name = lii_member_text(input, "TableName"),
+               *view = lii_member_text(lii_member(input, "StreamSpecification"), "StreamViewType");
     const cJSON *key;
 
-    cJSON_ArrayForEach(key, lii_member(input, "KeySchema"))
-        *(strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0 ? &o.sort_key : &o.partition_key) = li_z(lii_member_text(key, "AttributeName"));
+    cJSON_ArrayForEach(key, lii_member(input, "KeySchema")) *
+        (strcmp(lii_member_text(key, "KeyType"), "RANGE") == 0 ? &o.sort_key : &o.partition_key) =
+        li_z(lii_member_text(key, "AttributeName"));
     o.name = li_z(name);
-    o.view_type = view[0] ? lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', lii_slice(view, LI_Z)) : LI_VIEW_NEW_AND_OLD_IMAGES;
+    o.view_type = view[0]
+                      ? lii_word_place("NEW_AND_OLD_IMAGES NEW_IMAGE OLD_IMAGE KEYS_ONLY", ' ', lii_slice(view, LI_Z))
+                      : LI_VIEW_NEW_AND_OLD_IMAGES;
     o.is_change = 1;
     if (!(a->options->flags & LI_APPLY_LOCAL_EVENTS))
-        lii_apply_report(a, LI_LOG_WARN, "DynamoDB has no endpoint, so only the table's stream exists. Add records with POST /_lambdainvoke/tables/%s/records%s",
-                         name, a->project->is_embedded ? "" : " (--admin), or start the server with --emulator URL or --endpoint dynamodb=URI");
+        lii_apply_report(
+            a, LI_LOG_WARN,
+            "DynamoDB has no endpoint, so only the table's stream exists. Add records with POST /_lambdainvoke/tables/%s/records%s",
+            name,
+            a->project->is_embedded ? ""
+                                    : " (--admin), or start the server with --emulator URL or --endpoint dynamodb=URI");
     return li_local_table_new(a->stack->engine, &o, NULL, err);
 }
 
@@ -175,7 +188,7 @@ int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remo
     li_error err = LI_ERROR_INIT;
     li_status status = LI_OK;
 
-    if (!is_changed && !a->is_first)     /* what was changed through the API stays until a restart */
+    if (!is_changed && !a->is_first) /* what was changed through the API stays until a restart */
         return 0;
     if (strcmp(a->op->name, "CreateQueue") == 0) {
         status = make_queue(a, input, &err);
@@ -187,7 +200,7 @@ int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remo
         status = make_stream(a, input, &err);
     } else if (strcmp(a->op->name, "CreateTable") == 0 && lii_member(input, "StreamSpecification") &&
                (!is_remote || a->options->flags & LI_APPLY_LOCAL_EVENTS)) {
-        lii_entry_set(entry, "Id", "");  /* a previous run may have had an endpoint, which chose another ARN */
+        lii_entry_set(entry, "Id", ""); /* a previous run may have had an endpoint, which chose another ARN */
         status = make_table_stream(a, input, &err);
     }
     if (status == LI_E_CONFLICT && before && is_changed && !a->is_first)
@@ -207,14 +220,17 @@ static void check_target(lii_apply *a, const char *arn)
         return;
     snprintf(key, sizeof key, "CreateQueue %.200s", strrchr(arn, ':') + 1);
     if (!lii_json_map_get(a->stack->entries, key))
-        lii_apply_report(a, LI_LOG_WARN, "%s is not in this template; its messages go to a local queue if it is in this account and region", arn);
+        lii_apply_report(
+            a, LI_LOG_WARN,
+            "%s is not in this template; its messages go to a local queue if it is in this account and region", arn);
 }
 
 /* The call AddFeed has TargetArn and Raw beside its options. NULL: out of memory. */
 static char *write_options(lii_apply *a, const cJSON *input)
 {
     const char *target = lii_member_text(input, "TargetArn");
-    cJSON *options = lii_member(input, "Options") ? cJSON_Duplicate(lii_member(input, "Options"), 1) : cJSON_CreateObject();
+    cJSON *options = lii_member(input, "Options") ? cJSON_Duplicate(lii_member(input, "Options"), 1)
+                                                  : cJSON_CreateObject();
     char *text;
 
     if (target[0]) {
@@ -230,10 +246,10 @@ static char *write_options(lii_apply *a, const cJSON *input)
 
 typedef struct route_search {
     const cJSON *input;
-    char *id;                    /* receives the result */
+    char *id; /* receives the result */
 } route_search;
 
-enum { TRIGGER_ID_SIZE = sizeof ((li_trigger_info *)NULL)->id };
+enum { TRIGGER_ID_SIZE = sizeof((li_trigger_info *)NULL)->id };
 
 static void match_route(void *user, const li_trigger_info *info)
 {
@@ -264,7 +280,8 @@ int lii_apply_trigger(lii_apply *a, const char *key, cJSON *entry, const cJSON *
     li_error err = LI_ERROR_INIT;
     li_status status;
 
-    snprintf(id, sizeof id, "template-%016llx", (unsigned long long)lii_fnv(LII_FNV_START, (li_slice){ key, strlen(key) }));
+    snprintf(id, sizeof id, "template-%016llx",
+             (unsigned long long)lii_fnv(LII_FNV_START, (li_slice){ key, strlen(key) }));
     if (lii_member(entry, "Id"))
         snprintf(id, sizeof id, "%s", lii_member_text(entry, "Id"));
     spec.id = li_z(id);
@@ -274,7 +291,8 @@ int lii_apply_trigger(lii_apply *a, const char *key, cJSON *entry, const cJSON *
     spec.is_disabled = strcmp(lii_member_text(input, "State"), "DISABLED") == 0;
     status = li_trigger_put(a->stack->engine, &spec, NULL, &err);
     if (status != LI_OK && a->is_first && strncmp(key, "Route ", 6) == 0) {
-        li_trigger_each_at(a->stack->engine, lii_member_text(lii_member(input, "Options"), "apiId"), LI_Z, match_route, &search);
+        li_trigger_each_at(a->stack->engine, lii_member_text(lii_member(input, "Options"), "apiId"), LI_Z, match_route,
+                           &search);
         spec.id = li_z(id);
         status = li_trigger_put(a->stack->engine, &spec, NULL, &err);
     }

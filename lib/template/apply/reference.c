@@ -45,7 +45,8 @@ static li_status look_up_parameter(lii_apply *a, const char *name, cJSON *known)
 /* SECRET-ID[:SecretString[:JSON-KEY[:VERSION-STAGE[:VERSION-ID]]]] */
 static li_status look_up_secret(lii_apply *a, char *fields, cJSON *known)
 {
-    const char *id = take_field(&fields, strncmp(fields, "arn:", 4) == 0 ? 6 : 0), *name = strrchr(id, ':'), *key, *text;
+    const char *id = take_field(&fields, strncmp(fields, "arn:", 4) == 0 ? 6 : 0), *name = strrchr(id, ':'), *key,
+               *text;
     cJSON *input = cJSON_CreateObject(), *output, *object, *member;
     char *printed;
     li_status status;
@@ -100,7 +101,9 @@ static const char *look_up(lii_apply *a, const char *reference, size_t len)
     lii_json_map_remove(a->stack->resolved, key);
     if (status != LI_E_IO && status != LI_E_TIMEOUT)
         lii_apply_report(a, LI_LOG_WARN, "the dynamic reference " REFERENCE "%.200s}} is left unchanged: %s", key,
-                         status != LI_E_NOTSUP ? a->why : a->project->is_embedded ? "its service is not available" : "its service has no endpoint (--emulator)");
+                         status != LI_E_NOTSUP     ? a->why
+                         : a->project->is_embedded ? "its service is not available"
+                                                   : "its service has no endpoint (--emulator)");
     return NULL;
 }
 

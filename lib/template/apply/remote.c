@@ -7,7 +7,8 @@ static li_status collect(void *self, const char *data, size_t len)
     return lii_buf_add(self, data, len);
 }
 
-li_status lii_apply_call_service(lii_apply *a, const char *service, const char *operation, const cJSON *input, cJSON **output)
+li_status lii_apply_call_service(lii_apply *a, const char *service, const char *operation, const cJSON *input,
+                                 cJSON **output)
 {
     char *text = a->options->service ? cJSON_PrintUnformatted(input) : NULL;
     li_status status = a->options->service ? LI_E_NOMEM : LI_E_NOTSUP;
@@ -47,7 +48,8 @@ static li_status create_queue(lii_apply *a, cJSON *entry, const cJSON *input)
 
     (void)entry;
     cJSON_AddStringToObject(request, "QueueName", name);
-    cJSON_ArrayForEach(each, input) {
+    cJSON_ArrayForEach(each, input)
+    {
         text = cJSON_IsString(each) ? NULL : cJSON_PrintUnformatted(each);
         if (strcmp(each->string, "QueueName") != 0 && strcmp(each->string, "FifoQueue") != 0)
             cJSON_AddStringToObject(attributes, each->string, text ? text : each->valuestring);
@@ -83,7 +85,9 @@ static li_status create_table(lii_apply *a, cJSON *entry, const cJSON *input)
         cJSON_Delete(which);
     }
     if (output && !is_local)
-        lii_entry_set(entry, "Id", lii_member_text(lii_member(output, lii_member(output, "Table") ? "Table" : "TableDescription"), "LatestStreamArn"));
+        lii_entry_set(entry, "Id",
+                      lii_member_text(lii_member(output, lii_member(output, "Table") ? "Table" : "TableDescription"),
+                                      "LatestStreamArn"));
     cJSON_Delete(output);
     return status;
 }
@@ -98,10 +102,12 @@ static cJSON *object_with(const char *name, const char *text)
 
 static li_status create_bucket(lii_apply *a, cJSON *entry, const cJSON *input)
 {
-    li_status status = call_and_delete(a, "s3", "CreateBucket", object_with("Bucket", lii_member_text(input, "Bucket")));
+    li_status status =
+        call_and_delete(a, "s3", "CreateBucket", object_with("Bucket", lii_member_text(input, "Bucket")));
 
     (void)entry;
-    if ((status == LI_OK || status == LI_E_CONFLICT) && strcmp(lii_member_text(lii_member(input, "VersioningConfiguration"), "Status"), "Enabled") == 0)
+    if ((status == LI_OK || status == LI_E_CONFLICT) &&
+        strcmp(lii_member_text(lii_member(input, "VersioningConfiguration"), "Status"), "Enabled") == 0)
         status = call_and_delete(a, "s3", "PutBucketVersioning", cJSON_Duplicate(input, 1));
     return status;
 }
@@ -132,13 +138,15 @@ static li_status generate_secret(lii_apply *a, cJSON *request)
 {
     cJSON *rules = cJSON_DetachItemFromObjectCaseSensitive(request, "GenerateSecretString"), *output = NULL;
     cJSON *object = cJSON_Parse(lii_member_text(rules, "SecretStringTemplate"));
-    cJSON *key = cJSON_DetachItemFromObjectCaseSensitive(rules, "GenerateStringKey"), *length = lii_member(rules, "PasswordLength");
+    cJSON *key = cJSON_DetachItemFromObjectCaseSensitive(rules, "GenerateStringKey"),
+          *length = lii_member(rules, "PasswordLength");
     li_status status = LI_OK;
     char *text = NULL;
 
     cJSON_DeleteItemFromObjectCaseSensitive(rules, "SecretStringTemplate");
     if (cJSON_IsString(length))
-        cJSON_ReplaceItemInObjectCaseSensitive(rules, "PasswordLength", cJSON_CreateNumber(strtod(length->valuestring, NULL)));
+        cJSON_ReplaceItemInObjectCaseSensitive(rules, "PasswordLength",
+                                               cJSON_CreateNumber(strtod(length->valuestring, NULL)));
     if (rules)
         status = lii_apply_call_service(a, "secretsmanager", "GetRandomPassword", rules, &output);
     if (output && cJSON_IsObject(object) && cJSON_IsString(key) &&
@@ -157,7 +165,8 @@ static li_status generate_secret(lii_apply *a, cJSON *request)
 /* The entry's Id becomes the ARN of the secret. */
 static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
 {
-    cJSON *request = cJSON_Duplicate(input, 1), *which = object_with("SecretId", lii_member_text(input, "Name")), *output;
+    cJSON *request = cJSON_Duplicate(input, 1), *which = object_with("SecretId", lii_member_text(input, "Name")),
+          *output;
     li_status status = lii_apply_call_service(a, "secretsmanager", "DescribeSecret", which, &output);
     int exists = status == LI_OK;
 
@@ -167,7 +176,8 @@ static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
         status = generate_secret(a, request);
         lii_entry_set(which, "SecretString", lii_member_text(request, "SecretString"));
         if (status == LI_OK)
-            status = lii_apply_call_service(a, "secretsmanager", exists ? "UpdateSecret" : "CreateSecret", exists ? which : request, &output);
+            status = lii_apply_call_service(a, "secretsmanager", exists ? "UpdateSecret" : "CreateSecret",
+                                            exists ? which : request, &output);
     }
     if (output)
         lii_entry_set(entry, "Id", lii_member_text(output, "ARN"));
@@ -180,7 +190,7 @@ static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
 static const struct creator {
     const char *call;
     li_status (*create)(lii_apply *a, cJSON *entry, const cJSON *input);
-    int is_event_source;         /* it stays in the engine with LI_APPLY_LOCAL_EVENTS */
+    int is_event_source; /* it stays in the engine with LI_APPLY_LOCAL_EVENTS */
 } creators[] = {
     { "CreateQueue", create_queue, 1 },
     { "CreateStream", create_stream, 1 },
@@ -203,10 +213,11 @@ int lii_apply_remote(lii_apply *a, const char *key, cJSON *entry, const cJSON *i
     if (lii_json_map_get(a->stack->remote, key) && cJSON_Compare(lii_member(entry, "Input"), input, 1))
         return 1;
     status = c->create(a, entry, input);
-    if (status == LI_E_IO || status == LI_E_TIMEOUT)     /* the callback reports an endpoint that is down */
+    if (status == LI_E_IO || status == LI_E_TIMEOUT) /* the callback reports an endpoint that is down */
         lii_json_map_remove(a->stack->remote, key);
     else if (status != LI_E_NOTSUP)
-        lii_entry_set(lii_json_map_add(a->stack->remote, key), "Exists", status == LI_OK || status == LI_E_CONFLICT ? "1" : "");
+        lii_entry_set(lii_json_map_add(a->stack->remote, key), "Exists",
+                      status == LI_OK || status == LI_E_CONFLICT ? "1" : "");
     if (lii_json_map_get(a->stack->remote, key) && status != LI_OK && status != LI_E_CONFLICT)
         lii_apply_report(a, LI_LOG_WARN, "%s: %s", a->op->name, a->why);
     lii_entry_set(entry, "Pending", status == LI_E_IO || status == LI_E_TIMEOUT ? "1" : "");
@@ -220,12 +231,16 @@ int lii_stack_has_remote(const li_stack *stack, const char *key)
 
 int lii_apply_is_postponed(const lii_apply *a, const cJSON *input)
 {
-    const char *arn = lii_member_text(input, "EventSourceArn"), *name = strstr(arn, ":sqs:") ? strrchr(arn, ':') : strchr(arn, '/');
+    const char *arn = lii_member_text(input, "EventSourceArn"),
+               *name = strstr(arn, ":sqs:") ? strrchr(arn, ':') : strchr(arn, '/');
     char key[400];
 
     if (!name || a->options->flags & LI_APPLY_LOCAL_EVENTS)
         return 0;
-    snprintf(key, sizeof key, "%s %.*s", strstr(arn, ":sqs:") ? "CreateQueue" : strstr(arn, ":kinesis:") ? "CreateStream" : "CreateTable",
+    snprintf(key, sizeof key, "%s %.*s",
+             strstr(arn, ":sqs:")       ? "CreateQueue"
+             : strstr(arn, ":kinesis:") ? "CreateStream"
+                                        : "CreateTable",
              (int)strcspn(name + 1, "/"), name + 1);
     return lii_member(lii_json_map_get(a->stack->entries, key), "Pending") != NULL;
 }

@@ -6,7 +6,8 @@
 /* The response is known to be valid JSON, so it is not parsed as a whole. */
 static void take_hash(li_slice json, char hash[LII_HASH_SIZE])
 {
-    size_t len = lii_json_text(lii_json_get(lii_json_root(json.ptr, json.len), "CodeSha256", LI_Z), hash, LII_HASH_SIZE - 1);
+    size_t len =
+        lii_json_text(lii_json_get(lii_json_root(json.ptr, json.len), "CodeSha256", LI_Z), hash, LII_HASH_SIZE - 1);
 
     hash[len < LII_HASH_SIZE ? len : LII_HASH_SIZE - 1] = '\0';
 }
@@ -40,7 +41,8 @@ static void expand(const char *path, const cJSON *input, const char *id, char *o
         path += strcspn(path, "}") + 1;
         value = strcmp(name, "Id") == 0 ? id : lii_member_text(input, name);
         if (value[0])
-            len += (size_t)snprintf(out + len, size - len, "%s%s%s%s", is_query ? "?" : "", is_query ? name : "", is_query ? "=" : "", value);
+            len += (size_t)snprintf(out + len, size - len, "%s%s%s%s", is_query ? "?" : "", is_query ? name : "",
+                                    is_query ? "=" : "", value);
     }
     out[len < size ? len : size - 1] = '\0';
 }
@@ -49,7 +51,9 @@ static int ask(lii_apply *a, const char *route, const cJSON *input, const char *
 {
     char target[1000];
     li_api_header headers[2] = { { li_z("content-type"), li_z("application/json") }, { li_z("host"), { NULL, 0 } } };
-    li_api_request asked = { .size = sizeof asked, .flags = LI_API_OF_HOST, .headers = headers, .n_headers = 2, .document = input };
+    li_api_request asked = {
+        .size = sizeof asked, .flags = LI_API_OF_HOST, .headers = headers, .n_headers = 2, .document = input
+    };
     size_t method = strcspn(route, " ");
 
     r->status = 0;
@@ -62,7 +66,8 @@ static int ask(lii_apply *a, const char *route, const cJSON *input, const char *
     li_api_handle(a->stack->api, &asked, take_response, r);
     if (r->status / 100 == 2)
         return 0;
-    snprintf(a->why, sizeof a->why, "%s", lii_member_text(r->body, lii_member_text(r->body, "Message")[0] ? "Message" : "message"));
+    snprintf(a->why, sizeof a->why, "%s",
+             lii_member_text(r->body, lii_member_text(r->body, "Message")[0] ? "Message" : "message"));
     return -1;
 }
 
@@ -72,7 +77,8 @@ int lii_apply_request(lii_apply *a, const char *route, const cJSON *input, const
     return ask(a, route, input, id, r);
 }
 
-int lii_apply_request_hash(lii_apply *a, const char *route, const cJSON *input, char hash[LII_HASH_SIZE], int32_t *status)
+int lii_apply_request_hash(lii_apply *a, const char *route, const cJSON *input, char hash[LII_HASH_SIZE],
+                           int32_t *status)
 {
     lii_apply_response r = { .hash = hash };
     int result = ask(a, route, input, "", &r);
@@ -90,34 +96,39 @@ static void leave_virtual_host(const cJSON *before, cJSON *input)
     cJSON *list = lii_member(input, member), *each, *next;
     const cJSON *was;
 
-    cJSON_ArrayForEach(was, lii_member(before, member))
-        for (each = strcmp(lii_member_text(was, "Type"), "VIRTUAL_HOST") == 0 && list ? list->child : NULL; each; each = next) {
-            next = each->next;
-            if (cJSON_Compare(was, each, 1))
-                cJSON_Delete(cJSON_DetachItemViaPointer(list, each));
-        }
+    cJSON_ArrayForEach(
+        was, lii_member(before, member)) for (each = strcmp(lii_member_text(was, "Type"), "VIRTUAL_HOST") == 0 && list
+                                                         ? list->child
+                                                         : NULL;
+                                              each; each = next)
+    {
+        next = each->next;
+        if (cJSON_Compare(was, each, 1))
+            cJSON_Delete(cJSON_DetachItemViaPointer(list, each));
+    }
     if (list && !list->child)
         cJSON_DeleteItemFromObjectCaseSensitive(input, member);
 }
 
 void lii_apply_add_defaults(const cJSON *before, cJSON *input)
 {
-    static const char text[] = "{\"Environment\":{\"Variables\":{}},\"Layers\":[],\"Description\":\"\",\"Timeout\":3,\"MemorySize\":128,\"EphemeralStorage\":"
-                               "{\"Size\":512},\"DeadLetterConfig\":{\"TargetArn\":\"\"},\"Enabled\":true,\"MaximumBatchingWindowInSeconds\":0,\"MaximumRetryAttempts\":-1,"
-                               "\"MaximumRecordAgeInSeconds\":-1,\"BisectBatchOnFunctionError\":false,\"ParallelizationFactor\":1,\"TumblingWindowInSeconds\":0,"
-                               "\"FunctionResponseTypes\":[],\"FilterCriteria\":{},\"ScalingConfig\":{},"
-                               "\"TenancyConfig\":null,\"CapacityProviderConfig\":null}";
+    static const char text[] =
+        "{\"Environment\":{\"Variables\":{}},\"Layers\":[],\"Description\":\"\",\"Timeout\":3,\"MemorySize\":128,\"EphemeralStorage\":"
+        "{\"Size\":512},\"DeadLetterConfig\":{\"TargetArn\":\"\"},\"Enabled\":true,\"MaximumBatchingWindowInSeconds\":0,\"MaximumRetryAttempts\":-1,"
+        "\"MaximumRecordAgeInSeconds\":-1,\"BisectBatchOnFunctionError\":false,\"ParallelizationFactor\":1,\"TumblingWindowInSeconds\":0,"
+        "\"FunctionResponseTypes\":[],\"FilterCriteria\":{},\"ScalingConfig\":{},"
+        "\"TenancyConfig\":null,\"CapacityProviderConfig\":null}";
     static const char retention[] = "RetentionPeriodInDays";
     cJSON *defaults = cJSON_Parse(text), *durable = lii_member(input, "DurableConfig");
     const cJSON *each;
 
-    cJSON_ArrayForEach(each, before)
-        if (!lii_member(input, each->string) && lii_member(defaults, each->string))
-            cJSON_AddItemToObject(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
+    cJSON_ArrayForEach(each, before) if (!lii_member(input, each->string) && lii_member(defaults, each->string))
+        cJSON_AddItemToObject(input, each->string, cJSON_DetachItemFromObjectCaseSensitive(defaults, each->string));
     if (lii_member(lii_member(before, "LoggingConfig"), "LogFormat") && !lii_member(input, "LoggingConfig"))
         cJSON_AddStringToObject(cJSON_AddObjectToObject(input, "LoggingConfig"), "LogFormat", "Text");
     if (lii_member(before, "BatchSize") && !lii_member(input, "BatchSize"))
-        cJSON_AddNumberToObject(input, "BatchSize", strstr(lii_member_text(input, "EventSourceArn"), ":sqs:") ? 10 : 100);
+        cJSON_AddNumberToObject(input, "BatchSize",
+                                strstr(lii_member_text(input, "EventSourceArn"), ":sqs:") ? 10 : 100);
     if (cJSON_IsObject(durable) && !lii_member(durable, retention) &&
         lii_member(lii_member(before, "DurableConfig"), retention))
         cJSON_AddNumberToObject(durable, retention, 14);

@@ -11,8 +11,8 @@ static int is_stage_at(const char *path, const char *stage)
 {
     size_t len = strlen(stage);
 
-    return path[0] == '/' && strncmp(path + 1, stage, len) == 0 && !isalnum((unsigned char)path[len + 1]) && path[len + 1] != '-' &&
-           path[len + 1] != '_';
+    return path[0] == '/' && strncmp(path + 1, stage, len) == 0 && !isalnum((unsigned char)path[len + 1]) &&
+           path[len + 1] != '-' && path[len + 1] != '_';
 }
 
 /* For a WebSocket, "ws" replaces the "http" of the URL. */
@@ -107,7 +107,8 @@ static void give_variables(const lii_apply *a, const char *id, cJSON *input)
 static void choose_layers(lii_apply *a, cJSON *input)
 {
     cJSON *layers = lii_member(input, "Layers"), *layer;
-    const char *wrapper = lii_member_text(lii_member(lii_member(input, "Environment"), "Variables"), "AWS_LAMBDA_EXEC_WRAPPER");
+    const char *wrapper =
+        lii_member_text(lii_member(lii_member(input, "Environment"), "Variables"), "AWS_LAMBDA_EXEC_WRAPPER");
     int i = 0;
 
     while ((layer = cJSON_GetArrayItem(layers, i)) != NULL) {
@@ -115,7 +116,8 @@ static void choose_layers(lii_apply *a, cJSON *input)
         char key[300];
         const cJSON *entry;
 
-        snprintf(key, sizeof key, "PublishLayerVersion %.*s", mark ? (int)strcspn(mark + 7, ":") : 0, mark ? mark + 7 : "");
+        snprintf(key, sizeof key, "PublishLayerVersion %.*s", mark ? (int)strcspn(mark + 7, ":") : 0,
+                 mark ? mark + 7 : "");
         entry = lii_json_map_get(a->stack->entries, key);
         if (entry) {
             cJSON_ReplaceItemInArray(layers, i++, cJSON_CreateString(lii_member_text(entry, "Id")));
@@ -126,10 +128,12 @@ static void choose_layers(lii_apply *a, cJSON *input)
             continue;
         }
         if (!a->is_listing && a->n_errors == 0)
-            lii_apply_report(a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function %s without it; %s", arn,
-                             strncmp(wrapper, "/opt/", 5) == 0 ? "may not find its AWS_LAMBDA_EXEC_WRAPPER" : "runs",
-                             a->options->has_layer ? "give a local copy with --layer ARN=PATH"
-                                                   : "install the layer's packages beside the function, or add a LayerVersion with a local copy");
+            lii_apply_report(
+                a, LI_LOG_WARN, "the layer %.300s is not in this template, so the function %s without it; %s", arn,
+                strncmp(wrapper, "/opt/", 5) == 0 ? "may not find its AWS_LAMBDA_EXEC_WRAPPER" : "runs",
+                a->options->has_layer
+                    ? "give a local copy with --layer ARN=PATH"
+                    : "install the layer's packages beside the function, or add a LayerVersion with a local copy");
         cJSON_DeleteItemFromArray(layers, i);
     }
 }
@@ -142,7 +146,8 @@ static void choose_version(const lii_apply *a, cJSON *input)
     snprintf(key, sizeof key, "PublishVersion %.200s", lii_member_text(input, "FunctionName"));
     version = lii_member_text(lii_json_map_get(a->stack->entries, key), "Id");
     if (strcmp(lii_member_text(input, "FunctionVersion"), "$LATEST") != 0)
-        cJSON_ReplaceItemInObjectCaseSensitive(input, "FunctionVersion", cJSON_CreateString(version[0] ? version : "$LATEST"));
+        cJSON_ReplaceItemInObjectCaseSensitive(input, "FunctionVersion",
+                                               cJSON_CreateString(version[0] ? version : "$LATEST"));
 }
 
 /* A C handler that is registered under the function's logical ID or Handler takes the place of its code. */

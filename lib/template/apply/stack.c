@@ -14,9 +14,7 @@ static int is_saved_stack(const cJSON *entries)
 {
     const cJSON *entry;
 
-    cJSON_ArrayForEach(entry, entries)
-        if (!lii_member_text(entry, "Call")[0])
-            return 0;
+    cJSON_ArrayForEach(entry, entries) if (!lii_member_text(entry, "Call")[0]) return 0;
     return cJSON_IsObject(entries);
 }
 
@@ -43,8 +41,7 @@ li_status li_stack_load(li_stack *stack, const char *saved, li_error *err)
     lii_json_map_free(stack->urls);
     stack->entries = entries;
     stack->urls = urls;
-    cJSON_ArrayForEach(entry, stack->entries->object)
-        lii_entry_note_url(stack, entry, 1);
+    cJSON_ArrayForEach(entry, stack->entries->object) lii_entry_note_url(stack, entry, 1);
     return LI_OK;
 }
 
@@ -95,16 +92,19 @@ static int is_changed_function(const li_stack *stack, const cJSON *entry)
 {
     static const char prefix[] = "CreateFunction ";
 
-    return entry->string && strncmp(entry->string, prefix, sizeof prefix - 1) == 0 && lii_json_map_get(stack->changed, entry->string + sizeof prefix - 1);
+    return entry->string && strncmp(entry->string, prefix, sizeof prefix - 1) == 0 &&
+           lii_json_map_get(stack->changed, entry->string + sizeof prefix - 1);
 }
 
-static li_status visit(const li_stack *stack, const cJSON *entries, void (*each)(void *user, const li_stack_resource *resource), void *user)
+static li_status visit(const li_stack *stack, const cJSON *entries,
+                       void (*each)(void *user, const li_stack_resource *resource), void *user)
 {
     li_stack_resource resource;
     const cJSON *entry;
     char *input;
 
-    cJSON_ArrayForEach(entry, entries) {
+    cJSON_ArrayForEach(entry, entries)
+    {
         input = cJSON_PrintUnformatted(lii_member(entry, "Input"));
         if (!input)
             return LI_E_NOMEM;

@@ -12,7 +12,7 @@ typedef struct lii_feed {
     struct lii_feed *next;
     li_engine *engine;
     const li_apply_options *options;
-    int is_raw;                  /* the message alone, without the notification around it */
+    int is_raw; /* the message alone, without the notification around it */
     char target[];
 } feed;
 
@@ -23,7 +23,8 @@ static li_status discard(void *self, const char *data, size_t len)
 }
 
 /* LI_E_NOTSUP: SQS has no endpoint, so the queue is a local one. */
-static li_status send_remote(const feed *f, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
+static li_status send_remote(const feed *f, const char *name, const char *group, const char *text,
+                             const li_record_attribute *attributes, size_t n)
 {
     cJSON *body = cJSON_CreateObject(), *list = cJSON_AddObjectToObject(body, "MessageAttributes"), *one;
     const li_writer output = { discard, NULL };
@@ -40,7 +41,8 @@ static li_status send_remote(const feed *f, const char *name, const char *group,
     for (i = 0; i < n; i++) {
         one = cJSON_AddObjectToObject(list, attributes[i].name.ptr);
         cJSON_AddStringToObject(one, "DataType", attributes[i].type.ptr);
-        cJSON_AddStringToObject(one, strcmp(attributes[i].type.ptr, "Binary") == 0 ? "BinaryValue" : "StringValue", attributes[i].value.ptr);
+        cJSON_AddStringToObject(one, strcmp(attributes[i].type.ptr, "Binary") == 0 ? "BinaryValue" : "StringValue",
+                                attributes[i].value.ptr);
     }
     sent = cJSON_PrintUnformatted(body);
     status = sent ? f->options->service(f->options->user, "sqs", "SendMessage", sent, &output, &err) : LI_E_NOMEM;
@@ -49,7 +51,8 @@ static li_status send_remote(const feed *f, const char *name, const char *group,
     return status;
 }
 
-static li_status send_message(const feed *f, const char *name, const char *group, const char *text, const li_record_attribute *attributes, size_t n)
+static li_status send_message(const feed *f, const char *name, const char *group, const char *text,
+                              const li_record_attribute *attributes, size_t n)
 {
     li_local_send message = LI_LOCAL_SEND_INIT;
     li_status status = f->options->service ? send_remote(f, name, group, text, attributes, n) : LI_E_NOTSUP;
@@ -61,7 +64,8 @@ static li_status send_message(const feed *f, const char *name, const char *group
     message.group = li_z(group);
     message.attributes = attributes;
     message.n_attributes = n;
-    return li_local_queue_find(f->engine, name, LI_Z, &queue) == LI_OK ? li_local_queue_send_message(queue, &message) : LI_E_NOT_FOUND;
+    return li_local_queue_find(f->engine, name, LI_Z, &queue) == LI_OK ? li_local_queue_send_message(queue, &message)
+                                                                       : LI_E_NOT_FOUND;
 }
 
 static void rename_member(cJSON *map, const char *from, const char *to)
@@ -83,12 +87,12 @@ static li_status send_notification(const feed *f, const char *name, cJSON *sns)
     char *text;
 
     if (f->is_raw) {
-        cJSON_ArrayForEach(each, lii_member(sns, "MessageAttributes"))
-            if (n < MOST) {
-                attributes[n].name = li_z(each->string);
-                attributes[n].type = li_z(lii_member_text(each, "Type"));
-                attributes[n++].value = li_z(lii_member_text(each, "Value"));
-            }
+        cJSON_ArrayForEach(each, lii_member(sns, "MessageAttributes")) if (n < MOST)
+        {
+            attributes[n].name = li_z(each->string);
+            attributes[n].type = li_z(lii_member_text(each, "Type"));
+            attributes[n++].value = li_z(lii_member_text(each, "Value"));
+        }
         return send_message(f, name, "topic", lii_member_text(sns, "Message"), attributes, n);
     }
     rename_member(sns, "SigningCertUrl", "SigningCertURL");
@@ -112,8 +116,10 @@ static void published(void *invocation, const li_trigger_answer *a)
 static li_status publish(const feed *f, li_invocation *invocation, const char *text)
 {
     cJSON *message = cJSON_CreateObject();
-    char *json = cJSON_AddStringToObject(message, "topic", f->target) && cJSON_AddStringToObject(message, "message", text)
-                     ? cJSON_PrintUnformatted(message) : NULL;
+    char *json = cJSON_AddStringToObject(message, "topic", f->target) &&
+                         cJSON_AddStringToObject(message, "message", text)
+                     ? cJSON_PrintUnformatted(message)
+                     : NULL;
     li_status status = LI_E_NOMEM;
 
     li_invocation_retain(invocation);
@@ -155,7 +161,10 @@ static void name_function(const char *target, int is_raw, char name[NAME_SIZE])
 {
     char *dot;
 
-    snprintf(name, NAME_SIZE, "to-%.50s%s", strrchr(target, ':') + 1, is_raw ? "-raw" : strstr(target, ":sns:") ? "-topic" : "");
+    snprintf(name, NAME_SIZE, "to-%.50s%s", strrchr(target, ':') + 1,
+             is_raw                    ? "-raw"
+             : strstr(target, ":sns:") ? "-topic"
+                                       : "");
     while ((dot = strchr(name, '.')) != NULL)
         *dot = '-';
 }
@@ -192,8 +201,8 @@ static void upgrade(lii_apply *a, const char *target, int is_raw)
     char name[NAME_SIZE];
 
     name_function(target, is_raw, name);
-    if (li_function_describe(engine, name, LI_Z, NULL, 0, &info, NULL) != LI_OK || info.is_bound || strncmp(info.binding, "c:", 2) != 0 ||
-        strcmp(info.binding + 2, name) != 0)
+    if (li_function_describe(engine, name, LI_Z, NULL, 0, &info, NULL) != LI_OK || info.is_bound ||
+        strncmp(info.binding, "c:", 2) != 0 || strcmp(info.binding + 2, name) != 0)
         return;
     if (li_event_each(engine, name, LI_Z, NULL, 0, 0, 1, note_event, &has_events, NULL) == LI_OK && !has_events)
         li_function_remove(engine, name, LI_Z, NULL);
@@ -205,7 +214,8 @@ void lii_feeds_upgrade(lii_apply *a)
 {
     const cJSON *entry, *input;
 
-    cJSON_ArrayForEach(entry, a->stack->entries->object) {
+    cJSON_ArrayForEach(entry, a->stack->entries->object)
+    {
         input = lii_member(entry, "Input");
         if (strcmp(lii_member_text(entry, "Call"), "AddFeed") == 0 && strchr(lii_member_text(input, "TargetArn"), ':'))
             upgrade(a, lii_member_text(input, "TargetArn"), lii_member(input, "Raw") != NULL);

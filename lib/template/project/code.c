@@ -7,7 +7,7 @@
 typedef struct code_search {
     li_project *project;
     const char *id, *runtime;
-    const cJSON *code;           /* li_template_call.code */
+    const cJSON *code; /* li_template_call.code */
     li_error *err;
 } code_search;
 
@@ -90,7 +90,8 @@ static void choose_folder(const code_search *search)
 {
     li_project *p = search->project;
     lii_code_location *location = &p->location;
-    const char *method = lii_member_text(search->code, "BuildMethod"), *uri = lii_member_text(lii_json_map_get(p->builds, search->id), "CodeUri");
+    const char *method = lii_member_text(search->code, "BuildMethod"),
+               *uri = lii_member_text(lii_json_map_get(p->builds, search->id), "CodeUri");
     /* a runtime as the method only installs packages */
     int is_compiled = !is_script(search->runtime) || (method[0] && !is_script(method));
     char build[2 * LII_PATH_SIZE], bootstrap[LII_PATH_SIZE + 20];
@@ -105,13 +106,16 @@ static void choose_folder(const code_search *search)
     if ((shown = strstr(location->folder, "/.aws-sam/build/")) != NULL)
         put_text(location->name, sizeof location->name, shown + 1);
     if (is_compiled)
-        location->code.is_unbuilt = !has_build && search->runtime[0] && !lii_file_exists(bootstrap, NULL) && !strstr(p->folder, "/.aws-sam/");
+        location->code.is_unbuilt = !has_build && search->runtime[0] && !lii_file_exists(bootstrap, NULL) &&
+                                    !strstr(p->folder, "/.aws-sam/");
     else if (has_build)
-        snprintf(location->packages, sizeof location->packages, "%.*s%s", LII_PATH_SIZE - 20, build, search->runtime[0] == 'n' ? "/node_modules" : "");
+        snprintf(location->packages, sizeof location->packages, "%.*s%s", LII_PATH_SIZE - 20, build,
+                 search->runtime[0] == 'n' ? "/node_modules" : "");
     else if (has_packages(&p->source, search->runtime[0]))
         location->code.note = "run `sam build` to install its dependencies";
     if (location->code.is_unbuilt)
-        snprintf(location->missing, sizeof location->missing, "%.255s is not built: run `sam build` in the template's directory", search->id);
+        snprintf(location->missing, sizeof location->missing,
+                 "%.255s is not built: run `sam build` in the template's directory", search->id);
 }
 
 /* ---- a path */
@@ -136,7 +140,8 @@ static int is_source_file(const char *path)
 {
     const char *dot = strrchr(path, '.');
 
-    return dot && (strcmp(dot, ".py") == 0 || strcmp(dot, ".js") == 0 || strcmp(dot, ".mjs") == 0 || strcmp(dot, ".cjs") == 0);
+    return dot &&
+           (strcmp(dot, ".py") == 0 || strcmp(dot, ".js") == 0 || strcmp(dot, ".mjs") == 0 || strcmp(dot, ".cjs") == 0);
 }
 
 static li_status locate_path(const code_search *search, const char *uri)
@@ -148,13 +153,14 @@ static li_status locate_path(const code_search *search, const char *uri)
     put_text(location->name, sizeof location->name, uri);
     if (why)
         return lii_error(search->err, LI_E_NOT_FOUND, LI_DETAIL_NONE, uri, "CodeUri %s: %s", uri, why);
-    if (!s->info.is_folder && is_source_file(uri)) {     /* `sam deploy` zips it; here it runs from its folder */
+    if (!s->info.is_folder && is_source_file(uri)) { /* `sam deploy` zips it; here it runs from its folder */
         *strrchr(location->path, '/') = '\0';
         why = find_source(s, location->path);
     }
     if (why || (!s->info.is_folder && !lii_file_begins_with(s->real, "PK")))
         return lii_error(search->err, LI_E_NOT_FOUND, LI_DETAIL_NONE, uri,
-                         "CodeUri %s must be a directory or a zip file; give the directory that contains this file", uri);
+                         "CodeUri %s must be a directory or a zip file; give the directory that contains this file",
+                         uri);
     if (s->info.is_folder) {
         choose_folder(search);
     } else {
@@ -168,7 +174,8 @@ static li_status locate_path(const code_search *search, const char *uri)
 static li_status locate_stored(const code_search *search)
 {
     li_project *p = search->project;
-    const char *key = lii_member_text(lii_member(search->code, "Code"), "S3Key"), *name = strrchr(key, '/') ? strrchr(key, '/') + 1 : key;
+    const char *key = lii_member_text(lii_member(search->code, "Code"), "S3Key"),
+               *name = strrchr(key, '/') ? strrchr(key, '/') + 1 : key;
     char path[2 * LII_PATH_SIZE];
 
     if (key[0] && lii_file_exists(make_absolute(p, name, path), NULL))
@@ -202,12 +209,19 @@ static li_status locate(const code_search *search)
 static void clear_location(lii_code_location *l)
 {
     l->path[0] = l->folder[0] = l->packages[0] = l->name[0] = l->missing[0] = '\0';
-    l->code = (li_project_code){ .size = sizeof l->code, .path = l->path, .source = "", .folder = l->folder, .packages = l->packages, .zip = "",
-                                 .missing = l->missing, .name = l->name, .note = "" };
+    l->code = (li_project_code){ .size = sizeof l->code,
+                                 .path = l->path,
+                                 .source = "",
+                                 .folder = l->folder,
+                                 .packages = l->packages,
+                                 .zip = "",
+                                 .missing = l->missing,
+                                 .name = l->name,
+                                 .note = "" };
 }
 
-li_status li_project_locate_code(li_project *p, const li_template_call *call, const char *input, const char *path, const li_project_code **out,
-                                 li_error *err)
+li_status li_project_locate_code(li_project *p, const li_template_call *call, const char *input, const char *path,
+                                 const li_project_code **out, li_error *err)
 {
     char real[LII_PATH_SIZE];
     cJSON *members, *code;
@@ -222,7 +236,7 @@ li_status li_project_locate_code(li_project *p, const li_template_call *call, co
     clear_location(&p->location);
     if (!members || (call->code && !code))
         status = lii_no_memory(err, "the location of code");
-    else                         /* the caller's path is relative to the current directory */
+    else /* the caller's path is relative to the current directory */
         status = path ? locate_path(&search, lii_path_resolve(path, real) ? path : real) : locate(&search);
     cJSON_Delete(members);
     cJSON_Delete(code);

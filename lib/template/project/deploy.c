@@ -4,7 +4,8 @@
 #include "template/project/project.h"
 
 /* The package is a placeholder that holds the location, so functions with the same code share it. */
-static li_status name_code(void *user, const li_template_call *call, const char *input, li_stack_code *code, li_error *err)
+static li_status name_code(void *user, const li_template_call *call, const char *input, li_stack_code *code,
+                           li_error *err)
 {
     const li_project_code *found = lii_project_find_code(user, call, input);
 
@@ -20,7 +21,8 @@ static void add_report(void *user, int32_t level, size_t index, const li_templat
     li_project *p = user;
 
     if (level != LI_LOG_INFO)
-        lii_project_add_problem(p, level == LI_LOG_ERROR, p->paths.items[call ? index : 0], call ? call->line : 0, 0, "%s", text);
+        lii_project_add_problem(p, level == LI_LOG_ERROR, p->paths.items[call ? index : 0], call ? call->line : 0, 0,
+                                "%s", text);
 }
 
 li_status li_project_apply(li_project *p, li_stack *stack, const li_apply_options *options, li_error *err)
@@ -31,15 +33,17 @@ li_status li_project_apply(li_project *p, li_stack *stack, const li_apply_option
     if (!p)
         return lii_is_null(err, "project");
     if (p->templates.n == 0)
-        return lii_error(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL, "the project cannot be applied, because it was read with %s",
+        return lii_error(err, LI_E_MISUSE, LI_DETAIL_NONE, NULL,
+                         "the project cannot be applied, because it was read with %s",
                          p->flags & LI_PROJECT_CONFIG_ONLY ? "LI_PROJECT_CONFIG_ONLY" : "errors");
     hooks.variables = p->variables;
     hooks.is_embedded = !(p->flags & LI_PROJECT_COMMAND_LINE);
     lii_project_drop_problems(p, p->n_read_problems);
     p->is_out_of_memory = 0;
-    p->source.path[0] = '\0';    /* the files may have changed since the last apply */
+    p->source.path[0] = '\0'; /* the files may have changed since the last apply */
     lii_json_map_free(p->assets);
     p->assets = NULL;
-    status = lii_apply_templates(stack, (const li_template *const *)p->templates.items, p->templates.n, options, &hooks, err);
+    status = lii_apply_templates(stack, (const li_template *const *)p->templates.items, p->templates.n, options, &hooks,
+                                 err);
     return status == LI_OK && p->is_out_of_memory ? lii_no_memory(err, "the problems of a project") : status;
 }

@@ -6,9 +6,9 @@
 
 static const struct resource_kind {
     const char *call, *type;
-    const char *name;            /* the member of the input that has the name */
-    const char *service, *prefix;        /* of the ARN, around the region and the account */
-    int is_remote;               /* only another service can create it */
+    const char *name;             /* the member of the input that has the name */
+    const char *service, *prefix; /* of the ARN, around the region and the account */
+    int is_remote;                /* only another service can create it */
 } resource_kinds[] = {
     { "CreateFunction", "function", "FunctionName", "lambda", "function:", 0 },
     { "PublishLayerVersion", "layer", "LayerName", "lambda", "layer:", 0 },
@@ -26,12 +26,12 @@ static const struct resource_kind {
 
 typedef struct description {
     li_project *project;
-    const li_stack *stack;       /* may be NULL */
+    const li_stack *stack; /* may be NULL */
     cJSON *resources;
-    lii_json_map *function_ids;  /* the logical IDs of the functions */
-    lii_json_map *urls;          /* the Url of each function that has one, by its name */
-    lii_json_map *routes;        /* the Routes of each API, by its ID */
-    int is_failed;               /* memory ran out */
+    lii_json_map *function_ids; /* the logical IDs of the functions */
+    lii_json_map *urls;         /* the Url of each function that has one, by its name */
+    lii_json_map *routes;       /* the Routes of each API, by its ID */
+    int is_failed;              /* memory ran out */
 } description;
 
 /* Takes value. Returns it, or NULL. name is not copied; it is NULL for a list. */
@@ -63,7 +63,9 @@ static void note_route(description *d, const cJSON *input)
         return;
     api = lii_json_map_add(d->routes, lii_member_text(options, "apiId"));
     snprintf(route, sizeof route, "%s %s", lii_member_text(options, "method"), path);
-    add_string(d, lii_member(api, "Routes") ? lii_member(api, "Routes") : add_item(d, api, "Routes", cJSON_CreateArray()), NULL, key[0] ? key : route);
+    add_string(d,
+               lii_member(api, "Routes") ? lii_member(api, "Routes") : add_item(d, api, "Routes", cJSON_CreateArray()),
+               NULL, key[0] ? key : route);
 }
 
 static void index_project(description *d)
@@ -85,7 +87,8 @@ static void index_project(description *d)
     }
     for (entry = d->stack ? d->stack->entries->object->child : NULL; entry; entry = entry->next)
         if (lii_member(entry, "Url"))
-            add_string(d, lii_json_map_add(d->urls, lii_member_text(lii_member(entry, "Input"), "FunctionName")), "Url", lii_member_text(entry, "Url"));
+            add_string(d, lii_json_map_add(d->urls, lii_member_text(lii_member(entry, "Input"), "FunctionName")), "Url",
+                       lii_member_text(entry, "Url"));
 }
 
 /* ---- one resource */
@@ -108,16 +111,20 @@ static void add_code(description *d, cJSON *resource, const li_template_call *ca
 }
 
 /* The entry of a layer or a secret has its ARN. */
-static void add_arn(description *d, cJSON *resource, const struct resource_kind *kind, const char *name, const cJSON *entry)
+static void add_arn(description *d, cJSON *resource, const struct resource_kind *kind, const char *name,
+                    const cJSON *entry)
 {
     int is_layer = strcmp(kind->type, "layer") == 0, is_global = strcmp(kind->type, "bucket") == 0;
     char arn[2400];
 
     if (!kind->service)
         return;
-    snprintf(arn, sizeof arn, "arn:aws:%s:%s:%s:%s%s%s", kind->service, is_global ? "" : d->project->region, is_global ? "" : d->project->account,
-             kind->prefix, name + (name[0] == '/' && strcmp(kind->type, "parameter") == 0), is_layer ? ":1" : "");
-    add_string(d, resource, "Arn", (is_layer || strcmp(kind->type, "secret") == 0) && lii_member(entry, "Id") ? lii_member_text(entry, "Id") : arn);
+    snprintf(arn, sizeof arn, "arn:aws:%s:%s:%s:%s%s%s", kind->service, is_global ? "" : d->project->region,
+             is_global ? "" : d->project->account, kind->prefix,
+             name + (name[0] == '/' && strcmp(kind->type, "parameter") == 0), is_layer ? ":1" : "");
+    add_string(d, resource, "Arn",
+               (is_layer || strcmp(kind->type, "secret") == 0) && lii_member(entry, "Id") ? lii_member_text(entry, "Id")
+                                                                                          : arn);
 }
 
 /* The entry has the ARN of a stream that another service has. */
@@ -150,7 +157,8 @@ static void add_url(description *d, cJSON *resource, const char *type, const cha
 
 static void add_resource(description *d, const struct resource_kind *kind, const li_template_call *call)
 {
-    cJSON *resource = add_item(d, d->resources, NULL, cJSON_CreateObject()), *written = cJSON_Parse(call->input), *own = NULL, *routes;
+    cJSON *resource = add_item(d, d->resources, NULL, cJSON_CreateObject()), *written = cJSON_Parse(call->input),
+          *own = NULL, *routes;
     const char *name = lii_member_text(written, kind->name);
     int is_function = strcmp(kind->type, "function") == 0, is_api = strcmp(kind->type, "api") == 0;
     const cJSON *entry, *input;
@@ -159,12 +167,15 @@ static void add_resource(description *d, const struct resource_kind *kind, const
     snprintf(key, sizeof key, "%s %s", call->name, name);
     entry = d->stack ? lii_json_map_get(d->stack->entries, key) : NULL;
     input = entry ? lii_entry_input(entry, &own) : written;
-    add_string(d, resource, "LogicalId", !is_function && lii_json_map_get(d->function_ids, call->logical_id) ? name : call->logical_id);
+    add_string(d, resource, "LogicalId",
+               !is_function && lii_json_map_get(d->function_ids, call->logical_id) ? name : call->logical_id);
     add_string(d, resource, "Type", kind->type);
     add_string(d, resource, "Name", name);
     add_arn(d, resource, kind, name, entry);
     add_item(d, resource, "Input", cJSON_Duplicate(input, 1));
-    add_item(d, resource, "IsCreated", cJSON_CreateBool(is_api ? d->stack != NULL : entry && (!kind->is_remote || lii_stack_has_remote(d->stack, key))));
+    add_item(d, resource, "IsCreated",
+             cJSON_CreateBool(is_api ? d->stack != NULL
+                                     : entry && (!kind->is_remote || lii_stack_has_remote(d->stack, key))));
     add_url(d, resource, kind->type, name, input);
     if (is_api) {
         routes = cJSON_DetachItemFromObjectCaseSensitive(lii_json_map_get(d->routes, name), "Routes");
@@ -237,8 +248,7 @@ static void describe_into(description *d, cJSON *root)
     d->resources = add_item(d, root, "Resources", cJSON_CreateArray());
     outputs = add_item(d, root, "Outputs", cJSON_CreateObject());
     parameters = add_item(d, root, "Parameters", cJSON_CreateArray());
-    cJSON_ArrayForEach(each, d->project->parameters->object)
-        add_string(d, parameters, NULL, each->string);
+    cJSON_ArrayForEach(each, d->project->parameters->object) add_string(d, parameters, NULL, each->string);
     index_project(d);
     add_calls(d, outputs, add_item(d, root, "Skipped", cJSON_CreateArray()));
     add_problems(d, add_item(d, root, "Problems", cJSON_CreateArray()));

@@ -42,7 +42,8 @@ static const char *read_value(lii_buf *out, const char *c, const cJSON *variable
     char quote = *c == '"' || *c == '\'' ? *c++ : '\0';
     const char *escape;
 
-    while (*c && out->status == LI_OK && (quote ? *c != quote : *c != '\n' && !(*c == '#' && isblank((unsigned char)c[-1])))) {
+    while (*c && out->status == LI_OK &&
+           (quote ? *c != quote : *c != '\n' && !(*c == '#' && isblank((unsigned char)c[-1])))) {
         escape = quote && c[0] == '\\' && c[1] ? memchr(names, c[1], quote == '"' ? sizeof names - 1 : 2) : NULL;
         if (c[0] == '$' && c[1] == '{') {
             c = add_reference(out, c, variables);
@@ -108,9 +109,8 @@ static const char *read_json(const char **at, cJSON **all)
     if (!*all)
         return "invalid JSON";
     *at = start;
-    cJSON_ArrayForEach(each, *all)
-        if (!cJSON_IsObject(each))
-            return "each top-level value must be an object of environment variables";
+    cJSON_ArrayForEach(
+        each, *all) if (!cJSON_IsObject(each)) return "each top-level value must be an object of environment variables";
     return cJSON_IsObject(*all) ? NULL : "the JSON is not an object";
 }
 
@@ -127,8 +127,9 @@ void lii_env_file_read(li_project *p, const char *path)
     for (c = text; c < at; c++)
         line += *c == '\n';
     if (why)
-        lii_project_add_problem(p, 1, path, line, 0, "%s; %s expects lines of NAME=VALUE, or a JSON object such as "
-                                "{\"Parameters\":{\"NAME\":\"VALUE\"},\"FUNCTION\":{\"NAME\":\"VALUE\"}}", why,
-                                lii_project_option_name(p, "--env-vars", "env_vars"));
+        lii_project_add_problem(p, 1, path, line, 0,
+                                "%s; %s expects lines of NAME=VALUE, or a JSON object such as "
+                                "{\"Parameters\":{\"NAME\":\"VALUE\"},\"FUNCTION\":{\"NAME\":\"VALUE\"}}",
+                                why, lii_project_option_name(p, "--env-vars", "env_vars"));
     free(text);
 }

@@ -13,7 +13,8 @@ enum { PROBLEMS_MAX = 10000, PROBLEM_SIZE = 2 * LII_PATH_SIZE };
 int lii_project_append(li_project *p, lii_pointers *list, void *item)
 {
     size_t capacity = list->n < list->capacity ? list->capacity : 2 * list->capacity + 8;
-    void **items = item && capacity > list->capacity ? (void **)realloc((void *)list->items, capacity * sizeof *items) : list->items;
+    void **items = item && capacity > list->capacity ? (void **)realloc((void *)list->items, capacity * sizeof *items)
+                                                     : list->items;
 
     if (!item || !items) {
         p->is_out_of_memory = 1;
@@ -25,7 +26,8 @@ int lii_project_append(li_project *p, lii_pointers *list, void *item)
     return 1;
 }
 
-void lii_project_add_problem(li_project *p, int is_error, const char *file, uint32_t line, uint32_t column, const char *format, ...)
+void lii_project_add_problem(li_project *p, int is_error, const char *file, uint32_t line, uint32_t column,
+                             const char *format, ...)
 {
     char text[PROBLEM_SIZE], *strings;
     li_project_problem *problem;
@@ -43,7 +45,8 @@ void lii_project_add_problem(li_project *p, int is_error, const char *file, uint
         return;
     }
     strings = (char *)(problem + 1);
-    *problem = (li_project_problem){ .size = sizeof *problem, .line = line, .column = column, .is_error = is_error != 0 };
+    *problem =
+        (li_project_problem){ .size = sizeof *problem, .line = line, .column = column, .is_error = is_error != 0 };
     problem->file = memcpy(strings, file, strlen(file) + 1);
     problem->text = memcpy(strings + strlen(file) + 1, text, strlen(text) + 1);
 }
@@ -74,7 +77,8 @@ char *lii_project_read_text(li_project *p, const char *path)
 
     lii_project_note_file(p, path);
     if (!text || strlen(text) != len) {
-        lii_project_add_problem(p, 1, path, 0, 0, "%s", text ? "the file is not UTF-8 text; if it is UTF-16, save it as UTF-8" : why);
+        lii_project_add_problem(p, 1, path, 0, 0, "%s",
+                                text ? "the file is not UTF-8 text; if it is UTF-16, save it as UTF-8" : why);
         free(text);
         return NULL;
     }
@@ -90,7 +94,7 @@ const char *lii_project_option_name(const li_project *p, const char *flag, const
 
 const li_template_call *lii_project_next_call(const li_project *p, lii_call_cursor *at)
 {
-    for (; at->template < p->templates.n; at->template++, at->next = 0) {
+    for (; at->template <p->templates.n; at->template ++, at->next = 0) {
         const li_template_call *call = li_template_get_call(p->templates.items[at->template], at->next++);
 
         if (call)
@@ -131,7 +135,7 @@ static void read_project(li_project *p, const char *path, const li_project_optio
     const char *env_file;
 
     lii_project_find(p, path);
-    if (p->folder[0])            /* otherwise the template is missing, which reading it reports */
+    if (p->folder[0]) /* otherwise the template is missing, which reading it reports */
         lii_samconfig_read(p, o->config_env ? o->config_env : "default", &config);
     env_file = o->env_file ? o->env_file : config.env_vars;
     if (!(p->flags & LI_PROJECT_CONFIG_ONLY)) {

@@ -19,10 +19,10 @@ typedef struct lii_pointers {
 
 /* What is at a code path. Functions often share a path, so code.c remembers the last one. */
 typedef struct lii_code_source {
-    char path[2 * LII_PATH_SIZE];        /* "": nothing is remembered */
+    char path[2 * LII_PATH_SIZE]; /* "": nothing is remembered */
     char real[LII_PATH_SIZE];
     lii_file_info info;
-    char asked;                  /* 'p' or 'n': has_packages is about Python or Node */
+    char asked; /* 'p' or 'n': has_packages is about Python or Node */
     int has_packages;
 } lii_code_source;
 
@@ -33,22 +33,22 @@ typedef struct lii_code_location {
 } lii_code_location;
 
 struct li_project {
-    uint32_t flags;              /* LI_PROJECT_* */
+    uint32_t flags; /* LI_PROJECT_* */
     int is_out_of_memory;
     char *account, *region, *endpoint;
-    char folder[LII_PATH_SIZE];  /* of the first template */
+    char folder[LII_PATH_SIZE]; /* of the first template */
     char config_region[64];
-    lii_pointers paths;          /* of the templates; the output folder of CDK may have several */
-    lii_pointers templates;      /* li_template, one for each path; none after an error */
-    lii_pointers files;          /* the keys of file_set */
-    lii_pointers problems;       /* li_project_problem */
-    size_t n_read_problems;      /* the others are those of the last apply */
+    lii_pointers paths;     /* of the templates; the output folder of CDK may have several */
+    lii_pointers templates; /* li_template, one for each path; none after an error */
+    lii_pointers files;     /* the keys of file_set */
+    lii_pointers problems;  /* li_project_problem */
+    size_t n_read_problems; /* the others are those of the last apply */
     size_t n_errors;
     lii_json_map *file_set;
-    lii_json_map *parameters;    /* those that the templates declare */
-    lii_json_map *builds;        /* the CodeUri that `sam build` has given to each logical ID */
-    lii_json_map *assets;        /* the Path of each of CDK's assets, by its hash; NULL: not read yet */
-    cJSON *variables;            /* of the file of environment variables; NULL: none */
+    lii_json_map *parameters; /* those that the templates declare */
+    lii_json_map *builds;     /* the CodeUri that `sam build` has given to each logical ID */
+    lii_json_map *assets;     /* the Path of each of CDK's assets, by its hash; NULL: not read yet */
+    cJSON *variables;         /* of the file of environment variables; NULL: none */
     lii_code_source source;
     lii_code_location location;
 };
@@ -56,8 +56,8 @@ struct li_project {
 /* ---- project.c */
 /* Returns 0 and notes it in the project if item is NULL or memory runs out. The caller then still owns the item. */
 int lii_project_append(li_project *p, lii_pointers *list, void *item);
-void lii_project_add_problem(li_project *p, int is_error, const char *file, uint32_t line, uint32_t column, const char *format, ...)
-    __attribute__((format(printf, 6, 7)));
+void lii_project_add_problem(li_project *p, int is_error, const char *file, uint32_t line, uint32_t column,
+                             const char *format, ...) __attribute__((format(printf, 6, 7)));
 void lii_project_drop_problems(li_project *p, size_t n_kept);
 void lii_project_note_file(li_project *p, const char *path);
 /* Read a file of text, without its byte-order mark. The caller frees it. NULL: a problem was added. */
@@ -76,13 +76,13 @@ void lii_project_find(li_project *p, const char *path);
 
 /* ---- samconfig.c */
 typedef struct lii_samconfig {
-    cJSON *parameters;           /* NAME=VALUE strings, of which later ones take precedence; the caller deletes the list */
+    cJSON *parameters; /* NAME=VALUE strings, of which later ones take precedence; the caller deletes the list */
     int n_parameters;
-    char stack_name[150];        /* as a parameter: AWS::StackName=NAME. Like the next two, it is "" if the file has none */
+    char stack_name[150]; /* as a parameter: AWS::StackName=NAME. Like the next two, it is "" if the file has none */
     char env_vars[LII_PATH_SIZE];
     char path[LII_PATH_SIZE + 20];
 } lii_samconfig;
-void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *out);     /* also sets config_region */
+void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *out); /* also sets config_region */
 
 /* ---- toml.c: NULL: see why */
 cJSON *lii_toml_read(const char *text, char *why, size_t size);

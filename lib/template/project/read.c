@@ -8,12 +8,12 @@ typedef struct project_reader {
     li_project *project;
     const li_project_options *options;
     const lii_samconfig *config;
-    cJSON *exports;              /* Fn::ImportValue:NAME=VALUE */
-    const char *folder;          /* of the current template; the files that it includes are inside */
-    char *included;              /* the text of the last one */
-    int is_build;                /* the template is the output of `sam build`, whose files are not noted */
-    int is_quiet;                /* problems are not added */
-    int are_parameters_known;    /* each template could be read as far as its Parameters */
+    cJSON *exports;           /* Fn::ImportValue:NAME=VALUE */
+    const char *folder;       /* of the current template; the files that it includes are inside */
+    char *included;           /* the text of the last one */
+    int is_build;             /* the template is the output of `sam build`, whose files are not noted */
+    int is_quiet;             /* problems are not added */
+    int are_parameters_known; /* each template could be read as far as its Parameters */
 } project_reader;
 
 /* ---- one template */
@@ -21,12 +21,14 @@ typedef struct project_reader {
 static li_status include_file(void *user, const char *location, li_slice *text, li_error *err)
 {
     project_reader *r = user;
-    const char *asset = strspn(location, "0123456789abcdef") == 64 ? lii_project_find_asset(r->project, location) : "", *why;
+    const char *asset = strspn(location, "0123456789abcdef") == 64 ? lii_project_find_asset(r->project, location) : "",
+               *why;
     char path[2 * LII_PATH_SIZE], real[LII_PATH_SIZE];
     size_t len = strlen(r->folder);
 
-    location = asset[0] ? asset : location;      /* a nested stack of CDK */
-    snprintf(path, sizeof path, "%s%s%s", lii_path_is_absolute(location) ? "" : r->folder, lii_path_is_absolute(location) ? "" : "/", location);
+    location = asset[0] ? asset : location; /* a nested stack of CDK */
+    snprintf(path, sizeof path, "%s%s%s", lii_path_is_absolute(location) ? "" : r->folder,
+             lii_path_is_absolute(location) ? "" : "/", location);
     if ((why = lii_path_resolve(path, real)) != NULL)
         return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, NULL, "%s", why);
     if (strncmp(real, r->folder, len) != 0 || (real[len] != '/' && len > 1))
@@ -41,7 +43,8 @@ static li_status include_file(void *user, const char *location, li_slice *text, 
 /* The caller's parameters take precedence over samconfig. The caller frees the list, but not its strings. */
 static const char **list_parameters(const project_reader *r, size_t *n)
 {
-    const char **list = (const char **)calloc((size_t)r->config->n_parameters + r->options->n_parameters + (size_t)cJSON_GetArraySize(r->exports) + 1,
+    const char **list = (const char **)calloc((size_t)r->config->n_parameters + r->options->n_parameters +
+                                                  (size_t)cJSON_GetArraySize(r->exports) + 1,
                                               sizeof *list);
     const cJSON *each;
     size_t i;
@@ -50,12 +53,10 @@ static const char **list_parameters(const project_reader *r, size_t *n)
         return NULL;
     if (r->config->stack_name[0])
         list[(*n)++] = r->config->stack_name;
-    cJSON_ArrayForEach(each, r->config->parameters)
-        list[(*n)++] = each->valuestring;
+    cJSON_ArrayForEach(each, r->config->parameters) list[(*n)++] = each->valuestring;
     for (i = 0; i < r->options->n_parameters; i++)
         list[(*n)++] = r->options->parameters[i];
-    cJSON_ArrayForEach(each, r->exports)
-        list[(*n)++] = each->valuestring;
+    cJSON_ArrayForEach(each, r->exports) list[(*n)++] = each->valuestring;
     return list;
 }
 
@@ -90,7 +91,8 @@ static void take_results(project_reader *r, const char *path, const li_template 
     size_t i;
 
     for (i = 0; (problem = li_template_get_problem(read, i)) != NULL; i++)
-        lii_project_add_problem(r->project, problem->is_error, path, problem->line, problem->column, "%s", problem->text);
+        lii_project_add_problem(r->project, problem->is_error, path, problem->line, problem->column, "%s",
+                                problem->text);
     r->are_parameters_known &= names != NULL;
     cJSON_ArrayForEach(each, names)
         r->project->is_out_of_memory |= !lii_json_map_add(r->project->parameters, each->valuestring);
@@ -186,11 +188,13 @@ static void check_parameter(li_project *p, const char *pair, const char *file, i
     size_t len = 0;
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(pair, "="), pair);
-    if (!name[0] || !strchr(pair, '=') || strncmp(name, "AWS::", 5) == 0 || strncmp(name, "Fn::", 4) == 0 || lii_json_map_get(p->parameters, name))
+    if (!name[0] || !strchr(pair, '=') || strncmp(name, "AWS::", 5) == 0 || strncmp(name, "Fn::", 4) == 0 ||
+        lii_json_map_get(p->parameters, name))
         return;
     for (each = p->parameters->object->child; each && len < sizeof declared; each = each->next)
         len += (size_t)snprintf(declared + len, sizeof declared - len, "%s%s", len > 0 ? ", " : "", each->string);
-    lii_project_add_problem(p, is_error, file, 0, 0, "the template has no parameter \"%s\"; it has: %s", name, len > 0 ? declared : "none");
+    lii_project_add_problem(p, is_error, file, 0, 0, "the template has no parameter \"%s\"; it has: %s", name,
+                            len > 0 ? declared : "none");
 }
 
 /* The SAM CLI ignores an unknown name in samconfig, so that is only a warning. */
@@ -199,8 +203,7 @@ static void check_parameters(const project_reader *r)
     const cJSON *each;
     size_t i;
 
-    cJSON_ArrayForEach(each, r->config->parameters)
-        check_parameter(r->project, each->valuestring, r->config->path, 0);
+    cJSON_ArrayForEach(each, r->config->parameters) check_parameter(r->project, each->valuestring, r->config->path, 0);
     for (i = 0; i < r->options->n_parameters; i++)
         check_parameter(r->project, r->options->parameters[i], r->project->paths.items[0], 1);
 }
@@ -227,7 +230,8 @@ static void read_builds(project_reader *r)
         cJSON *code = cJSON_Parse(call->code);
 
         if (lii_member_text(code, "CodeUri")[0])
-            lii_entry_set(lii_json_map_add(r->project->builds, call->logical_id), "CodeUri", lii_member_text(code, "CodeUri"));
+            lii_entry_set(lii_json_map_add(r->project->builds, call->logical_id), "CodeUri",
+                          lii_member_text(code, "CodeUri"));
         cJSON_Delete(code);
     }
     li_template_free(build);
@@ -235,7 +239,9 @@ static void read_builds(project_reader *r)
 
 void lii_project_read_templates(li_project *p, const li_project_options *options, const lii_samconfig *config)
 {
-    project_reader r = { .project = p, .options = options, .config = config, .folder = p->folder, .are_parameters_known = 1 };
+    project_reader r = {
+        .project = p, .options = options, .config = config, .folder = p->folder, .are_parameters_known = 1
+    };
     size_t i;
 
     if (p->paths.n > 1)

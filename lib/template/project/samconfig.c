@@ -15,7 +15,7 @@ enum { DEPTH_MAX = 16, FILES_MAX = 100, PARAMETERS_MAX = 1000 };
 typedef struct config_reader {
     li_project *project;
     lii_samconfig *out;
-    const char *path;            /* of the file that is being read */
+    const char *path; /* of the file that is being read */
     int n_files;
 } config_reader;
 
@@ -38,7 +38,8 @@ static cJSON *read_yaml(const char *text, char *why, size_t size)
 static cJSON *read_document(config_reader *r)
 {
     const char *end = strrchr(r->path, '.');
-    int is_toml = end && strcmp(end, ".toml") == 0, is_yaml = end && (strcmp(end, ".yaml") == 0 || strcmp(end, ".yml") == 0);
+    int is_toml = end && strcmp(end, ".toml") == 0,
+        is_yaml = end && (strcmp(end, ".yaml") == 0 || strcmp(end, ".yml") == 0);
     char *text = is_toml || is_yaml ? lii_project_read_text(r->project, r->path) : NULL, why[400];
     cJSON *document = !text ? NULL : is_toml ? lii_toml_read(text, why, sizeof why) : read_yaml(text, why, sizeof why);
 
@@ -80,7 +81,8 @@ static void add_parameter(config_reader *r, li_slice name, li_slice value)
     add_unquoted(&pair, value.ptr, value.len);
     if (r->out->n_parameters++ == PARAMETERS_MAX)
         complain(r, "parameter_overrides has more than %d entries", PARAMETERS_MAX);
-    if (lii_buf_add_byte(&pair, '\0') != LI_OK || !cJSON_AddItemToArray(r->out->parameters, cJSON_CreateString(pair.data)))
+    if (lii_buf_add_byte(&pair, '\0') != LI_OK ||
+        !cJSON_AddItemToArray(r->out->parameters, cJSON_CreateString(pair.data)))
         complain(r, "out of memory");
     lii_buf_fini(&pair);
 }
@@ -122,8 +124,9 @@ static void add_pairs(config_reader *r, const char *text, int is_item)
         if (len == 0 || strncmp(name + len, mark, strlen(mark)) != 0) {
             len = strcspn(text, " \t\r\n");
             /* The SAM CLI skips it if the string has a pair. */
-            lii_project_add_problem(r->project, r->out->n_parameters == n_before, r->path, 0, 0,
-                                    "parameter_overrides: \"%.*s\" is not NAME=VALUE; put a value with spaces in quotes", (int)len, text);
+            lii_project_add_problem(
+                r->project, r->out->n_parameters == n_before, r->path, 0, 0,
+                "parameter_overrides: \"%.*s\" is not NAME=VALUE; put a value with spaces in quotes", (int)len, text);
             text += len;
             continue;
         }
@@ -139,7 +142,10 @@ static void add_text(lii_buf *out, const cJSON *value)
     char *printed = cJSON_IsNumber(value) || cJSON_IsObject(value) ? cJSON_PrintUnformatted(value) : NULL;
     const cJSON *each;
 
-    lii_buf_add_z(out, printed ? printed : cJSON_IsString(value) ? value->valuestring : cJSON_IsBool(value) ? (cJSON_IsTrue(value) ? "True" : "False") : "");
+    lii_buf_add_z(out, printed                 ? printed
+                       : cJSON_IsString(value) ? value->valuestring
+                       : cJSON_IsBool(value)   ? (cJSON_IsTrue(value) ? "True" : "False")
+                                               : "");
     cJSON_free(printed);
     for (each = cJSON_IsArray(value) ? value->child : NULL; each; each = each->next) {
         if (out->len > 0 && !cJSON_IsNull(each) && !(cJSON_IsString(each) && !each->valuestring[0]))
@@ -195,7 +201,8 @@ static void add_overrides(config_reader *r, const cJSON *overrides, int depth)
  * local`. */
 static void read_environment(config_reader *r, const cJSON *environment)
 {
-    static const char *const commands[] = { "global", "deploy", "local_invoke", "local_start_lambda", "local_start_api" };
+    static const char *const commands[] = { "global", "deploy", "local_invoke", "local_start_lambda",
+                                            "local_start_api" };
     const cJSON *settings;
     size_t i;
 
@@ -203,9 +210,11 @@ static void read_environment(config_reader *r, const cJSON *environment)
         settings = lii_member(lii_member(environment, commands[i]), "parameters");
         add_overrides(r, lii_member(settings, "parameter_overrides"), 0);
         if (lii_member_text(settings, "stack_name")[0])
-            snprintf(r->out->stack_name, sizeof r->out->stack_name, "AWS::StackName=%s", lii_member_text(settings, "stack_name"));
+            snprintf(r->out->stack_name, sizeof r->out->stack_name, "AWS::StackName=%s",
+                     lii_member_text(settings, "stack_name"));
         if (lii_member_text(settings, "region")[0])
-            snprintf(r->project->config_region, sizeof r->project->config_region, "%s", lii_member_text(settings, "region"));
+            snprintf(r->project->config_region, sizeof r->project->config_region, "%s",
+                     lii_member_text(settings, "region"));
         if (lii_member_text(settings, "env_vars")[0])
             resolve_path(r, lii_member_text(settings, "env_vars"), r->out->env_vars);
     }
@@ -219,8 +228,8 @@ static void complain_of_environment(config_reader *r, const cJSON *config, const
     for (each = cJSON_IsObject(config) ? config->child : NULL; each; each = each->next)
         if (cJSON_IsObject(each))
             snprintf(known + strlen(known), sizeof known - strlen(known), "%s%s", known[0] ? ", " : "", each->string);
-    complain(r, "%s %s: the file has no such environment; it has: %s", lii_project_option_name(r->project, "--config-env", "config_env"), name,
-             known[0] ? known : "none");
+    complain(r, "%s %s: the file has no such environment; it has: %s",
+             lii_project_option_name(r->project, "--config-env", "config_env"), name, known[0] ? known : "none");
 }
 
 void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *out)
@@ -237,8 +246,8 @@ void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *o
             break;
     }
     if (!names[i] && !is_default)
-        lii_project_add_problem(p, 1, "", 0, 0, "%s %s: %s has no samconfig.toml or samconfig.yaml", lii_project_option_name(p, "--config-env", "config_env"),
-                                environment, p->folder);
+        lii_project_add_problem(p, 1, "", 0, 0, "%s %s: %s has no samconfig.toml or samconfig.yaml",
+                                lii_project_option_name(p, "--config-env", "config_env"), environment, p->folder);
     if (!names[i])
         return;
     config = read_document(&r);

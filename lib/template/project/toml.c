@@ -11,8 +11,8 @@ enum { DEPTH_MAX = 32, KEYS_MAX = 20000 };
 
 typedef struct reader {
     const char *at;
-    char *text;                  /* the last string or key; it has room for the whole document */
-    const char *why;             /* the first error */
+    char *text;      /* the last string or key; it has room for the whole document */
+    const char *why; /* the first error */
     unsigned n_keys;
 } reader;
 
@@ -124,7 +124,9 @@ static cJSON *enter(reader *r, cJSON *table)
 {
     cJSON *inner = cJSON_GetObjectItemCaseSensitive(table, r->text);
 
-    inner = !inner ? cJSON_AddObjectToObject(table, r->text) : cJSON_IsArray(inner) && inner->child ? inner->child->prev : inner;
+    inner = !inner                                 ? cJSON_AddObjectToObject(table, r->text)
+            : cJSON_IsArray(inner) && inner->child ? inner->child->prev
+                                                   : inner;
     return cJSON_IsObject(inner) ? inner : fail(r, "a key is used both for a value and for a table");
 }
 
@@ -173,11 +175,11 @@ static void read_value(reader *r, cJSON *to, int depth)
 {
     int is_array = take(r, "["), is_table = !is_array && take(r, "{");
     char *key = cJSON_IsObject(to) ? strdup(r->text) : NULL;
-    cJSON *value = depth > DEPTH_MAX                   ? fail(r, "values are nested too deeply")
-                   : is_array                          ? cJSON_CreateArray()
-                   : is_table                          ? cJSON_CreateObject()
-                   : *r->at != '"' && *r->at != '\''   ? read_scalar(r)
-                                                       : cJSON_CreateString(read_string(r) ? r->text : "");
+    cJSON *value = depth > DEPTH_MAX                 ? fail(r, "values are nested too deeply")
+                   : is_array                        ? cJSON_CreateArray()
+                   : is_table                        ? cJSON_CreateObject()
+                   : *r->at != '"' && *r->at != '\'' ? read_scalar(r)
+                                                     : cJSON_CreateString(read_string(r) ? r->text : "");
 
     if (key && cJSON_GetObjectItemCaseSensitive(to, key))
         fail(r, "a key is defined twice");
@@ -209,7 +211,8 @@ static void read_value(reader *r, cJSON *to, int depth)
 static cJSON *read_header(reader *r, cJSON *root)
 {
     int is_array = take(r, "[");
-    cJSON *table = read_key(r, root), *array = table && is_array ? cJSON_GetObjectItemCaseSensitive(table, r->text) : NULL;
+    cJSON *table = read_key(r, root),
+          *array = table && is_array ? cJSON_GetObjectItemCaseSensitive(table, r->text) : NULL;
 
     if (!table || !take(r, is_array ? "]]" : "]"))
         return fail(r, "the name of a table has no closing bracket");

@@ -33,7 +33,8 @@ static int32_t sign(li_invocation *invocation, void *environment, void *user)
     (void)environment;
     (void)user;
     o.created = note_callback;
-    if ((r = li_durable_wait(d, "pause", LI_SECOND_NS)) == LI_DONE && (r = li_durable_callback(d, "signed", &o, &answer)) == LI_DONE)
+    if ((r = li_durable_wait(d, "pause", LI_SECOND_NS)) == LI_DONE &&
+        (r = li_durable_callback(d, "signed", &o, &answer)) == LI_DONE)
         li_invocation_respond(invocation, answer.ptr, answer.len);
     return r;
 }
@@ -59,7 +60,8 @@ static void tear_down(void)
 
 static int start(const char *name, const char *body)
 {
-    li_api_header headers[] = { { li_z("X-Amz-Invocation-Type"), li_z("Event") }, { li_z("X-Amz-Durable-Execution-Name"), li_z(name) } };
+    li_api_header headers[] = { { li_z("X-Amz-Invocation-Type"), li_z("Event") },
+                                { li_z("X-Amz-Durable-Execution-Name"), li_z(name) } };
     const char *found;
 
     ask_with("POST", INVOKE "?Qualifier=%24LATEST", headers, name ? 2 : 1, li_z(body));
@@ -132,7 +134,7 @@ START_TEST(test_dur_71_dur_74_callbacks_are_answered_over_the_api)
     ASK("GET", of(""), NULL, 200, "\"Error\":{\"ErrorType\":\"No\"}");
     strcpy(callback, "AAAA");
     ASK("POST", answer_at("succeed"), "1", 400, "Invalid callback id");
-    strcpy(callback, "AA/AA");           /* slashes of an id as they are */
+    strcpy(callback, "AA/AA"); /* slashes of an id as they are */
     ASK("POST", answer_at("succeed"), "1", 400, "Invalid callback id");
     strcpy(callback, "AA/A/A");
     ASK("POST", answer_at("heartbeat"), "", 400, "Invalid callback id");
@@ -159,7 +161,7 @@ START_TEST(test_dur_90_an_execution_is_described_with_or_without_its_data)
     ASK("GET", of("?IncludeExecutionData=false"), NULL, 200, "\"ExecutionDataIncluded\":false");
     check_lacks(got.body, "InputPayload");
     ASK("GET", of("?IncludeExecutionData=maybe"), NULL, 400, "true or false");
-    snprintf(path, sizeof path, EXECUTIONS "%s", arn);                    /* its slashes as they are (DUR-40) */
+    snprintf(path, sizeof path, EXECUTIONS "%s", arn); /* its slashes as they are (DUR-40) */
     ASK("GET", path, NULL, 200, "\"Status\":\"RUNNING\"");
     arn[strlen(arn) - 1] ^= 1;
     ASK("GET", of(""), NULL, 404, "Durable Execution does not exist");
@@ -170,7 +172,9 @@ END_TEST
  * has it mixed up stops or deletes nothing. */
 START_TEST(test_dur_90_an_arn_is_right_as_a_whole)
 {
-    static const char *const changes[][2] = { { ":f:", ":g:" }, { "$LATEST", "7" }, { "order-1", "order-2" }, { "us-east-1", "us-east-2" } };
+    static const char *const changes[][2] = {
+        { ":f:", ":g:" }, { "$LATEST", "7" }, { "order-1", "order-2" }, { "us-east-1", "us-east-2" }
+    };
     char right[sizeof arn];
     size_t i;
 
@@ -193,7 +197,9 @@ END_TEST
 
 START_TEST(test_dur_71_dur_94_an_error_has_the_form_that_the_model_gives_it)
 {
-    static const char *const bodies[] = { "\"no\"", "[1]", "5", "null", "{\"ErrorType\":5}", "{\"StackTrace\":\"here\"}", "{\"StackTrace\":[1]}" };
+    static const char *const bodies[] = {
+        "\"no\"", "[1]", "5", "null", "{\"ErrorType\":5}", "{\"StackTrace\":\"here\"}", "{\"StackTrace\":[1]}"
+    };
     size_t i;
 
     start(NULL, "1");
@@ -211,7 +217,8 @@ START_TEST(test_dur_92_dur_106_the_history_comes_in_pages_from_either_end)
 {
     start(NULL, "{\"n\":1}");
     advance_s(&w, 1);
-    ASK("GET", of("/history"), NULL, 200, "\"ExecutionStartedDetails\":{\"Input\":{\"Payload\":\"{\\\"n\\\":1}\",\"Truncated\":false},\"ExecutionTimeout\":31622400}");
+    ASK("GET", of("/history"), NULL, 200,
+        "\"ExecutionStartedDetails\":{\"Input\":{\"Payload\":\"{\\\"n\\\":1}\",\"Truncated\":false},\"ExecutionTimeout\":31622400}");
     check_contains(got.body, "\"EventType\":\"InvocationCompleted\",\"EventId\":6");
     ASK("GET", of("/history?MaxItems=2"), NULL, 200, "\"NextMarker\":\"3\"");
     check_lacks(got.body, "\"EventId\":3");
@@ -229,7 +236,8 @@ START_TEST(test_dur_105_the_first_event_has_the_id_and_the_name_of_the_execution
     char wanted[200];
 
     start("order-1", "1");
-    snprintf(wanted, sizeof wanted, "\"Id\":\"%s\",\"Name\":\"order-1\",\"ExecutionStartedDetails\"", strrchr(arn, '/') + 1);
+    snprintf(wanted, sizeof wanted, "\"Id\":\"%s\",\"Name\":\"order-1\",\"ExecutionStartedDetails\"",
+             strrchr(arn, '/') + 1);
     ASK("GET", of("/history"), NULL, 200, wanted);
     snprintf(path, sizeof path, EXECUTIONS "%s/history", arn);
     ASK("GET", path, NULL, 200, wanted);
@@ -267,9 +275,10 @@ START_TEST(test_dur_70_dur_75_dur_103_dur_104_a_history_says_how_long_a_callback
     snprintf(arn, sizeof arn, "%.*s", (int)strcspn(found, "\n"), found);
     li_engine_run_until_idle(w.engine, NULL);
     ASK("GET", of("/history"), NULL, 200, "\"Timeout\":3600,\"HeartbeatTimeout\":60}");
-    ASK("POST", answer_at("succeed"), "1", 200, "{}");              /* its id is enough, and the next turn begins at once */
+    ASK("POST", answer_at("succeed"), "1", 200, "{}"); /* its id is enough, and the next turn begins at once */
     li_engine_run_until_idle(w.engine, NULL);
-    ASK("GET", of("/history"), NULL, 200, "\"ChainedInvokeStartedDetails\":{\"FunctionName\":\"f:$LATEST\","
+    ASK("GET", of("/history"), NULL, 200,
+        "\"ChainedInvokeStartedDetails\":{\"FunctionName\":\"f:$LATEST\","
         "\"Input\":{\"Payload\":\"{\\\"n\\\":2}\",\"Truncated\":false},\"ExecutedVersion\":\"$LATEST\",\"DurableExecutionArn\":\"arn:aws:lambda:");
 }
 END_TEST
@@ -297,9 +306,11 @@ START_TEST(test_dur_91_executions_of_a_function_are_listed_newest_first)
     ASK("GET", "/2025-12-01/functions/f/durable-executions?ReverseOrder=true&MaxItems=1", NULL, 200, "\"a\"");
     check_contains(got.body, "NextMarker");
     check_lacks(got.body, "\"b\"");
-    ASK("GET", "/2025-12-01/functions/f/durable-executions?DurableExecutionName=b&Statuses=RUNNING", NULL, 200, "\"b\"");
+    ASK("GET", "/2025-12-01/functions/f/durable-executions?DurableExecutionName=b&Statuses=RUNNING", NULL, 200,
+        "\"b\"");
     check_lacks(got.body, "\"a\"");
-    ASK("GET", "/2025-12-01/functions/f/durable-executions?Statuses=FAILED&Statuses=STOPPED", NULL, 200, "\"DurableExecutions\":[]");
+    ASK("GET", "/2025-12-01/functions/f/durable-executions?Statuses=FAILED&Statuses=STOPPED", NULL, 200,
+        "\"DurableExecutions\":[]");
     ASK("GET", "/2025-12-01/functions/none/durable-executions", NULL, 404, "Function not found");
 }
 END_TEST
@@ -309,35 +320,38 @@ END_TEST
 /* The virtual clock begins with 2026. */
 START_TEST(test_dur_91_a_list_asks_for_times_of_any_year_and_zone)
 {
-    static const struct { const char *asked; int status, is_listed; } rows[] = {
-        { "StartedAfter=2025-12-31T23:59:59Z", 200, 1 },
-        { "StartedAfter=2026-01-01T00:00:00.5Z", 200, 0 },
-        { "StartedAfter=2026-01-01T05:29:59%2B05:30", 200, 1 },
-        { "StartedAfter=2026-01-01T05:29:59+05:30", 200, 1 },           /* a plus that was not escaped is a blank by now */
-        { "StartedBefore=2026-01-01T00:00:01%2B05:30", 200, 0 },
-        { "StartedBefore=2025-12-31T19:00:01-05:00", 200, 1 },
-        { "StartedAfter=1931-05-01T12:00:00Z", 200, 1 },
-        { "StartedBefore=1931-05-01T12:00:00Z", 200, 0 },
-        { "StartedAfter=-1.5", 200, 1 },
-        { "StartedBefore=-1.5", 200, 0 },
-        { "StartedAfter=0", 200, 1 },
-        { "StartedBefore=0", 200, 0 },
-        { "StartedAfter=1767225599.9", 200, 1 },
-        { "StartedAfter=yesterday", 400, 0 },
-        { "StartedAfter=2026-01-01T00:00:00", 400, 0 },
-        { "StartedBefore=nan", 400, 0 },
-        { "Statuses=RUNNIG", 400, 0 },
-        { "Statuses=FAILED&Statuses=running", 400, 0 },
-        { "Statuses=" LONG LONG LONG LONG, 400, 0 },
-        { "Statuses=FAILED&Statuses=RUNNING", 200, 1 }
-    };
+    static const struct {
+        const char *asked;
+        int status, is_listed;
+    } rows[] = { { "StartedAfter=2025-12-31T23:59:59Z", 200, 1 },
+                 { "StartedAfter=2026-01-01T00:00:00.5Z", 200, 0 },
+                 { "StartedAfter=2026-01-01T05:29:59%2B05:30", 200, 1 },
+                 { "StartedAfter=2026-01-01T05:29:59+05:30", 200,
+                   1 }, /* a plus that was not escaped is a blank by now */
+                 { "StartedBefore=2026-01-01T00:00:01%2B05:30", 200, 0 },
+                 { "StartedBefore=2025-12-31T19:00:01-05:00", 200, 1 },
+                 { "StartedAfter=1931-05-01T12:00:00Z", 200, 1 },
+                 { "StartedBefore=1931-05-01T12:00:00Z", 200, 0 },
+                 { "StartedAfter=-1.5", 200, 1 },
+                 { "StartedBefore=-1.5", 200, 0 },
+                 { "StartedAfter=0", 200, 1 },
+                 { "StartedBefore=0", 200, 0 },
+                 { "StartedAfter=1767225599.9", 200, 1 },
+                 { "StartedAfter=yesterday", 400, 0 },
+                 { "StartedAfter=2026-01-01T00:00:00", 400, 0 },
+                 { "StartedBefore=nan", 400, 0 },
+                 { "Statuses=RUNNIG", 400, 0 },
+                 { "Statuses=FAILED&Statuses=running", 400, 0 },
+                 { "Statuses=" LONG LONG LONG LONG, 400, 0 },
+                 { "Statuses=FAILED&Statuses=RUNNING", 200, 1 } };
     size_t i;
 
     start("a", "1");
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         snprintf(path, sizeof path, "/2025-12-01/functions/f/durable-executions?%s", rows[i].asked);
         ask("GET", path, NULL);
-        ck_assert_msg(got.status == rows[i].status && !strstr(got.body, "\"a\"") == !rows[i].is_listed, "%s: %d %s", rows[i].asked, (int)got.status, got.body);
+        ck_assert_msg(got.status == rows[i].status && !strstr(got.body, "\"a\"") == !rows[i].is_listed, "%s: %d %s",
+                      rows[i].asked, (int)got.status, got.body);
     }
 }
 END_TEST
@@ -404,7 +418,8 @@ START_TEST(test_dur_42_dur_52_dur_74_bad_input_is_refused_and_changes_nothing)
     ASK("GET", of("/state?CheckpointToken=x"), NULL, 400, "Invalid checkpoint token");
     ASK("POST", of("/stop"), "{\"ErrorType\":", 400, "");
     ASK("DELETE", of(""), NULL, 409, "has not ended");
-    ASK("GET", EXECUTIONS "nothing", NULL, 400, "Value 'nothing' at 'durableExecutionArn' failed to satisfy constraint");
+    ASK("GET", EXECUTIONS "nothing", NULL, 400,
+        "Value 'nothing' at 'durableExecutionArn' failed to satisfy constraint");
     ASK("POST", EXECUTIONS "nothing/stop", "", 400, "\\\\$LATEST(?:\\\\.PUBLISHED)?|[0-9]+)/durable-execution/");
     ASK("GET", of("/history?Marker=x"), NULL, 400, "The Marker is not valid for this list.");
     ASK("GET", of("/state?Marker=-1"), NULL, 400, "The Marker is not valid for this list.");
@@ -424,11 +439,14 @@ START_TEST(test_dur_1_a_function_is_durable_from_its_creation_on)
 {
 #define G "/2015-03-31/functions/g/configuration"
 #define CREATE "{\"FunctionName\":\"g\",\"Role\":\"arn:aws:iam::000000000000:role/r\",\"Handler\":\"c:f\",\"Code\":{\"ImageUri\":\"x\"},\"PackageType\":\"Image\","
-    ASK("POST", "/2015-03-31/functions", CREATE "\"DurableConfig\":{\"ExecutionTimeout\":0}}", 400, "durableConfig.executionTimeout");
+    ASK("POST", "/2015-03-31/functions", CREATE "\"DurableConfig\":{\"ExecutionTimeout\":0}}", 400,
+        "durableConfig.executionTimeout");
     ASK("POST", "/2015-03-31/functions", CREATE "\"DurableConfig\":{\"ExecutionTimeout\":60,\"KMSKeyArn\":\"\"}}", 201,
         "\"DurableConfig\":{\"ExecutionTimeout\":60,\"RetentionPeriodInDays\":14}");
-    ASK("PUT", G, "{\"DurableConfig\":{\"RetentionPeriodInDays\":3}}", 200, "\"DurableConfig\":{\"RetentionPeriodInDays\":3,\"ExecutionTimeout\":60}");
-    ASK("PUT", G, "{\"DurableConfig\":{\"ExecutionTimeout\":90,\"RetentionPeriodInDays\":null}}", 200, "\"DurableConfig\":{\"ExecutionTimeout\":90,\"RetentionPeriodInDays\":3}");
+    ASK("PUT", G, "{\"DurableConfig\":{\"RetentionPeriodInDays\":3}}", 200,
+        "\"DurableConfig\":{\"RetentionPeriodInDays\":3,\"ExecutionTimeout\":60}");
+    ASK("PUT", G, "{\"DurableConfig\":{\"ExecutionTimeout\":90,\"RetentionPeriodInDays\":null}}", 200,
+        "\"DurableConfig\":{\"ExecutionTimeout\":90,\"RetentionPeriodInDays\":3}");
     ASK("PUT", "/2015-03-31/functions/echo/configuration", "{\"DurableConfig\":{\"ExecutionTimeout\":60}}", 400,
         "You cannot add a durable configuration to a function that was originally created with no durable configuration");
 #undef G
@@ -439,14 +457,23 @@ Suite *suite_api_executions(void);
 Suite *suite_api_executions(void)
 {
     const TTest *const tests[] = {
-        test_dur_2_dur_5_dur_10_invoke_starts_an_execution_and_says_its_arn, test_dur_9_a_synchronous_call_gets_the_end_after_any_number_of_turns,
-        test_dur_71_dur_74_callbacks_are_answered_over_the_api, test_dur_90_an_execution_is_described_with_or_without_its_data,
+        test_dur_2_dur_5_dur_10_invoke_starts_an_execution_and_says_its_arn,
+        test_dur_9_a_synchronous_call_gets_the_end_after_any_number_of_turns,
+        test_dur_71_dur_74_callbacks_are_answered_over_the_api,
+        test_dur_90_an_execution_is_described_with_or_without_its_data,
         test_dur_92_dur_106_the_history_comes_in_pages_from_either_end,
         test_dur_70_dur_75_dur_103_dur_104_a_history_says_how_long_a_callback_waits_and_what_was_invoked,
-        test_dur_5_a_qualifier_may_stand_behind_any_name, test_dur_105_the_first_event_has_the_id_and_the_name_of_the_execution, test_dur_91_executions_of_a_function_are_listed_newest_first,
-        test_dur_91_a_page_goes_on_behind_an_execution_that_has_changed_meanwhile, test_dur_115_the_host_s_metrics_count_executions, test_dur_94_a_stopped_execution_says_when, test_dur_42_dur_52_dur_74_bad_input_is_refused_and_changes_nothing,
-        test_dur_1_a_function_is_durable_from_its_creation_on, test_dur_72_who_answers_a_callback_with_nothing_gives_no_result,
-        test_dur_90_an_arn_is_right_as_a_whole, test_dur_91_a_list_asks_for_times_of_any_year_and_zone,
+        test_dur_5_a_qualifier_may_stand_behind_any_name,
+        test_dur_105_the_first_event_has_the_id_and_the_name_of_the_execution,
+        test_dur_91_executions_of_a_function_are_listed_newest_first,
+        test_dur_91_a_page_goes_on_behind_an_execution_that_has_changed_meanwhile,
+        test_dur_115_the_host_s_metrics_count_executions,
+        test_dur_94_a_stopped_execution_says_when,
+        test_dur_42_dur_52_dur_74_bad_input_is_refused_and_changes_nothing,
+        test_dur_1_a_function_is_durable_from_its_creation_on,
+        test_dur_72_who_answers_a_callback_with_nothing_gives_no_result,
+        test_dur_90_an_arn_is_right_as_a_whole,
+        test_dur_91_a_list_asks_for_times_of_any_year_and_zone,
         test_dur_71_dur_94_an_error_has_the_form_that_the_model_gives_it
     };
 

@@ -46,14 +46,21 @@ static int32_t answer_seven(li_invocation *invocation, void *environment, void *
 
 START_TEST(test_inv_610_a_new_function_needs_a_name_a_role_and_code)
 {
-    ASK("POST", FUNCTIONS, "{}", 400, "3 validation errors detected: Value null at 'role' failed to satisfy constraint: Member must "
-                                      "not be null; Value null at 'functionName'");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\",\"Role\":\"r\",\"Code\":{}}", 400, "Value 'r' at 'role' failed to satisfy constraint");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{}}", 400, "Please provide a source for function code.");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"!\"}}", 400, "ZipFile is not valid base64");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"a.b\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}", 400, "Value 'a.b' at 'functionName' failed to satisfy");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"" SIXTY "12345\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}", 400,
-        "Value '" SIXTY "12345' at 'functionName' failed to satisfy constraint: Member must have length less than or equal to 64\"");
+    ASK("POST", FUNCTIONS, "{}", 400,
+        "3 validation errors detected: Value null at 'role' failed to satisfy constraint: Member must "
+        "not be null; Value null at 'functionName'");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\",\"Role\":\"r\",\"Code\":{}}", 400,
+        "Value 'r' at 'role' failed to satisfy constraint");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{}}", 400,
+        "Please provide a source for function code.");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"!\"}}", 400,
+        "ZipFile is not valid base64");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"a.b\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}", 400,
+        "Value 'a.b' at 'functionName' failed to satisfy");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"" SIXTY "12345\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}",
+        400,
+        "Value '" SIXTY
+        "12345' at 'functionName' failed to satisfy constraint: Member must have length less than or equal to 64\"");
     ASK("GET", F, NULL, 404, "Function not found");
     ASK("POST", FUNCTIONS, CREATE "}", 201, "\"FunctionArn\":\"arn:aws:lambda:us-east-1:000000000000:function:f\"");
     ASK("POST", FUNCTIONS, CREATE "}", 409, "Function already exist: f");
@@ -80,7 +87,8 @@ START_TEST(test_inv_606_a_text_is_held_to_the_pattern_of_its_member)
     for (is_right = 0; is_right < 2; is_right++) {
         snprintf(member, sizeof member, held[_i].member, is_right ? held[_i].right : held[_i].wrong);
         snprintf(body, sizeof body, "{\"FunctionName\":\"f\",%s,\"Code\":{\"ZipFile\":\"" ONE "\"}}", member);
-        ASK("POST", FUNCTIONS, body, is_right ? 201 : 400, is_right ? "\"FunctionName\":\"f\"" : "must satisfy regular expression pattern");
+        ASK("POST", FUNCTIONS, body, is_right ? 201 : 400,
+            is_right ? "\"FunctionName\":\"f\"" : "must satisfy regular expression pattern");
     }
 }
 END_TEST
@@ -91,7 +99,9 @@ START_TEST(test_inv_611_a_function_made_over_the_api_runs_the_handler_of_its_nam
     ASK("POST", F "/invocations", "{}", 200, "Runtime.InvalidEntrypoint");
     ck_assert_int_eq(li_handler_register(w.engine, "f", LI_Z, answer_seven, NULL, NULL, NULL), LI_OK);
     ASK("POST", F "/invocations", "{}", 200, "7");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"g\",\"Handler\":\"c:f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}", 201, "\"c:f\"");
+    ASK("POST", FUNCTIONS,
+        "{\"FunctionName\":\"g\",\"Handler\":\"c:f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" ONE "\"}}", 201,
+        "\"c:f\"");
     ASK("POST", FUNCTIONS "/g/invocations", "{}", 200, "7");
 }
 END_TEST
@@ -99,11 +109,12 @@ END_TEST
 START_TEST(test_inv_612_a_function_of_an_image_has_its_name_and_neither_handler_nor_runtime)
 {
     ASK("POST", FUNCTIONS,
-        "{\"FunctionName\":\"f\",\"Role\":\"arn:aws:iam::000000000000:role/r\",\"PackageType\":\"Image\",\"Code\":{\"ImageUri\":\"a/b:1\"}}", 201,
-        "\"PackageType\":\"Image\"");
+        "{\"FunctionName\":\"f\",\"Role\":\"arn:aws:iam::000000000000:role/r\",\"PackageType\":\"Image\",\"Code\":{\"ImageUri\":\"a/b:1\"}}",
+        201, "\"PackageType\":\"Image\"");
     ck_assert_ptr_null(strstr(got.body, "\"Handler\""));
     ck_assert_ptr_null(strstr(got.body, "\"Runtime\""));
-    ASK("GET", F, NULL, 200, "\"Code\":{\"RepositoryType\":\"ECR\",\"ImageUri\":\"a/b:1\",\"ResolvedImageUri\":\"a/b:1\"}");
+    ASK("GET", F, NULL, 200,
+        "\"Code\":{\"RepositoryType\":\"ECR\",\"ImageUri\":\"a/b:1\",\"ResolvedImageUri\":\"a/b:1\"}");
     ASK("PUT", F "/code", "{\"ImageUri\":\"a/b:2\"}", 200, "\"PackageType\":\"Image\"");
     ASK("GET", F, NULL, 200, "\"ImageUri\":\"a/b:2\"");
 }
@@ -112,8 +123,11 @@ END_TEST
 START_TEST(test_rel_82_a_destination_is_an_arn_and_no_address)
 {
     ASK("POST", FUNCTIONS, CREATE "}", 201, "");
-    ASK("PUT", "/2019-09-25/functions/f/event-invoke-config", "{\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"https://hooks.invalid/x\"}}}", 400, "The destination ARN https://hooks.invalid/x is invalid.");
-    ASK("PUT", F "/configuration", "{\"DeadLetterConfig\":{\"TargetArn\":\"https://hooks.invalid/x\"}}", 400, "failed to satisfy constraint");
+    ASK("PUT", "/2019-09-25/functions/f/event-invoke-config",
+        "{\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"https://hooks.invalid/x\"}}}", 400,
+        "The destination ARN https://hooks.invalid/x is invalid.");
+    ASK("PUT", F "/configuration", "{\"DeadLetterConfig\":{\"TargetArn\":\"https://hooks.invalid/x\"}}", 400,
+        "failed to satisfy constraint");
 }
 END_TEST
 
@@ -130,11 +144,13 @@ END_TEST
 START_TEST(test_inv_624_an_image_stays_an_image_and_a_package_a_package)
 {
     ASK("POST", FUNCTIONS, CREATE "}", 201, "");
-    ASK("PUT", F "/code", "{\"ImageUri\":\"a/b:1\"}", 400, "Please don't provide ImageUri when updating a function with packageType Zip.");
+    ASK("PUT", F "/code", "{\"ImageUri\":\"a/b:1\"}", 400,
+        "Please don't provide ImageUri when updating a function with packageType Zip.");
     ASK("DELETE", F, NULL, 204, "");
     ASK("POST", FUNCTIONS,
         "{\"FunctionName\":\"f\"," WITH_ROLE ",\"PackageType\":\"Image\",\"Code\":{\"ImageUri\":\"a/b:1\"}}", 201, "");
-    ASK("PUT", F "/code", "{\"ZipFile\":\"" ONE "\"}", 400, "Please provide ImageUri when updating a function with packageType Image.");
+    ASK("PUT", F "/code", "{\"ZipFile\":\"" ONE "\"}", 400,
+        "Please provide ImageUri when updating a function with packageType Image.");
 }
 END_TEST
 
@@ -169,15 +185,18 @@ END_TEST
 
 START_TEST(test_inv_621_a_package_that_cannot_be_unpacked_is_refused_with_the_reason)
 {
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"UEsDBA==\"}}", 400, "Could not unzip uploaded file.");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"UEsDBA==\"}}", 400,
+        "Could not unzip uploaded file.");
     ASK("GET", F, NULL, 404, "Function not found");
 }
 END_TEST
 
 START_TEST(test_rel_81_a_package_has_no_name_that_leads_out_of_it)
 {
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" UP "\"}}", 400, "(../a: the entry's path contains ..)");
-    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" NUL "\"}}", 400, "(a: the entry name contains a NUL character)");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" UP "\"}}", 400,
+        "(../a: the entry's path contains ..)");
+    ASK("POST", FUNCTIONS, "{\"FunctionName\":\"f\"," WITH_ROLE ",\"Code\":{\"ZipFile\":\"" NUL "\"}}", 400,
+        "(a: the entry name contains a NUL character)");
 }
 END_TEST
 
@@ -198,10 +217,12 @@ START_TEST(test_inv_650_tags_are_added_up_and_belong_to_the_function_alone)
     snprintf(many + n, sizeof many - n, "}}");
     ASK("POST", TAGS, many, 400, "Number of tags exceeds resource tag limit.");
     ASK("POST", TAGS, "{\"Tags\":{}}", 400, "An error occurred");
-    ASK("POST", TAGS, "{\"Tags\":{\"AWS:x\":\"\"}}", 400, "{\"Type\":\"User\",\"message\":\"aws: prefixed tag key names are not allowed for external use.\"}");
+    ASK("POST", TAGS, "{\"Tags\":{\"AWS:x\":\"\"}}", 400,
+        "{\"Type\":\"User\",\"message\":\"aws: prefixed tag key names are not allowed for external use.\"}");
     ASK("POST", FUNCTIONS, CREATE ",\"Tags\":{\"aws:x\":\"1\"}}", 400, "aws: prefixed tag key names");
     ASK("DELETE", TAGS, NULL, 400, "Value null at 'tagKeys'");
-    ASK("POST", TAGS "%3A1", "{\"Tags\":{\"b\":\"2\"}}", 400, "Tags on function aliases and versions are not supported.");
+    ASK("POST", TAGS "%3A1", "{\"Tags\":{\"b\":\"2\"}}", 400,
+        "Tags on function aliases and versions are not supported.");
     ASK("GET", "/2017-03-31/tags/f", NULL, 400, "at 'resource'");
 }
 END_TEST
@@ -209,7 +230,8 @@ END_TEST
 START_TEST(test_inv_654_configs_that_deployments_read_are_there)
 {
     ask("POST", FUNCTIONS, CREATE "}");
-    ASK("GET", "/2020-06-30/functions/f/code-signing-config", NULL, 200, "{\"CodeSigningConfigArn\":\"\",\"FunctionName\":\"f\"}");
+    ASK("GET", "/2020-06-30/functions/f/code-signing-config", NULL, 200,
+        "{\"CodeSigningConfigArn\":\"\",\"FunctionName\":\"f\"}");
     ASK("GET", "/2021-07-20/functions/f/runtime-management-config", NULL, 200, "\"UpdateRuntimeOn\":\"Auto\"");
 }
 END_TEST
@@ -224,10 +246,12 @@ END_TEST
 
 START_TEST(test_what_a_configuration_says_itself_is_there_once_whatever_a_request_says)
 {
-    static const char *const names[] = { "\"Version\":", "\"State\":", "\"CodeSha256\":", "\"LogGroup\":", "\"LastModified\":" };
+    static const char *const names[] = { "\"Version\":", "\"State\":", "\"CodeSha256\":", "\"LogGroup\":",
+                                         "\"LastModified\":" };
     size_t i;
 
-    ask("POST", FUNCTIONS, CREATE ",\"Version\":\"7\",\"State\":\"x\",\"CodeSha256\":\"x\",\"LogGroup\":\"x\",\"LastModified\":1}");
+    ask("POST", FUNCTIONS,
+        CREATE ",\"Version\":\"7\",\"State\":\"x\",\"CodeSha256\":\"x\",\"LogGroup\":\"x\",\"LastModified\":1}");
     ask("PUT", F "/configuration", "{\"CodeSha256\":\"x\",\"CodeSize\":7,\"Version\":\"7\"}");
     ASK("GET", F "/configuration", NULL, 200, "\"Version\":\"$LATEST\"");
     check_contains(got.body, "\"CodeSize\":101,");
@@ -310,7 +334,8 @@ END_TEST
 
 START_TEST(test_inv_121_invoke_names_the_pattern_of_namespaced_names)
 {
-    ASK("POST", FUNCTIONS "/*/invocations", "{}", 400, "([a-zA-Z0-9-_\\\\.]+)(:(\\\\$LATEST(\\\\.PUBLISHED)?|[a-zA-Z0-9-_]+))?\"");
+    ASK("POST", FUNCTIONS "/*/invocations", "{}", 400,
+        "([a-zA-Z0-9-_\\\\.]+)(:(\\\\$LATEST(\\\\.PUBLISHED)?|[a-zA-Z0-9-_]+))?\"");
     ASK("GET", FUNCTIONS "/*/aliases", NULL, 400, "([a-zA-Z0-9-_]+)(:(\\\\$LATEST|[a-zA-Z0-9-_]+))?\"");
 }
 END_TEST
@@ -324,15 +349,18 @@ END_TEST
 
 START_TEST(test_half_of_a_surrogate_pair_is_refused_with_its_place)
 {
-    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\ud83d\"}", 400, "an unpaired surrogate at byte 16");
+    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\ud83d\"}", 400,
+        "an unpaired surrogate at byte 16");
     ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\ude00\"}", 400, "an unpaired surrogate");
-    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\\\ud83d \\ud83d\\ude00\"}", 200, "\xf0\x9f\x98\x80");
+    ASK("PUT", FUNCTIONS "/echo/configuration", "{\"Description\":\"\\\\ud83d \\ud83d\\ude00\"}", 200,
+        "\xf0\x9f\x98\x80");
 }
 END_TEST
 
 static const struct {
     const char *name, *value, *part;
-} promises[] = { { "X-Amz-Log-Type", "tail", "Value 'tail' at 'logType' failed to satisfy constraint: Member must satisfy enum value set" },
+} promises[] = { { "X-Amz-Log-Type", "tail",
+                   "Value 'tail' at 'logType' failed to satisfy constraint: Member must satisfy enum value set" },
                  { "X-Amz-Tenant-Id", "me", "is not enabled with tenancy configuration" },
                  { "X-Amz-Durable-Execution-Name", "one", "not a durable function" } };
 
@@ -357,13 +385,19 @@ START_TEST(test_inv_653_layers_are_published_listed_and_named_by_functions)
 {
 #define LAYERS "/2018-10-31/layers"
 #define LAYER "arn:aws:lambda:us-east-1:000000000000:layer:l"
-    ASK("POST", LAYERS "/l/versions", "{\"Content\":{\"ZipFile\":\"" ONE "\"},\"CompatibleRuntimes\":[\"python3.13\"],\"Description\":\"d\"}", 201,
-        "\"LayerVersionArn\":\"" LAYER ":1\",\"Version\":1,\"Description\":\"d\",\"CompatibleRuntimes\":[\"python3.13\"]");
+    ASK("POST", LAYERS "/l/versions",
+        "{\"Content\":{\"ZipFile\":\"" ONE "\"},\"CompatibleRuntimes\":[\"python3.13\"],\"Description\":\"d\"}", 201,
+        "\"LayerVersionArn\":\"" LAYER
+        ":1\",\"Version\":1,\"Description\":\"d\",\"CompatibleRuntimes\":[\"python3.13\"]");
     ASK("POST", LAYERS "/l/versions", "{\"Content\":{\"ZipFile\":\"" TWO "\"}}", 201, "\"Version\":2");
     ASK("GET", LAYERS "/l/versions", NULL, 200, "{\"LayerVersions\":[{\"LayerVersionArn\":\"" LAYER ":2\"");
-    ASK("GET", LAYERS, NULL, 200, "{\"Layers\":[{\"LayerName\":\"l\",\"LayerArn\":\"" LAYER "\",\"LatestMatchingVersion\":{\"LayerVersionArn\":\"" LAYER ":2\"");
-    ASK("GET", LAYERS "?find=LayerVersion&Arn=arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Alayer%3Al%3A1", NULL, 200, "\"Version\":1");
-    ASK("POST", FUNCTIONS, CREATE ",\"Layers\":[\"" LAYER ":1\"]}", 201, "\"Layers\":[{\"Arn\":\"" LAYER ":1\",\"CodeSize\":101}]");
+    ASK("GET", LAYERS, NULL, 200,
+        "{\"Layers\":[{\"LayerName\":\"l\",\"LayerArn\":\"" LAYER
+        "\",\"LatestMatchingVersion\":{\"LayerVersionArn\":\"" LAYER ":2\"");
+    ASK("GET", LAYERS "?find=LayerVersion&Arn=arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Alayer%3Al%3A1", NULL, 200,
+        "\"Version\":1");
+    ASK("POST", FUNCTIONS, CREATE ",\"Layers\":[\"" LAYER ":1\"]}", 201,
+        "\"Layers\":[{\"Arn\":\"" LAYER ":1\",\"CodeSize\":101}]");
     ASK("PUT", F "/configuration", "{\"Layers\":[\"" LAYER ":9\"]}", 400, "Layer version " LAYER ":9 does not exist.");
     ASK("DELETE", LAYERS "/l/versions/2", NULL, 204, "");
     ASK("DELETE", LAYERS "/l/versions/2", NULL, 204, "");
@@ -413,14 +447,18 @@ START_TEST(test_a_body_has_a_bounded_number_of_members)
     ASK("PUT", F "/configuration", many_members("{", 2049, "}"), 400, "The request body can have at most 2048 fields.");
     ASK("PUT", F "/configuration", many_members("{\"Environment\":{\"Variables\":{", 2049, "}}}"), 400,
         "1 validation error detected: Value '{aa0=, ");
-    check_contains(got.body, "at 'environment.variables' failed to satisfy constraint: Member must have length less than or equal to 2048");
-    ASK("PUT", F "/configuration", many_members("{\"Environment\":{\"Variables\":{", 2048, "}}}"), 400, "exceeded the 4KB limit");
+    check_contains(
+        got.body,
+        "at 'environment.variables' failed to satisfy constraint: Member must have length less than or equal to 2048");
+    ASK("PUT", F "/configuration", many_members("{\"Environment\":{\"Variables\":{", 2048, "}}}"), 400,
+        "exceeded the 4KB limit");
 }
 END_TEST
 
 START_TEST(test_inv_650_a_function_with_too_many_tags_is_not_made)
 {
-    ASK("POST", FUNCTIONS, many_members(CREATE ",\"Tags\":{", 51, "}}"), 400, "Number of tags exceeds resource tag limit.");
+    ASK("POST", FUNCTIONS, many_members(CREATE ",\"Tags\":{", 51, "}}"), 400,
+        "Number of tags exceeds resource tag limit.");
     ASK("GET", F, NULL, 404, "");
 }
 END_TEST
@@ -481,16 +519,19 @@ static const struct {
 } unsigned_calls[] = {
     { FUNCTIONS, NULL, "MissingAuthenticationTokenException" },
     { FUNCTIONS, "Basic eDp5", "IncompleteSignatureException" },
-    { FUNCTIONS, OLD, "InvalidSignatureException" },         /* tests/integration/signature.py has right ones */
+    { FUNCTIONS, OLD, "InvalidSignatureException" }, /* tests/integration/signature.py has right ones */
     { FUNCTIONS "?X-Amz-Signature=00", OLD, "IncompleteSignatureException" },
-    { FUNCTIONS "?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=K" SCOPE "&X-Amz-Date=20260101T000000Z&X-Amz-SignedHeaders=host&"
-                "X-Amz-Expires=604801&X-Amz-Signature=00", NULL, "IncompleteSignatureException" },
+    { FUNCTIONS "?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=K" SCOPE
+                "&X-Amz-Date=20260101T000000Z&X-Amz-SignedHeaders=host&"
+                "X-Amz-Expires=604801&X-Amz-Signature=00",
+      NULL, "IncompleteSignatureException" },
 };
 
 START_TEST(test_rel_71_rel_72_rel_73_a_request_without_a_right_signature_is_refused)
 {
     li_api_options options = LI_API_OPTIONS_INIT;
-    li_api_header headers[2] = { { li_z("X-Amz-Date"), li_z("20260101T000000Z") }, { li_z("Authorization"), { unsigned_calls[_i].authorization, LI_Z } } };
+    li_api_header headers[2] = { { li_z("X-Amz-Date"), li_z("20260101T000000Z") },
+                                 { li_z("Authorization"), { unsigned_calls[_i].authorization, LI_Z } } };
 
     ck_assert_int_eq(li_api_free(api), LI_OK);
     options.secret = one_secret;
@@ -504,7 +545,9 @@ END_TEST
 /* The same request, of the host itself: as text, and as a document that it has read. */
 static void ask_as_host(const char *body, int is_read)
 {
-    li_api_request request = { .size = sizeof request, .method = li_z("POST"), .target = li_z(FUNCTIONS), .flags = LI_API_OF_HOST };
+    li_api_request request = {
+        .size = sizeof request, .method = li_z("POST"), .target = li_z(FUNCTIONS), .flags = LI_API_OF_HOST
+    };
     cJSON *document = cJSON_Parse(body);
 
     request.body = li_z(is_read ? "" : body);
@@ -522,7 +565,7 @@ START_TEST(test_a_host_needs_no_role_and_names_a_package_that_is_there_by_its_ha
     ck_assert_int_eq(sscanf(got.body, "{\"CodeSha256\":\"%44[^\"]\"}", hash), 1);
     ck_assert_uint_eq(strlen(got.body), strlen(hash) + 17);
     snprintf(body, sizeof body, "{\"FunctionName\":\"g\"," WITH_ROLE ",\"Code\":{\"CodeSha256\":\"%s\"}}", hash);
-    ASK("POST", FUNCTIONS, body, 400, "Please provide a source for function code.");         /* a client gives it whole */
+    ASK("POST", FUNCTIONS, body, 400, "Please provide a source for function code."); /* a client gives it whole */
     ask_as_host(body, 1);
     ck_assert_int_eq(got.status, 201);
     ASK("GET", FUNCTIONS "/g", NULL, 200, hash);
@@ -548,7 +591,7 @@ START_TEST(test_unused_code_is_removed_soon_among_many_functions_and_is_never_co
         ck_assert_int_eq(sscanf(strstr(got.body, "/_lambdainvoke/code/"), "%99[^\"]", url), 1);
         ck_assert_int_eq(ask("DELETE", F, NULL), 204);
         if (i == 1) {
-            ck_assert_int_eq(ask("GET", url, NULL), 200);        /* the first deletion swept, so this one does not */
+            ck_assert_int_eq(ask("GET", url, NULL), 200); /* the first deletion swept, so this one does not */
             ck_assert_int_eq(ask("GET", "/2016-08-19/account-settings", NULL), 200);
             check_contains(got.body, "\"TotalCodeSize\":101,");
         }

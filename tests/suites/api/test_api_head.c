@@ -29,14 +29,19 @@ static void keep(void *user, const li_api_response *response)
     status = response->status;
     snprintf(said, sizeof said, "%.*s", (int)response->body.len, response->body.ptr);
     for (closes = 0, i = 0; i < response->n_headers; i++)
-        closes += strcmp(response->headers[i].name.ptr, "Connection") == 0 && strcmp(response->headers[i].value.ptr, "close") == 0;
+        closes += strcmp(response->headers[i].name.ptr, "Connection") == 0 &&
+                  strcmp(response->headers[i].value.ptr, "close") == 0;
 }
 
 /* A call of echo with these headers, by the head alone and then as a whole: both say the same. */
 static void ask(const li_api_header *headers, size_t n)
 {
-    li_api_request request = { .size = sizeof request, .method = li_z("POST"), .target = li_z("/2015-03-31/functions/echo/invocations"),
-                               .headers = headers, .n_headers = n, .body = li_z("{}") };
+    li_api_request request = { .size = sizeof request,
+                               .method = li_z("POST"),
+                               .target = li_z("/2015-03-31/functions/echo/invocations"),
+                               .headers = headers,
+                               .n_headers = n,
+                               .body = li_z("{}") };
     int32_t by_head;
     uint64_t max;
 
@@ -79,7 +84,8 @@ START_TEST(test_rel_74_a_request_has_one_host_and_one_length)
         n++;
     }
     ask(headers, n);
-    ck_assert_msg(status == framings[_i].status, "%s: %s gives %d %s", framings[_i].names[n - 1], framings[_i].values[n - 1], status, said);
+    ck_assert_msg(status == framings[_i].status, "%s: %s gives %d %s", framings[_i].names[n - 1],
+                  framings[_i].values[n - 1], status, said);
 }
 END_TEST
 
@@ -115,7 +121,8 @@ Suite *suite_api_head(void)
     TCase *t = tcase_create("head");
 
     tcase_add_checked_fixture(t, set_up, tear_down);
-    tcase_add_loop_test(t, test_rel_74_a_request_has_one_host_and_one_length, 0, (int)(sizeof framings / sizeof framings[0]));
+    tcase_add_loop_test(t, test_rel_74_a_request_has_one_host_and_one_length, 0,
+                        (int)(sizeof framings / sizeof framings[0]));
     tcase_add_test(t, test_rel_75_more_than_100_headers_are_refused_as_a_whole);
     tcase_add_test(t, test_rel_74_what_a_host_refuses_is_an_error_like_any_other);
     suite_add_tcase(suite, t);

@@ -45,12 +45,15 @@ static void create(const char *body)
 
 START_TEST(test_esm_3_esm_31_the_mapping_of_a_queue_is_made_seen_and_deleted)
 {
-    create("{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"BatchSize\":100,\"MaximumBatchingWindowInSeconds\":1,"
+    create("{\"EventSourceArn\":\"" QUEUE
+           "in\",\"FunctionName\":\"scripted\",\"BatchSize\":100,\"MaximumBatchingWindowInSeconds\":1,"
            "\"ANewMember\":{}}");
-    check_contains(got.body, "\"BatchSize\":100,\"MaximumBatchingWindowInSeconds\":1,\"EventSourceArn\":\"" QUEUE "in\"");
+    check_contains(got.body,
+                   "\"BatchSize\":100,\"MaximumBatchingWindowInSeconds\":1,\"EventSourceArn\":\"" QUEUE "in\"");
     check_contains(got.body, "\"EventSourceMappingArn\":\"arn:aws:lambda:us-east-1:000000000000:event-source-mapping:");
-    check_contains(got.body, "\"FunctionArn\":\"" ARN "scripted\",\"LastModified\":1767225600.000,\"State\":\"Creating\","
-                             "\"StateTransitionReason\":\"USER_INITIATED\",\"FunctionResponseTypes\":[]}");
+    check_contains(got.body,
+                   "\"FunctionArn\":\"" ARN "scripted\",\"LastModified\":1767225600.000,\"State\":\"Creating\","
+                   "\"StateTransitionReason\":\"USER_INITIATED\",\"FunctionResponseTypes\":[]}");
     ASK("GET", one, NULL, 200, "\"State\":\"Enabled\"");
     ck_assert_int_eq(li_local_queue_send(queue, "x", 1, NULL, 0, NULL), LI_OK);
     advance_s(&w, 1);
@@ -67,10 +70,12 @@ START_TEST(test_esm_30_the_mapping_of_a_stream_says_all_that_it_has)
 {
     create("{\"EventSourceArn\":\"" STREAM "\",\"FunctionName\":\"scripted\",\"StartingPosition\":\"TRIM_HORIZON\"}");
     check_contains(got.body, "\"BatchSize\":100,");
-    check_contains(got.body, "\"StateTransitionReason\":\"User action\",\"FunctionResponseTypes\":[],\"StartingPosition\":\"TRIM_HORIZON\","
-                             "\"ParallelizationFactor\":1,\"MaximumRetryAttempts\":-1,\"MaximumRecordAgeInSeconds\":-1,"
-                             "\"BisectBatchOnFunctionError\":false,\"TumblingWindowInSeconds\":0,\"DestinationConfig\":{\"OnFailure\":{}},"
-                             "\"LastProcessingResult\":\"No records processed\"}");
+    check_contains(
+        got.body,
+        "\"StateTransitionReason\":\"User action\",\"FunctionResponseTypes\":[],\"StartingPosition\":\"TRIM_HORIZON\","
+        "\"ParallelizationFactor\":1,\"MaximumRetryAttempts\":-1,\"MaximumRecordAgeInSeconds\":-1,"
+        "\"BisectBatchOnFunctionError\":false,\"TumblingWindowInSeconds\":0,\"DestinationConfig\":{\"OnFailure\":{}},"
+        "\"LastProcessingResult\":\"No records processed\"}");
     ck_assert_int_eq(li_local_stream_put(stream, "k", 1, "x", 1, NULL), LI_OK);
     advance_s(&w, 1);
     ck_assert_int_eq(w.script.runs, 1);
@@ -85,11 +90,13 @@ static const struct {
 } wrong[] = {
     { "{\"EventSourceArn\":\"" QUEUE "in\"}", 400, "Value null at 'functionName'" },
     { "{\"FunctionName\":\"scripted\"}", 400, "Unrecognized event source." },
-    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"nobody\"}", 400, "\"message\":\"Function does not exist\"" },
+    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"nobody\"}", 400,
+      "\"message\":\"Function does not exist\"" },
     { "{\"EventSourceArn\":\"" QUEUE "out\",\"FunctionName\":\"scripted\"}", 400,
       "Error occurred while ReceiveMessage. SQS Error Code: AWS.SimpleQueueService.NonExistentQueue. SQS Error Message: The specified queue "
       "does not exist." },
-    { "{\"EventSourceArn\":\"" STREAM "s\",\"FunctionName\":\"scripted\",\"StartingPosition\":\"LATEST\"}", 400, "Stream not found: " STREAM "s" },
+    { "{\"EventSourceArn\":\"" STREAM "s\",\"FunctionName\":\"scripted\",\"StartingPosition\":\"LATEST\"}", 400,
+      "Stream not found: " STREAM "s" },
     { "{\"EventSourceArn\":\"" STREAM "\",\"FunctionName\":\"scripted\"}", 400,
       "1 validation error detected: Value null at 'startingPosition' failed to satisfy constraint: Member must not be null." },
     { "{\"EventSourceArn\":\"" STREAM "\",\"FunctionName\":\"scripted\",\"StartingPosition\":\"X\"}", 400,
@@ -97,21 +104,28 @@ static const struct {
     { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"BatchSize\":11}", 400,
       "Maximum batch window in seconds must be greater than 0 if maximum batch size is greater than 10" },
     { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"BatchSize\":10001}", 400, "'batchSize'" },
-    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"FilterCriteria\":{\"Filters\":[{\"Pattern\":\"null\"}]}}", 400,
-      "Invalid filter pattern definition." },
-    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"DestinationConfig\":{\"OnSuccess\":{\"Destination\":\"x\"}}}", 400,
-      "Unsupported DestinationConfig parameter for given event source mapping type." },
+    { "{\"EventSourceArn\":\"" QUEUE
+      "in\",\"FunctionName\":\"scripted\",\"FilterCriteria\":{\"Filters\":[{\"Pattern\":\"null\"}]}}",
+      400, "Invalid filter pattern definition." },
+    { "{\"EventSourceArn\":\"" QUEUE
+      "in\",\"FunctionName\":\"scripted\",\"DestinationConfig\":{\"OnSuccess\":{\"Destination\":\"x\"}}}",
+      400, "Unsupported DestinationConfig parameter for given event source mapping type." },
     { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"ParallelizationFactor\":2}", 400,
       "Unsupported ParallelizationFactor parameter for given event source mapping type." },
-    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"MaximumRetryAttempts\":0}", 400, "Unsupported MaximumRetryAttempts parameter" },
+    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"MaximumRetryAttempts\":0}", 400,
+      "Unsupported MaximumRetryAttempts parameter" },
     { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"StartingPosition\":\"LATEST\"}", 400,
       "StartingPosition is not valid for SQS event sources." },
-    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"Topics\":[\"t\"]}", 400, "Unsupported Topics parameter" },
-    { "{\"SelfManagedEventSource\":{\"Endpoints\":{\"KAFKA_BOOTSTRAP_SERVERS\":[\"b:1\"]}},\"Topics\":[\"t\"],\"FunctionName\":\"scripted\"}", 400,
-      "Required 'sourceAccessConfigurations' parameter is missing." },
-    { "{\"EventSourceArn\":\"" CLUSTER "\",\"FunctionName\":\"scripted\"}", 400, "Topics must have exactly one topic." },
-    { "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\",\"ProvisionedPollerConfig\":{\"MinimumPollers\":9,"
-      "\"MaximumPollers\":2}}", 400, "MinimumPollers must not be greater than" },
+    { "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"Topics\":[\"t\"]}", 400,
+      "Unsupported Topics parameter" },
+    { "{\"SelfManagedEventSource\":{\"Endpoints\":{\"KAFKA_BOOTSTRAP_SERVERS\":[\"b:1\"]}},\"Topics\":[\"t\"],\"FunctionName\":\"scripted\"}",
+      400, "Required 'sourceAccessConfigurations' parameter is missing." },
+    { "{\"EventSourceArn\":\"" CLUSTER "\",\"FunctionName\":\"scripted\"}", 400,
+      "Topics must have exactly one topic." },
+    { "{\"EventSourceArn\":\"" CLUSTER
+      "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\",\"ProvisionedPollerConfig\":{\"MinimumPollers\":9,"
+      "\"MaximumPollers\":2}}",
+      400, "MinimumPollers must not be greater than" },
 };
 
 START_TEST(test_esm_4_to_esm_12_wrong_mappings_are_refused_in_the_recorded_words)
@@ -135,18 +149,22 @@ START_TEST(test_esm_11_the_same_pair_twice_is_a_conflict)
     char text[400];
 
     create("{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\"}");
-    snprintf(text, sizeof text, "An event source mapping with SQS arn (\\\" " QUEUE "in \\\") and function (\\\" scripted \\\") already exists. "
-                                "Please update or delete the existing mapping with UUID %s", uuid);
+    snprintf(text, sizeof text,
+             "An event source mapping with SQS arn (\\\" " QUEUE
+             "in \\\") and function (\\\" scripted \\\") already exists. "
+             "Please update or delete the existing mapping with UUID %s",
+             uuid);
     ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\"}", 409, text);
 }
 END_TEST
 
 START_TEST(test_esm_9_esm_34_filters_are_answered_as_they_were_given_and_taken_away_by_an_empty_object)
 {
-    create("{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"FilterCriteria\":{\"Filters\":[{\"Pattern\":"
+    create("{\"EventSourceArn\":\"" QUEUE
+           "in\",\"FunctionName\":\"scripted\",\"FilterCriteria\":{\"Filters\":[{\"Pattern\":"
            "\"{\\\"body\\\":[\\\"a\\\"]}\"}]}}");
     check_contains(got.body, "\"FilterCriteria\":{\"Filters\":[{\"Pattern\":\"{\\\"body\\\":[\\\"a\\\"]}\"}]}");
-    ASK("PUT", one, "{\"FilterCriteria\":{}}", 202, "\"State\":\"Updating\"");                 /* ESM-34 */
+    ASK("PUT", one, "{\"FilterCriteria\":{}}", 202, "\"State\":\"Updating\""); /* ESM-34 */
     check_lacks(got.body, "FilterCriteria");
 }
 END_TEST
@@ -154,7 +172,8 @@ END_TEST
 /* GS-23: what runs ends as it began; what comes is as it is now. */
 START_TEST(test_esm_37_gs_23_an_update_changes_what_it_says_and_keeps_the_rest)
 {
-    create("{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",\"BatchSize\":5,\"ScalingConfig\":{\"MaximumConcurrency\":7}}");
+    create("{\"EventSourceArn\":\"" QUEUE
+           "in\",\"FunctionName\":\"scripted\",\"BatchSize\":5,\"ScalingConfig\":{\"MaximumConcurrency\":7}}");
     ASK("PUT", one, "{\"BatchSize\":3,\"FunctionName\":\"echo\"}", 202, "\"State\":\"Updating\"");
     check_contains(got.body, uuid);
     check_contains(got.body, "\"BatchSize\":3,");
@@ -163,7 +182,7 @@ START_TEST(test_esm_37_gs_23_an_update_changes_what_it_says_and_keeps_the_rest)
     ck_assert_int_eq(li_local_queue_send(queue, "x", 1, NULL, 0, NULL), LI_OK);
     advance_s(&w, 1);
     ck_assert_int_eq(w.script.runs, 0);
-    ck_assert_uint_eq(li_local_queue_count(queue), 0);                                          /* echo had it */
+    ck_assert_uint_eq(li_local_queue_count(queue), 0); /* echo had it */
     ASK("PUT", one, "{\"Enabled\":false}", 202, "\"State\":\"Disabling\"");
     ASK("GET", one, NULL, 200, "\"State\":\"Disabled\"");
     ASK("PUT", one, "{\"Enabled\":true,\"ScalingConfig\":{}}", 202, "\"State\":\"Enabling\"");
@@ -179,7 +198,8 @@ START_TEST(test_esm_26_gs_31_a_stream_is_updated_while_records_flow_and_none_is_
 {
     int i;
 
-    create("{\"EventSourceArn\":\"" STREAM "\",\"FunctionName\":\"scripted\",\"StartingPosition\":\"LATEST\",\"BatchSize\":1}");
+    create("{\"EventSourceArn\":\"" STREAM
+           "\",\"FunctionName\":\"scripted\",\"StartingPosition\":\"LATEST\",\"BatchSize\":1}");
     w.script.takes_ms = 100;
     for (i = 0; i < 20; i++) {
         ck_assert_int_eq(li_local_stream_put(stream, "k", 1, "x", 1, NULL), LI_OK);
@@ -199,7 +219,8 @@ START_TEST(test_esm_2_esm_17_esm_38_mappings_are_listed_by_source_and_function_i
     create("{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\"}");
     create("{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"echo\"}");
     create("{\"EventSourceArn\":\"" STREAM "\",\"FunctionName\":\"echo\",\"StartingPosition\":\"LATEST\"}");
-    ASK("GET", MAPPINGS "/?FunctionName=" ARN "echo&EventSourceArn=" QUEUE "in", NULL, 200, "{\"EventSourceMappings\":[{\"UUID\":");
+    ASK("GET", MAPPINGS "/?FunctionName=" ARN "echo&EventSourceArn=" QUEUE "in", NULL, 200,
+        "{\"EventSourceMappings\":[{\"UUID\":");
     check_lacks(got.body, "scripted");
     check_lacks(got.body, "kinesis");
     ASK("GET", MAPPINGS "?MaxItems=2", NULL, 200, "\"NextMarker\":\"");
@@ -236,7 +257,8 @@ START_TEST(test_esm_2_a_list_goes_on_where_it_was_although_what_was_seen_is_dele
 END_TEST
 
 /* Of a cluster and its topic; what only its client reads comes to it as it was written. */
-static li_status find_topic(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
+static li_status find_topic(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source,
+                            li_error *err)
 {
     (void)engine, (void)source, (void)err;
     snprintf(user, 600, "%s %.*s", wanted->arn, (int)wanted->properties.len, wanted->properties.ptr);
@@ -254,19 +276,22 @@ START_TEST(test_esm_32_esm_143_the_topic_of_a_cluster_is_a_source_of_its_own)
     ck_assert_str_eq(asked, CLUSTER " {\"Topics\":[\"a\"]}");
     check_contains(got.body, "\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"a\"]");
     check_contains(got.body, "\"StartingPosition\":\"TRIM_HORIZON\"");
-    check_lacks(got.body, "MaximumBatchingWindowInSeconds");                                                     /* ESM-32 */
-    ASK("PUT", one, "{\"MetricsConfig\":{\"Metrics\":[\"KafkaMetrics\"]}}", 202, "\"MetricsConfig\":{\"Metrics\":[\"KafkaMetrics\"]}");
+    check_lacks(got.body, "MaximumBatchingWindowInSeconds"); /* ESM-32 */
+    ASK("PUT", one, "{\"MetricsConfig\":{\"Metrics\":[\"KafkaMetrics\"]}}", 202,
+        "\"MetricsConfig\":{\"Metrics\":[\"KafkaMetrics\"]}");
     check_contains(got.body, "\"Topics\":[\"a\"]");
     create("{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"b\"],\"FunctionName\":\"scripted\"}");
-    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"b\"],\"FunctionName\":\"scripted\"}", 409, "already exists");
+    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"b\"],\"FunctionName\":\"scripted\"}", 409,
+        "already exists");
     ASK("GET", MAPPINGS "?EventSourceArn=" CLUSTER, NULL, 200, "\"Topics\":[\"b\"]");
 }
 END_TEST
 
 START_TEST(test_esm_33_a_queue_takes_what_all_sources_take_and_keeps_it)
 {
-    static const char kept[] = "\"ProvisionedPollerConfig\":{\"MinimumPollers\":2,\"MaximumPollers\":4},\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]},"
-                               "\"KMSKeyArn\":\"arn:aws:kms:us-east-1:000000000000:key/k\"";
+    static const char kept[] =
+        "\"ProvisionedPollerConfig\":{\"MinimumPollers\":2,\"MaximumPollers\":4},\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]},"
+        "\"KMSKeyArn\":\"arn:aws:kms:us-east-1:000000000000:key/k\"";
     char body[600];
 
     snprintf(body, sizeof body, "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"scripted\",%s}", kept);
@@ -275,10 +300,12 @@ START_TEST(test_esm_33_a_queue_takes_what_all_sources_take_and_keeps_it)
     ASK("GET", one, NULL, 200, kept);
     ASK("GET", MAPPINGS, NULL, 200, kept);
     ASK("PUT", one, "{\"BatchSize\":3}", 202, kept);
-    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{},\"KMSKeyArn\":\"\"}", 202, "\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]}");
+    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{},\"KMSKeyArn\":\"\"}", 202,
+        "\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]}");
     check_lacks(got.body, "ProvisionedPollerConfig");
     check_lacks(got.body, "KMSKeyArn");
-    ASK("PUT", one, "{\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"g\"}}", 400, "Unsupported AmazonManagedKafkaEventSourceConfig parameter");
+    ASK("PUT", one, "{\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"g\"}}", 400,
+        "Unsupported AmazonManagedKafkaEventSourceConfig parameter");
     ck_assert_int_eq(li_local_queue_send(queue, "x", 1, NULL, 0, NULL), LI_OK);
     advance_s(&w, 1);
     ck_assert_int_eq(w.script.runs, 1);
@@ -301,15 +328,18 @@ START_TEST(test_esm_14_inv_655_mappings_have_tags_by_the_rules_of_functions)
     ASK("POST", tags, many, 400, "Number of tags exceeds resource tag limit.");
     snprintf(many + n, sizeof many - n, ",\"50\":\"\"},\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"echo\"}");
     ASK("POST", MAPPINGS, many, 400, "Number of tags exceeds resource tag limit.");
-    ASK("POST", tags, "{\"Tags\":{\"aws:x\":\"\"}}", 400, "aws: prefixed tag key names are not allowed for external use.");
-    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"echo\",\"Tags\":{\"aws:x\":\"\"}}", 400, "aws: prefixed tag key names");
+    ASK("POST", tags, "{\"Tags\":{\"aws:x\":\"\"}}", 400,
+        "aws: prefixed tag key names are not allowed for external use.");
+    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" QUEUE "in\",\"FunctionName\":\"echo\",\"Tags\":{\"aws:x\":\"\"}}",
+        400, "aws: prefixed tag key names");
     ASK("POST", tags, "{\"Tags\":{}}", 400, "An error occurred");
     ASK("DELETE", tags, NULL, 400, "Value null at 'tagKeys'");
     strcat(tags, "?tagKeys=a");
     ASK("DELETE", tags, NULL, 204, "");
     ASK("GET", tags, NULL, 200, "{\"Tags\":{\"b\":\"2\"}}");
-    ASK("GET", "/2017-03-31/tags/arn:aws:lambda:us-east-1:000000000000:event-source-mapping:00000000-0000-0000-0000-000000000000", NULL, 404,
-        "Event source mapping not found: arn:");
+    ASK("GET",
+        "/2017-03-31/tags/arn:aws:lambda:us-east-1:000000000000:event-source-mapping:00000000-0000-0000-0000-000000000000",
+        NULL, 404, "Event source mapping not found: arn:");
 }
 END_TEST
 
@@ -322,7 +352,8 @@ Suite *suite_api_mapping(void)
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_esm_3_esm_31_the_mapping_of_a_queue_is_made_seen_and_deleted);
     tcase_add_test(t, test_esm_30_the_mapping_of_a_stream_says_all_that_it_has);
-    tcase_add_loop_test(t, test_esm_4_to_esm_12_wrong_mappings_are_refused_in_the_recorded_words, 0, sizeof wrong / sizeof wrong[0]);
+    tcase_add_loop_test(t, test_esm_4_to_esm_12_wrong_mappings_are_refused_in_the_recorded_words, 0,
+                        sizeof wrong / sizeof wrong[0]);
     tcase_add_test(t, test_esm_13_the_function_is_answered_as_it_was_named);
     tcase_add_test(t, test_esm_11_the_same_pair_twice_is_a_conflict);
     tcase_add_test(t, test_esm_9_esm_34_filters_are_answered_as_they_were_given_and_taken_away_by_an_empty_object);

@@ -45,7 +45,9 @@ START_TEST(test_a_listing_has_whole_messages_while_they_are_deleted)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
     li_api_options api_options = LI_API_OPTIONS_INIT;
-    li_api_request request = { .size = sizeof request, .method = li_z("GET"), .target = li_z("/_lambdainvoke/queues/busy/messages") };
+    li_api_request request = { .size = sizeof request,
+                               .method = li_z("GET"),
+                               .target = li_z("/_lambdainvoke/queues/busy/messages") };
     pthread_t thread;
     li_api *api;
     world w;

@@ -31,15 +31,17 @@ START_TEST(test_inv_603_what_there_is_not_is_said_in_json)
     ASK("GET", "/2015-03-31/nothing", NULL, 404, "{\"Type\":\"User\",\"Message\":\"");
     check_contains(got.headers, "x-amzn-ErrorType: UnknownOperationException\n");
     check_contains(got.headers, "Content-Type: application/json\n");
-    ASK("PATCH", FUNCTIONS, NULL, 405, "{\"Type\":\"User\",\"message\":\"This method is not allowed for this path. Allowed methods: GET, POST.\"}");
+    ASK("PATCH", FUNCTIONS, NULL, 405,
+        "{\"Type\":\"User\",\"message\":\"This method is not allowed for this path. Allowed methods: GET, POST.\"}");
     check_contains(got.headers, "Allow: GET, POST\n");
 }
 END_TEST
 
 START_TEST(test_inv_604_any_signature_will_do_where_nobody_checks_them)
 {
-    const li_api_header signature = { li_z("Authorization"), li_z("AWS4-HMAC-SHA256 Credential=K/20260101/eu-west-1/lambda/aws4_request, "
-                                                                  "SignedHeaders=host, Signature=0") };
+    const li_api_header signature = { li_z("Authorization"),
+                                      li_z("AWS4-HMAC-SHA256 Credential=K/20260101/eu-west-1/lambda/aws4_request, "
+                                           "SignedHeaders=host, Signature=0") };
 
     ck_assert_int_eq(ask_with("GET", FUNCTIONS, &signature, 1, li_z("")), 200);
     ASK("GET", F, NULL, 200, ARN "f");
@@ -51,10 +53,13 @@ START_TEST(test_inv_609_names_come_with_escapes_and_queries_tell_operations_apar
     ASK("POST", FUNCTIONS "/arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Afunction%3Af/invocations", "1", 200, "1");
     ASK("POST", F "%3A%24LATEST/invocations", "2", 200, "2");
     ASK("POST", F "/invocations", "", 200, "{}");
-    ASK("POST", "/2017-03-31/tags/arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Afunction%3Af", "{\"Tags\":{\"a\":\"1\",\"b c\":\"2\",\"d\":\"3\"}}", 204, "");
+    ASK("POST", "/2017-03-31/tags/arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Afunction%3Af",
+        "{\"Tags\":{\"a\":\"1\",\"b c\":\"2\",\"d\":\"3\"}}", 204, "");
     ASK("DELETE", "/2017-03-31/tags/" ARN "f?tagKeys=a&tagKeys=b%20c", NULL, 204, "");
     ASK("GET", "/2017-03-31/tags/" ARN "f", NULL, 200, "{\"Tags\":{\"d\":\"3\"}}");
-    ASK("GET", "/2018-10-31/layers?find=LayerVersion&Arn=arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Alayer%3Anone%3A1", NULL, 404, "The resource you requested does not exist.");
+    ASK("GET",
+        "/2018-10-31/layers?find=LayerVersion&Arn=arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Alayer%3Anone%3A1",
+        NULL, 404, "The resource you requested does not exist.");
     ASK("GET", "/2018-10-31/layers", NULL, 200, "\"Layers\":[]");
 }
 END_TEST
@@ -73,7 +78,8 @@ START_TEST(test_inv_607_each_kind_of_time_has_its_form)
 {
     ASK("GET", F "/configuration", NULL, 200, "\"LastModified\":\"20");
     check_contains(got.body, ".000+0000\"");
-    ASK("PUT", "/2019-09-25/functions/f/event-invoke-config", "{\"MaximumRetryAttempts\":1}", 200, "\"LastModified\":1");
+    ASK("PUT", "/2019-09-25/functions/f/event-invoke-config", "{\"MaximumRetryAttempts\":1}", 200,
+        "\"LastModified\":1");
     ASK("POST", URL, "{\"AuthType\":\"NONE\"}", 201, "\"CreationTime\":\"20");
     ck_assert_ptr_nonnull(strstr(strstr(got.body, "\"CreationTime\""), "Z\""));
 }
@@ -104,14 +110,20 @@ END_TEST
 
 START_TEST(test_inv_421_variables_that_belong_to_the_service_are_refused)
 {
-    static const char wrong[] = "Lambda was unable to configure your environment variables because the environment variables you have provided "
-                                "contains reserved keys that are currently not supported for modification. Reserved keys used in this request: ";
+    static const char wrong[] =
+        "Lambda was unable to configure your environment variables because the environment variables you have provided "
+        "contains reserved keys that are currently not supported for modification. Reserved keys used in this request: ";
 
-    ASK("PUT", F "/configuration", "{\"Environment\":{\"Variables\":{\"MINE\":\"1\",\"AWS_REGION\":\"x\",\"AWS_ACCESS_KEY_ID\":\"y\"}}}", 400, wrong);
+    ASK("PUT", F "/configuration",
+        "{\"Environment\":{\"Variables\":{\"MINE\":\"1\",\"AWS_REGION\":\"x\",\"AWS_ACCESS_KEY_ID\":\"y\"}}}", 400,
+        wrong);
     check_contains(got.body, "AWS_ACCESS_KEY_ID, AWS_REGION\"");
     check_contains(got.headers, "x-amzn-ErrorType: InvalidParameterValueException\n");
-    ASK("POST", FUNCTIONS, CREATE ",\"Environment\":{\"Variables\":{\"LAMBDA_TASK_ROOT\":\"/\"}}}", 400, "in this request: LAMBDA_TASK_ROOT\"");
-    ASK("PUT", F "/configuration", "{\"Environment\":{\"Variables\":{\"TZ\":\"UTC\",\"PATH\":\"/bin\",\"AWS_MINE\":\"1\"}}}", 200, "\"AWS_MINE\":\"1\"");
+    ASK("POST", FUNCTIONS, CREATE ",\"Environment\":{\"Variables\":{\"LAMBDA_TASK_ROOT\":\"/\"}}}", 400,
+        "in this request: LAMBDA_TASK_ROOT\"");
+    ASK("PUT", F "/configuration",
+        "{\"Environment\":{\"Variables\":{\"TZ\":\"UTC\",\"PATH\":\"/bin\",\"AWS_MINE\":\"1\"}}}", 200,
+        "\"AWS_MINE\":\"1\"");
 }
 END_TEST
 
@@ -120,7 +132,7 @@ START_TEST(test_inv_423_variables_have_4_kb_in_all)
     static char body[6000];
     int n;
 
-    for (n = 4086; n <= 4087; n++) {     /* {"LONG":"…"} has 11 bytes beside the value */
+    for (n = 4086; n <= 4087; n++) { /* {"LONG":"…"} has 11 bytes beside the value */
         snprintf(body, sizeof body, "{\"Environment\": {\"Variables\": {\"LONG\" : \"%0*d\"}}}", n - 1, 0);
         ck_assert_int_eq(ask("PUT", F "/configuration", body), n == 4086 ? 200 : 400);
     }
@@ -140,8 +152,9 @@ END_TEST
 
 START_TEST(test_inv_652_the_account_has_its_limits_and_what_is_used_of_them)
 {
-    ASK("GET", "/2016-08-19/account-settings", NULL, 200, "\"AccountLimit\":{\"TotalCodeSize\":80530636800,\"CodeSizeUnzipped\":262144000,"
-                                                         "\"CodeSizeZipped\":52428800,\"ConcurrentExecutions\":1000,\"UnreservedConcurrentExecutions\":1000}");
+    ASK("GET", "/2016-08-19/account-settings", NULL, 200,
+        "\"AccountLimit\":{\"TotalCodeSize\":80530636800,\"CodeSizeUnzipped\":262144000,"
+        "\"CodeSizeZipped\":52428800,\"ConcurrentExecutions\":1000,\"UnreservedConcurrentExecutions\":1000}");
     check_contains(got.body, "\"AccountUsage\":{\"TotalCodeSize\":0,\"FunctionCount\":");
 }
 END_TEST
@@ -155,7 +168,8 @@ static const struct {
 } principals[] = { { "*", "\\\"Principal\\\":\\\"*\\\"" },
                    { "s3.amazonaws.com", "\\\"Principal\\\":{\\\"Service\\\":\\\"s3.amazonaws.com\\\"}" },
                    { "123456789012", "\\\"Principal\\\":{\\\"AWS\\\":\\\"arn:aws:iam::123456789012:root\\\"}" },
-                   { "arn:aws:iam::123456789012:role/a", "\\\"Principal\\\":{\\\"AWS\\\":\\\"arn:aws:iam::123456789012:role/a\\\"}" },
+                   { "arn:aws:iam::123456789012:role/a",
+                     "\\\"Principal\\\":{\\\"AWS\\\":\\\"arn:aws:iam::123456789012:role/a\\\"}" },
                    { "nobody", "The provided principal was invalid. Please check the principal and try again." } };
 
 START_TEST(test_inv_640_inv_641_a_statement_is_a_text_with_its_principal)
@@ -163,13 +177,15 @@ START_TEST(test_inv_640_inv_641_a_statement_is_a_text_with_its_principal)
     char body[300];
     int is_good = strcmp(principals[_i].principal, "nobody") != 0;
 
-    snprintf(body, sizeof body, "{\"StatementId\":\"s\",\"Action\":\"lambda:InvokeFunction\",\"Principal\":\"%s\"}", principals[_i].principal);
+    snprintf(body, sizeof body, "{\"StatementId\":\"s\",\"Action\":\"lambda:InvokeFunction\",\"Principal\":\"%s\"}",
+             principals[_i].principal);
     ASK("POST", POLICY, body, is_good ? 201 : 400, principals[_i].written);
     if (!is_good)
         return;
     check_contains(got.body, "{\"Statement\":\"{\\\"Sid\\\":\\\"s\\\",\\\"Effect\\\":\\\"Allow\\\",\\\"Principal\\\":");
     check_contains(got.body, "\\\"Action\\\":\\\"lambda:InvokeFunction\\\",\\\"Resource\\\":\\\"" ARN "f\\\"}\"}");
-    ASK("GET", POLICY, NULL, 200, "{\"Policy\":\"{\\\"Version\\\":\\\"2012-10-17\\\",\\\"Id\\\":\\\"default\\\",\\\"Statement\\\":[{\\\"Sid\\\":\\\"s\\\"");
+    ASK("GET", POLICY, NULL, 200,
+        "{\"Policy\":\"{\\\"Version\\\":\\\"2012-10-17\\\",\\\"Id\\\":\\\"default\\\",\\\"Statement\\\":[{\\\"Sid\\\":\\\"s\\\"");
     check_contains(got.body, "\"RevisionId\":\"");
 }
 END_TEST
@@ -177,7 +193,8 @@ END_TEST
 static const char *const conditions[][2] = {
     { "\"SourceArn\":\"arn:aws:s3:::b\"", "{\\\"ArnLike\\\":{\\\"AWS:SourceArn\\\":\\\"arn:aws:s3:::b\\\"}}" },
     { "\"SourceAccount\":\"123456789012\"", "{\\\"StringEquals\\\":{\\\"AWS:SourceAccount\\\":\\\"123456789012\\\"}}" },
-    { "\"PrincipalOrgID\":\"o-a1b2c3d4e5\"", "{\\\"StringEquals\\\":{\\\"aws:PrincipalOrgID\\\":\\\"o-a1b2c3d4e5\\\"}}" },
+    { "\"PrincipalOrgID\":\"o-a1b2c3d4e5\"",
+      "{\\\"StringEquals\\\":{\\\"aws:PrincipalOrgID\\\":\\\"o-a1b2c3d4e5\\\"}}" },
     { "\"EventSourceToken\":\"t\"", "{\\\"StringEquals\\\":{\\\"lambda:EventSourceToken\\\":\\\"t\\\"}}" },
     { "\"InvokedViaFunctionUrl\":true", "{\\\"Bool\\\":{\\\"lambda:InvokedViaFunctionUrl\\\":\\\"true\\\"}}" },
 };
@@ -186,7 +203,8 @@ START_TEST(test_inv_642_each_condition_has_its_operator)
 {
     char body[300];
 
-    snprintf(body, sizeof body, "{\"StatementId\":\"s\",\"Action\":\"lambda:InvokeFunction\",\"Principal\":\"*\",%s}", conditions[_i][0]);
+    snprintf(body, sizeof body, "{\"StatementId\":\"s\",\"Action\":\"lambda:InvokeFunction\",\"Principal\":\"*\",%s}",
+             conditions[_i][0]);
     ASK("POST", POLICY, body, 201, conditions[_i][1]);
 }
 END_TEST
@@ -198,7 +216,8 @@ START_TEST(test_inv_643_inv_644_what_a_policy_has_already_or_not_is_said_as_the_
     ASK("GET", POLICY, NULL, 404, "The resource you requested does not exist.");
     ASK("GET", FUNCTIONS "/none/policy", NULL, 404, "The resource you requested does not exist.");
     ASK("DELETE", POLICY "/s", NULL, 404, "No policy is associated with the given resource.");
-    ASK("DELETE", FUNCTIONS "/none/policy/s", NULL, 404, "No policy found for: arn:aws:lambda:us-east-1:000000000000:function:none");
+    ASK("DELETE", FUNCTIONS "/none/policy/s", NULL, 404,
+        "No policy found for: arn:aws:lambda:us-east-1:000000000000:function:none");
     ASK("POST", POLICY, ADD, 201, "");
     ASK("POST", POLICY, ADD, 409,
         "The statement id (s) provided already exists. Please provide a new statement id, or remove the existing statement.");
@@ -235,7 +254,8 @@ Suite *suite_api_rules(void)
     tcase_add_test(t, test_inv_423_variables_have_4_kb_in_all);
     tcase_add_test(t, test_inv_625_levels_of_a_log_belong_to_its_json_format);
     tcase_add_test(t, test_inv_652_the_account_has_its_limits_and_what_is_used_of_them);
-    tcase_add_loop_test(t, test_inv_640_inv_641_a_statement_is_a_text_with_its_principal, 0, sizeof principals / sizeof principals[0]);
+    tcase_add_loop_test(t, test_inv_640_inv_641_a_statement_is_a_text_with_its_principal, 0,
+                        sizeof principals / sizeof principals[0]);
     tcase_add_loop_test(t, test_inv_642_each_condition_has_its_operator, 0, sizeof conditions / sizeof conditions[0]);
     tcase_add_test(t, test_inv_643_inv_644_what_a_policy_has_already_or_not_is_said_as_the_service_does);
     tcase_add_test(t, test_inv_645_rel_90_a_policy_is_of_one_qualifier_and_goes_with_its_last_statement);

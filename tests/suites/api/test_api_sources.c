@@ -13,7 +13,7 @@
 #define TOPIC "arn:aws:kafka:us-east-1:000000000000:topic/local/00000000-0000-0000-0000-000000000000-1/"
 
 static world w;
-static char events[8192];            /* all that the function "keeps" got */
+static char events[8192]; /* all that the function "keeps" got */
 static int n_events;
 
 static int32_t keeps(li_invocation *invocation, void *environment, void *user)
@@ -55,15 +55,18 @@ static void map(const char *arn, const char *more)
 START_TEST(test_esm_361_a_stream_appears_with_its_mapping_and_its_records_come_over_http)
 {
     map(KINESIS "orders", ",\"StartingPosition\":\"LATEST\"");
-    ASK("POST", STREAMS "/orders/records", "{\"PartitionKey\":\"k\",\"Data\":\"aGVsbG8=\"}", 200, "{\"SequenceNumber\":\"");
-    ASK("POST", STREAMS "/orders/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"YQ==\"},{\"PartitionKey\":\"k\",\"Data\":\"\"}]}", 200,
+    ASK("POST", STREAMS "/orders/records", "{\"PartitionKey\":\"k\",\"Data\":\"aGVsbG8=\"}", 200,
+        "{\"SequenceNumber\":\"");
+    ASK("POST", STREAMS "/orders/records",
+        "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"YQ==\"},{\"PartitionKey\":\"k\",\"Data\":\"\"}]}", 200,
         "{\"FailedRecordCount\":0,\"Records\":[{\"SequenceNumber\":\"");
     ASK("POST", STREAMS "/orders/records?key=mine", "{\"order\":1}", 200, "SequenceNumber");
     advance_s(&w, 1);
     ck_assert_int_ge(n_events, 1);
     check_contains(events, "\"partitionKey\":\"mine\"");
     check_contains(events, "\"data\":\"eyJvcmRlciI6MX0=\"");
-    ASK("GET", STREAMS, NULL, 200, "{\"Streams\":[{\"Name\":\"orders\",\"Arn\":\"" KINESIS "orders\",\"Shards\":1,\"Records\":4,");
+    ASK("GET", STREAMS, NULL, 200,
+        "{\"Streams\":[{\"Name\":\"orders\",\"Arn\":\"" KINESIS "orders\",\"Shards\":1,\"Records\":4,");
 }
 END_TEST
 
@@ -86,7 +89,8 @@ START_TEST(test_esm_361_a_stream_is_made_and_resharded_over_http)
     ASK("PUT", STREAMS "/orders", NULL, 200, "\"Shards\":2");
     ASK("POST", STREAMS "/orders/split", "{\"Shard\":0}", 204, "");
     ASK("POST", STREAMS "/orders/merge", "{\"Shard\":2,\"Neighbour\":3}", 204, "");
-    ASK("POST", STREAMS "/orders/merge", "{\"Shard\":2,\"Neighbour\":3}", 400, "The shard does not exist or is closed.");
+    ASK("POST", STREAMS "/orders/merge", "{\"Shard\":2,\"Neighbour\":3}", 400,
+        "The shard does not exist or is closed.");
     ASK("GET", STREAMS, NULL, 200, "\"Shards\":2");
     ASK("PUT", LOGS "/orders", NULL, 409, "orders already exists as a local stream");
 }
@@ -102,15 +106,18 @@ START_TEST(test_esm_361_a_log_and_a_fifo_queue_appear_when_they_are_first_used)
     advance_s(&w, 1);
     ck_assert_int_eq(n_events, 1);
     check_contains(events, "\"value\":\"dg==\"");
-    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"arn:aws:kafka:us-east-1:000000000000:cluster/mine/1\",\"Topics\":[\"clicks\"],\"FunctionName\":\"keeps\"}",
+    ASK("POST", MAPPINGS,
+        "{\"EventSourceArn\":\"arn:aws:kafka:us-east-1:000000000000:cluster/mine/1\",\"Topics\":[\"clicks\"],\"FunctionName\":\"keeps\"}",
         202, "cluster/mine/1");
     advance_s(&w, 1);
     ck_assert_int_eq(n_events, 2);
     check_contains(events, "\"eventSourceArn\":\"arn:aws:kafka:us-east-1:000000000000:cluster/mine/1\"");
     map(QUEUE "in.fifo", "");
     ASK("POST", QUEUES "/in.fifo/messages", "{\"MessageBody\":\"hello\"}", 400, "MessageGroupId");
-    ASK("POST", QUEUES "/in.fifo/messages", "{\"MessageBody\":\"hello\",\"MessageGroupId\":\"g\",\"MessageAttributes\":"
-        "{\"a\":{\"DataType\":\"String\",\"StringValue\":\"1\"}}}", 200, "{\"MessageId\":\"");
+    ASK("POST", QUEUES "/in.fifo/messages",
+        "{\"MessageBody\":\"hello\",\"MessageGroupId\":\"g\",\"MessageAttributes\":"
+        "{\"a\":{\"DataType\":\"String\",\"StringValue\":\"1\"}}}",
+        200, "{\"MessageId\":\"");
     ck_assert_int_eq(sscanf(got.body, "{\"MessageId\":\"%39[^\"]", id), 1);
     ASK("GET", QUEUES "/in.fifo/messages", NULL, 200, "\"MessageGroupId\":\"g\"");
     ASK("GET", QUEUES, NULL, 200, "{\"Name\":\"in.fifo\",\"ApproximateNumberOfMessages\":1,\"Messages\":1}");
@@ -121,7 +128,8 @@ START_TEST(test_esm_361_a_log_and_a_fifo_queue_appear_when_they_are_first_used)
     check_contains(events, "\"messageAttributes\":{\"a\":{\"stringValue\":\"1\",");
     ASK("GET", QUEUES "/in.fifo/messages", NULL, 200, "{\"Messages\":[]}");
     ASK("PUT", QUEUES "/in.fifo", "{\"VisibilityTimeout\":77}", 409, "exists with a different VisibilityTimeout (");
-    ASK("PUT", QUEUES "/in.fifo", "{\"ContentBasedDeduplication\":true}", 409, "exists with ContentBasedDeduplication false");
+    ASK("PUT", QUEUES "/in.fifo", "{\"ContentBasedDeduplication\":true}", 409,
+        "exists with ContentBasedDeduplication false");
     ASK("GET", QUEUES "/other.fifo/messages", NULL, 404, "no local queue other.fifo");
 }
 END_TEST
@@ -141,8 +149,9 @@ START_TEST(test_esm_71_a_queue_takes_what_people_send)
 {
     ASK("POST", QUEUES "/first/messages", "hello", 200, "{\"MessageId\":\"");
     ASK("POST", QUEUES "/first/messages", "\n{\"MessageBody\":\"behind a line\"}", 200, "{\"MessageId\":\"");
-    ASK("POST", QUEUES "/first/messages", "{\"MessageBody\":\"m\",\"DelaySeconds\":5,\"MessageAttributes\":{\"a\":{\"DataType\":\"String\",\"StringValue\":\"1\"}}}", 200,
-        "{\"MessageId\":\"");
+    ASK("POST", QUEUES "/first/messages",
+        "{\"MessageBody\":\"m\",\"DelaySeconds\":5,\"MessageAttributes\":{\"a\":{\"DataType\":\"String\",\"StringValue\":\"1\"}}}",
+        200, "{\"MessageId\":\"");
     ASK("POST", QUEUES "/first/messages", "{\"MessageBody\":\"m\",\"DelaySeconds\":901}", 400, "DelaySeconds must be");
     ASK("POST", QUEUES "/first/messages", "\xff", 400, "UTF-8");
     ASK("POST", QUEUES "/first/messages", "{\"MessageBody\":", 400, "not valid JSON");
@@ -166,8 +175,10 @@ START_TEST(test_esm_361_a_record_that_is_too_large_and_a_shard_too_many_are_refu
     ck_assert_ptr_nonnull(record);
     memset(record, 'x', SIZE);
     record[SIZE] = '\0';
-    ASK("POST", STREAMS "/s/records", record, 400, "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.");
-    ASK("POST", LOGS "/l/records", record, 400, "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.");
+    ASK("POST", STREAMS "/s/records", record, 400,
+        "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.");
+    ASK("POST", LOGS "/l/records", record, 400,
+        "A record and its key must be at most 10 MiB, and must fit into limits.local_stream_bytes.");
     free(record);
     ASK("PUT", STREAMS "/wide", "{\"ShardCount\":1000}", 201, "\"Shards\":1000");
     ASK("POST", STREAMS "/wide/split", "{\"Shard\":0}", 400, "limit is reached");
@@ -176,7 +187,9 @@ END_TEST
 
 START_TEST(test_esm_361_of_several_records_all_are_put_or_none)
 {
-    ASK("POST", STREAMS "/s/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"YQ==\"},{\"PartitionKey\":\"k\",\"Data\":\"?\"}]}", 400, "not valid base64");
+    ASK("POST", STREAMS "/s/records",
+        "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"YQ==\"},{\"PartitionKey\":\"k\",\"Data\":\"?\"}]}", 400,
+        "not valid base64");
     ASK("GET", STREAMS, NULL, 200, "\"Records\":0,");
 }
 END_TEST
@@ -188,12 +201,16 @@ static const struct {
     int status;
     const char *text;
 } wrong[] = {
-    { QUEUES "/q.fifo/messages", "{\"MessageBody\":\"m\",\"MessageGroupId\":\"" TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN "\"}", 400, "1 to 128 in length" },
-    { QUEUES "/q/messages", "{\"MessageBody\":\"m\",\"MessageAttributes\":{\"0\":{},\"1\":{},\"2\":{},\"3\":{},\"4\":{},\"5\":{},\"6\":{},\"7\":{},\"8\":{},\"9\":{},\"a\":{}}}", 400,
-      "A message can have at most 10 attributes." },
+    { QUEUES "/q.fifo/messages",
+      "{\"MessageBody\":\"m\",\"MessageGroupId\":\"" TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN "\"}", 400,
+      "1 to 128 in length" },
+    { QUEUES "/q/messages",
+      "{\"MessageBody\":\"m\",\"MessageAttributes\":{\"0\":{},\"1\":{},\"2\":{},\"3\":{},\"4\":{},\"5\":{},\"6\":{},\"7\":{},\"8\":{},\"9\":{},\"a\":{}}}",
+      400, "A message can have at most 10 attributes." },
     { LOGS "/l/records", "{\"Value\":{\"a\":1}}", 400, "strings or null" },
     { LOGS "/l/records", "{\"Value\":\"a\",\"Partition\":\"1\"}", 400, "its Partition must be a number" },
-    { STREAMS "/s/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"\"},{\"Data\":\"\"}]}", 400, "PartitionKey must have 1 to 256" },
+    { STREAMS "/s/records", "{\"Records\":[{\"PartitionKey\":\"k\",\"Data\":\"\"},{\"Data\":\"\"}]}", 400,
+      "PartitionKey must have 1 to 256" },
     { STREAMS "/s/records", "{\"PartitionKey\":\"k\",\"Data\":\"?\"}", 400, "not valid base64" },
     { STREAMS "/s/records", "{\"PartitionKey\":\"k\",\"Data\":1}", 400, "Data must be a base64-encoded" },
     { STREAMS "/s/records", "{\"Data\":\"\"}", 400, "PartitionKey must have 1 to 256" },

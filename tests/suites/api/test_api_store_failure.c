@@ -32,7 +32,8 @@ START_TEST(test_deleting_a_mapping_or_a_trigger_fails_with_500)
 {
     char path[100];
 
-    ASK("PUT", "/_lambdainvoke/triggers/t", "{\"Kind\":\"sns\",\"FunctionName\":\"echo\",\"Options\":{\"topic\":\"arn:aws:sns:us-east-1:000000000000:t\"}}",
+    ASK("PUT", "/_lambdainvoke/triggers/t",
+        "{\"Kind\":\"sns\",\"FunctionName\":\"echo\",\"Options\":{\"topic\":\"arn:aws:sns:us-east-1:000000000000:t\"}}",
         201, "");
     ASK("POST", MAPPINGS, MAPPING "}", 202, "\"UUID\":\"");
     snprintf(path, sizeof path, MAPPINGS "/%.36s", strstr(got.body, "\"UUID\":\"") + 8);

@@ -13,15 +13,24 @@
 START_TEST(test_records_go_to_the_shard_of_their_hash_key)
 {
     TO_KINESIS("CreateStream", "{'StreamName':'s','ShardCount':2}", 200, "{}");
-    TO_KINESIS("ListShards", "{'StreamName':'s'}", 200,
-               "{'StartingHashKey':'170141183460469231731687303715884105728','EndingHashKey':'340282366920938463463374607431768211455'}");
-    TO_KINESIS("PutRecord", "{'StreamName':'s','PartitionKey':'k','Data':'AAE=','ExplicitHashKey':'170141183460469231731687303715884105727'}", 200,
-               "{'ShardId':'shardId-000000000000','SequenceNumber':'");
-    TO_KINESIS("PutRecords", "{'StreamARN':'arn:aws:kinesis:us-east-1:000000000000:stream/s','Records':[{'PartitionKey':'k','Data':'Ag==',"
-               "'ExplicitHashKey':'170141183460469231731687303715884105728'}]}", 200, "{'FailedRecordCount':0,'Records':[{'ShardId':'shardId-000000000001'");
-    TO_KINESIS("PutRecord", "{'StreamName':'s','PartitionKey':'k','Data':'','ExplicitHashKey':'340282366920938463463374607431768211456'}", 400,
-               "InvalidArgumentException");
-    TO_KINESIS("PutRecords", "{'StreamName':'s','Records':[{'PartitionKey':'k','Data':'Aw=='},{'Data':'Aw=='}]}", 400, "ValidationException");
+    TO_KINESIS(
+        "ListShards", "{'StreamName':'s'}", 200,
+        "{'StartingHashKey':'170141183460469231731687303715884105728','EndingHashKey':'340282366920938463463374607431768211455'}");
+    TO_KINESIS(
+        "PutRecord",
+        "{'StreamName':'s','PartitionKey':'k','Data':'AAE=','ExplicitHashKey':'170141183460469231731687303715884105727'}",
+        200, "{'ShardId':'shardId-000000000000','SequenceNumber':'");
+    TO_KINESIS(
+        "PutRecords",
+        "{'StreamARN':'arn:aws:kinesis:us-east-1:000000000000:stream/s','Records':[{'PartitionKey':'k','Data':'Ag==',"
+        "'ExplicitHashKey':'170141183460469231731687303715884105728'}]}",
+        200, "{'FailedRecordCount':0,'Records':[{'ShardId':'shardId-000000000001'");
+    TO_KINESIS(
+        "PutRecord",
+        "{'StreamName':'s','PartitionKey':'k','Data':'','ExplicitHashKey':'340282366920938463463374607431768211456'}",
+        400, "InvalidArgumentException");
+    TO_KINESIS("PutRecords", "{'StreamName':'s','Records':[{'PartitionKey':'k','Data':'Aw=='},{'Data':'Aw=='}]}", 400,
+               "ValidationException");
     TO_KINESIS("PutRecord", "{'StreamName':'none','PartitionKey':'k','Data':''}", 400, "ResourceNotFoundException");
     TO_KINESIS("CreateStream", "{'StreamName':'s'}", 400, "ResourceInUseException");
     MAP("arn:aws:kinesis:us-east-1:000000000000:stream/s", "");
@@ -50,7 +59,7 @@ START_TEST(test_a_record_has_the_images_of_its_view_type)
         CHANGE(NEW "," OLD, 200, "SequenceNumber");
         advance_s(&w, 1);
         HAS(kept, "'eventName':'MODIFY','eventVersion':'1.1','eventSource':'aws:dynamodb'");
-        HAS(kept, ".0,'Keys':{'id':{'S':'a'}}");         /* ApproximateCreationDateTime is a float */
+        HAS(kept, ".0,'Keys':{'id':{'S':'a'}}"); /* ApproximateCreationDateTime is a float */
         HAS(kept, views[i].name);
         ck_assert_int_eq(strstr(kept, quoted(NEW)) != NULL, views[i].has_new);
         ck_assert_int_eq(strstr(kept, quoted(OLD)) != NULL, views[i].has_old);
@@ -67,7 +76,8 @@ START_TEST(test_changes_survive_a_restart_and_can_be_filtered)
     restart();
     ASK("PUT", TABLE, quoted("{'PartitionKey':'id'}"), 201, "\"Records\":3");
     ASK("GET", "/_lambdainvoke/streams", "", 200, "{\"Streams\":[]}");
-    MAP(STREAM, ",'FilterCriteria':{'Filters':[{'Pattern':'{`eventName`:[`INSERT`,`REMOVE`],`dynamodb`:{`Keys`:{`id`:{`S`:[`a`]}}}}'}]}");
+    MAP(STREAM,
+        ",'FilterCriteria':{'Filters':[{'Pattern':'{`eventName`:[`INSERT`,`REMOVE`],`dynamodb`:{`Keys`:{`id`:{`S`:[`a`]}}}}'}]}");
     advance_s(&w, 1);
     HAS(kept, "'eventName':'INSERT'");
     HAS(kept, "'userIdentity':{'type':'Service','principalId':'dynamodb.amazonaws.com'}");
@@ -88,14 +98,17 @@ START_TEST(test_a_malformed_change_is_refused)
     CHANGE("", 400, "must have NewImage");
     CHANGE("'NewImage':{'id':'a'}", 400, "must be an item in DynamoDB");
     CHANGE("'NewImage':{'id':{'S':'a'},'at':{'N':'1'},'l':{'L':[{'N':1}]}}", 400, "must be an item in DynamoDB");
-    CHANGE("'NewImage':{'id':{'S':'a'},'at':{'N':'1'},'l':{'L':[{'M':{'s':{'SS':['x']},'b':{'BOOL':true}}}]}}", 200, "");
+    CHANGE("'NewImage':{'id':{'S':'a'},'at':{'N':'1'},'l':{'L':[{'M':{'s':{'SS':['x']},'b':{'BOOL':true}}}]}}", 200,
+           "");
 }
 END_TEST
 
 Suite *suite_api_streams(void)
 {
-    const TTest *const tests[] = { test_records_go_to_the_shard_of_their_hash_key, test_a_record_has_the_images_of_its_view_type,
-                                   test_changes_survive_a_restart_and_can_be_filtered, test_a_malformed_change_is_refused };
+    const TTest *const tests[] = { test_records_go_to_the_shard_of_their_hash_key,
+                                   test_a_record_has_the_images_of_its_view_type,
+                                   test_changes_survive_a_restart_and_can_be_filtered,
+                                   test_a_malformed_change_is_refused };
 
     return suite_of("api_streams", messaging_set_up, messaging_tear_down, tests, sizeof tests / sizeof tests[0]);
 }

@@ -58,8 +58,10 @@ END_TEST
 
 START_TEST(test_binary_attributes_are_encoded_once)
 {
-    TO_SNS(PUBLISH("news", "&Message=m&MessageAttributes.entry.1.Name=blob&MessageAttributes.entry.1.Value.DataType=Binary"
-                           "&MessageAttributes.entry.1.Value.BinaryValue=AgME"), 200, "<MessageId>");
+    TO_SNS(PUBLISH("news",
+                   "&Message=m&MessageAttributes.entry.1.Name=blob&MessageAttributes.entry.1.Value.DataType=Binary"
+                   "&MessageAttributes.entry.1.Value.BinaryValue=AgME"),
+           200, "<MessageId>");
     HAS(receive("raw"), "'MessageAttributes':{'blob':{'BinaryValue':'AgME','DataType':'Binary'}}");
     HAS(bodies("wrapped"), "'MessageAttributes':{'blob':{'Type':'Binary','Value':'AgME'}}");
 }
@@ -68,7 +70,8 @@ END_TEST
 START_TEST(test_each_protocol_gets_its_part_of_a_message_structure)
 {
     TRIGGER("sns", "keeper", "{'topic':'" SNS("news") "'}");
-    TO_SNS(PUBLISH("news", "&MessageStructure=json&Message={'default':'any','sqs':'queue','lambda':'function'}"), 200, "");
+    TO_SNS(PUBLISH("news", "&MessageStructure=json&Message={'default':'any','sqs':'queue','lambda':'function'}"), 200,
+           "");
     TO_SNS(PUBLISH("news", "&MessageStructure=json&Message={'default':'any','lambda':'function'}"), 200, "");
     advance_s(&w, 1);
     ck_assert_str_eq(bodies("raw"), "queue any ");
@@ -82,7 +85,8 @@ END_TEST
 START_TEST(test_a_batch_reaches_every_queue_and_lists_its_invalid_entries)
 {
 #define ENTRY(n, message) "&PublishBatchRequestEntries.member." n ".Id=" n "&PublishBatchRequestEntries.member." n ".Message=" message
-    TO_SNS("Action=PublishBatch&TopicArn=" SNS("news") ENTRY("1", "a") ENTRY("2", "") ENTRY("3", "b"), 200, "<Successful><member><Id>1</Id><MessageId>");
+    TO_SNS("Action=PublishBatch&TopicArn=" SNS("news") ENTRY("1", "a") ENTRY("2", "") ENTRY("3", "b"), 200,
+           "<Successful><member><Id>1</Id><MessageId>");
     HAS(got.body, "<Failed><member><Id>2</Id><SenderFault>true</SenderFault><Code>InvalidParameter</Code>");
     ck_assert_str_eq(bodies("raw"), "a b ");
     ck_assert_uint_eq(li_local_queue_count(queue_named("wrapped")), 2);
@@ -100,8 +104,11 @@ START_TEST(test_a_topic_exists_if_it_was_created_or_has_a_subscription)
     restart();
     TO_SNS(PUBLISH("empty", "&Message=m"), 200, "");
     TO_SNS(PUBLISH("news", "&Message=m"), 404, "");
-    TO_SNS("Action=ListTopics", 200, SNS("empty") "</TopicArn></member><member><TopicArn>" SNS("newsx") "</TopicArn></member><member><TopicArn>" SNS("orders.fifo"));
-    TO_SNS("Action=ListSubscriptions", 200, "<Endpoint>arn:aws:lambda:us-east-1:000000000000:function:keeper</Endpoint>");
+    TO_SNS("Action=ListTopics", 200,
+           SNS("empty") "</TopicArn></member><member><TopicArn>" SNS(
+               "newsx") "</TopicArn></member><member><TopicArn>" SNS("orders.fifo"));
+    TO_SNS("Action=ListSubscriptions", 200,
+           "<Endpoint>arn:aws:lambda:us-east-1:000000000000:function:keeper</Endpoint>");
     LACKS(got.body, SQS("raw"));
 }
 END_TEST
@@ -116,7 +123,8 @@ START_TEST(test_a_topic_refuses_what_sns_refuses)
     TO_SNS(PUBLISH("news", "&Message=m&Subject="), 400, "Subject");
     TO_SNS(SUBSCRIBE("news", "ordered.fifo", ""), 400, "FIFO queue can only subscribe to a FIFO topic");
     TO_SNS(SUBSCRIBE("news", "wrapped", RAW), 400, "already exists with different attributes");
-    TO_SNS("Action=Subscribe&Protocol=email&Endpoint=a@example.com&TopicArn=" SNS("news"), 400, "supports sqs and lambda");
+    TO_SNS("Action=Subscribe&Protocol=email&Endpoint=a@example.com&TopicArn=" SNS("news"), 400,
+           "supports sqs and lambda");
     TO_SNS("Action=CreateTopic&Name=a.fifo", 400, "FifoTopic");
     ck_assert_str_eq(bodies("raw"), "");
 }
@@ -125,8 +133,11 @@ END_TEST
 START_TEST(test_a_filter_policy_and_a_redrive_policy_apply_to_a_queue)
 {
     add_queue(w.engine, "dead");
-    TO_SNS(SUBSCRIBE("news", "missing", RAW ATTRIBUTE("2", "FilterPolicy", "{'kind':['a']}") ATTRIBUTE("3", "FilterPolicyScope", "MessageBody")
-                     ATTRIBUTE("4", "RedrivePolicy", "{'deadLetterTargetArn':'" SQS("dead") "'}")), 200, "");
+    TO_SNS(SUBSCRIBE("news", "missing",
+                     RAW ATTRIBUTE("2", "FilterPolicy", "{'kind':['a']}")
+                         ATTRIBUTE("3", "FilterPolicyScope", "MessageBody")
+                             ATTRIBUTE("4", "RedrivePolicy", "{'deadLetterTargetArn':'" SQS("dead") "'}")),
+           200, "");
     TO_SNS(PUBLISH("news", "&Message={'kind':'b'}"), 200, "");
     TO_SNS(PUBLISH("news", "&Message={'kind':'a'}"), 200, "");
     ck_assert_str_eq(bodies("dead"), "{\"kind\":\"a\"} ");
@@ -186,11 +197,17 @@ START_TEST(test_a_rule_sends_to_a_fifo_queue_a_topic_and_a_stream)
     stream.name = li_z("s");
     ck_assert_int_eq(li_local_stream_new(w.engine, &stream, NULL, NULL), LI_OK);
     ASK("POST", "/2015-03-31/event-source-mappings",
-        quoted("{'FunctionName':'keeper','StartingPosition':'TRIM_HORIZON','EventSourceArn':'arn:aws:kinesis:us-east-1:000000000000:stream/s'}"), 202, "");
-    TO_SQS("SetQueueAttributes", "{'QueueUrl':'ordered.fifo','Attributes':{'ContentBasedDeduplication':'true'}}", 200, "");
+        quoted(
+            "{'FunctionName':'keeper','StartingPosition':'TRIM_HORIZON','EventSourceArn':'arn:aws:kinesis:us-east-1:000000000000:stream/s'}"),
+        202, "");
+    TO_SQS("SetQueueAttributes", "{'QueueUrl':'ordered.fifo','Attributes':{'ContentBasedDeduplication':'true'}}", 200,
+           "");
     TRIGGER("events", NULL, RULE("'targetArn':'" SQS("ordered.fifo") "','messageGroupId':'g','inputPath':'$.detail'"));
-    TRIGGER("events", NULL, RULE("'targetArn':'" SNS("news") "','inputPathsMap':{'id':'$.detail.id'},'inputTemplate':'{`order`:<id>}'"));
-    TRIGGER("events", NULL, RULE("'targetArn':'arn:aws:kinesis:us-east-1:000000000000:stream/s','partitionKeyPath':'$.detail.id'"));
+    TRIGGER(
+        "events", NULL,
+        RULE("'targetArn':'" SNS("news") "','inputPathsMap':{'id':'$.detail.id'},'inputTemplate':'{`order`:<id>}'"));
+    TRIGGER("events", NULL,
+            RULE("'targetArn':'arn:aws:kinesis:us-east-1:000000000000:stream/s','partitionKeyPath':'$.detail.id'"));
     CALL("events", "PutEvents", EVENT, 200, "'FailedEntryCount':0");
     ck_assert_int_eq(disk.n_submits, 1);
     HAS(receive("ordered.fifo"), "'Body':'{`id`:`k7`}'");
@@ -205,7 +222,8 @@ START_TEST(test_an_event_goes_to_a_second_bus_but_not_to_a_third)
 {
     TRIGGER("events", NULL, RULE("'targetArn':'" BUS("second") "'"));
     TRIGGER("events", NULL, RULE("'bus':'second','targetArn':'" SQS("raw") "'"));
-    TRIGGER("events", NULL, RULE("'bus':'second','targetArn':'" BUS("default") "','deadLetterArn':'" SQS("wrapped") "'"));
+    TRIGGER("events", NULL,
+            RULE("'bus':'second','targetArn':'" BUS("default") "','deadLetterArn':'" SQS("wrapped") "'"));
     CALL("events", "PutEvents", EVENT, 200, "");
     ck_assert_uint_eq(li_local_queue_count(queue_named("raw")), 1);
     HAS(bodies("raw"), "'detail':{'id':'k7'}} ");
@@ -215,9 +233,13 @@ END_TEST
 
 START_TEST(test_a_schedule_sends_to_a_queue_and_to_a_bus)
 {
-    TRIGGER("scheduler", NULL, "{'name':'a','expression':'rate(1 hour)','targetArn':'" SQS("raw") "','inputText':'try <aws.scheduler.attempt-number>'}");
+    TRIGGER("scheduler", NULL,
+            "{'name':'a','expression':'rate(1 hour)','targetArn':'" SQS(
+                "raw") "','inputText':'try <aws.scheduler.attempt-number>'}");
     TRIGGER("events", "keeper", RULE("'bus':'b'"));
-    TRIGGER("scheduler", NULL, "{'name':'b','expression':'rate(1 hour)','targetArn':'" BUS("b") "','source':'shop','detailType':'t','input':{'n':1}}");
+    TRIGGER("scheduler", NULL,
+            "{'name':'b','expression':'rate(1 hour)','targetArn':'" BUS(
+                "b") "','source':'shop','detailType':'t','input':{'n':1}}");
     advance_s(&w, 3601);
     HAS(bodies("raw"), "try 1 ");
     HAS(kept, "'detail-type':'t','source':'shop'");
@@ -227,11 +249,15 @@ END_TEST
 
 START_TEST(test_a_bucket_notifies_queues_topics_and_the_default_bus)
 {
-    ASK("PUT", "/_lambdainvoke/s3/box/notification", quoted("{'QueueConfigurations':[{'QueueArn':'" SQS("wrapped") "','Events':['s3:ObjectRemoved:*']}],"
-        "'TopicConfigurations':[{'TopicArn':'" SNS("news") "','Events':['s3:ObjectCreated:*']}]}"), 204, "");
+    ASK("PUT", "/_lambdainvoke/s3/box/notification",
+        quoted("{'QueueConfigurations':[{'QueueArn':'" SQS(
+            "wrapped") "','Events':['s3:ObjectRemoved:*']}],"
+                       "'TopicConfigurations':[{'TopicArn':'" SNS("news") "','Events':['s3:ObjectCreated:*']}]}"),
+        204, "");
     TRIGGER("s3", NULL, "{'bucket':'box','events':['s3:ObjectCreated:*'],'targetArn':'" BUS("default") "'}");
     TRIGGER("events", "keeper", "{'ruleName':'r','pattern':{'source':['aws.s3']}}");
-    ASK("POST", "/_lambdainvoke/occur/s3", quoted("{'bucket':'box','key':'a','eventName':'ObjectRemoved:Delete'}"), 200, "");
+    ASK("POST", "/_lambdainvoke/occur/s3", quoted("{'bucket':'box','key':'a','eventName':'ObjectRemoved:Delete'}"), 200,
+        "");
     ck_assert_str_eq(bodies("raw"), "");
     HAS(bodies("wrapped"), "'eventName':'ObjectRemoved:Delete'");
     ASK("POST", "/_lambdainvoke/occur/s3", quoted("{'bucket':'box','key':'b'}"), 200, "");
@@ -248,9 +274,14 @@ START_TEST(test_targets_that_aws_refuses_are_refused)
     ck_assert_int_eq(try_trigger("events", "keeper", RULE("'targetArn':'" SQS("raw") "'")), LI_E_INVALID);
     ck_assert_int_eq(try_trigger("events", NULL, RULE("'targetArn':'" SQS("ordered.fifo") "'")), LI_E_INVALID);
     ck_assert_int_eq(try_trigger("events", NULL, RULE("'targetArn':'" BUS("b") "','input':1")), LI_E_INVALID);
-    ck_assert_int_eq(try_trigger("scheduler", NULL, "{'name':'b','expression':'rate(1 hour)','targetArn':'" BUS("b") "'}"), LI_E_INVALID);
-    ck_assert_int_eq(try_trigger("s3", NULL, "{'bucket':'b','events':['s3:ObjectCreated:*'],'targetArn':'" SQS("ordered.fifo") "'}"), LI_E_INVALID);
-    ck_assert_int_eq(try_trigger("sns", "keeper", "{'topic':'" SNS("news") "','rawMessageDelivery':true}"), LI_E_INVALID);
+    ck_assert_int_eq(
+        try_trigger("scheduler", NULL, "{'name':'b','expression':'rate(1 hour)','targetArn':'" BUS("b") "'}"),
+        LI_E_INVALID);
+    ck_assert_int_eq(
+        try_trigger("s3", NULL, "{'bucket':'b','events':['s3:ObjectCreated:*'],'targetArn':'" SQS("ordered.fifo") "'}"),
+        LI_E_INVALID);
+    ck_assert_int_eq(try_trigger("sns", "keeper", "{'topic':'" SNS("news") "','rawMessageDelivery':true}"),
+                     LI_E_INVALID);
 }
 END_TEST
 

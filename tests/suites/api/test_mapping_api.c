@@ -56,8 +56,10 @@ START_TEST(test_esm_6_esm_207_a_queue_has_no_destinations_and_nobody_has_one_for
     create(OF_STREAM("\"StartingPosition\":\"LATEST\""));
     ASK("PUT", one, "{\"DestinationConfig\":{\"OnSuccess\":{\"Destination\":\"" QUEUE "in\"}}}", 400,
         "Unsupported DestinationConfig parameter for given event source mapping type.");
-    ASK("POST", MAPPINGS, OF_QUEUE("\"DestinationConfig\":{\"OnSuccess\":{\"Destination\":\"" QUEUE "in\"}}"), 400, "Unsupported DestinationConfig");
-    ASK("POST", MAPPINGS, OF_QUEUE("\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"" QUEUE "in\"}}"), 400, "Unsupported DestinationConfig");
+    ASK("POST", MAPPINGS, OF_QUEUE("\"DestinationConfig\":{\"OnSuccess\":{\"Destination\":\"" QUEUE "in\"}}"), 400,
+        "Unsupported DestinationConfig");
+    ASK("POST", MAPPINGS, OF_QUEUE("\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"" QUEUE "in\"}}"), 400,
+        "Unsupported DestinationConfig");
 }
 END_TEST
 
@@ -84,7 +86,8 @@ END_TEST
 
 START_TEST(test_esm_21_esm_184_the_last_result_is_that_of_the_last_batch)
 {
-    create(OF_STREAM("\"StartingPosition\":\"LATEST\",\"MaximumRetryAttempts\":1,\"FunctionResponseTypes\":[\"ReportBatchItemFailures\"]"));
+    create(OF_STREAM(
+        "\"StartingPosition\":\"LATEST\",\"MaximumRetryAttempts\":1,\"FunctionResponseTypes\":[\"ReportBatchItemFailures\"]"));
     check_contains(got.body, "\"LastProcessingResult\":\"No records processed\"");
     w.script.fail_times = 1;
     put();
@@ -128,7 +131,8 @@ START_TEST(test_esm_22_esm_23_a_change_takes_its_time_and_refuses_others_until_i
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         ASK(rows[i].method, one, rows[i].body, 202, rows[i].state);
         ASK("GET", one, NULL, 200, rows[i].state);
-        ASK("PUT", one, "{\"BatchSize\":9}", 400, "{\"Type\":\"User\",\"Message\":\"Cannot update the event source mapping because it is in use.\"}");
+        ASK("PUT", one, "{\"BatchSize\":9}", 400,
+            "{\"Type\":\"User\",\"Message\":\"Cannot update the event source mapping because it is in use.\"}");
         ASK("DELETE", one, NULL, 400, "because it is in use");
         advance_s(&w, 5);
         ASK("GET", one, NULL, rows[i].then ? 200 : 404, rows[i].then ? rows[i].then : "does not exist");
@@ -178,7 +182,8 @@ static li_status write_none(void *self, const li_item *const *items, size_t n, c
     return out->write(out->self, "{}", 2);
 }
 
-static li_status settle_none(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status settle_none(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                             uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
     return LI_OK;
@@ -194,13 +199,26 @@ static void close_none(void *self)
     (void)self;
 }
 
-static li_status find_cluster(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
+static li_status find_cluster(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source,
+                              li_error *err)
 {
-    static const li_source_traits traits = { .size = sizeof traits, .features = LI_TRAIT_KEEPS | LI_TRAIT_LIMITS, .window_from = LI_WINDOW_FROM_RECORD,
+    static const li_source_traits traits = { .size = sizeof traits,
+                                             .features = LI_TRAIT_KEEPS | LI_TRAIT_LIMITS,
+                                             .window_from = LI_WINDOW_FROM_RECORD,
                                              .positions = 1u << LI_POSITION_TRIM_HORIZON };
-    static const li_source_ops ops = { .size = sizeof ops, .version = 1, .name = "kafka", .open = open_none, .lanes = list_none, .start = start_none,
-                                       .fetch = fetch_none, .encoded_size = size_none, .encode = write_none, .settle = settle_none,
-                                       .release = release_none, .close = close_none, .traits = &traits };
+    static const li_source_ops ops = { .size = sizeof ops,
+                                       .version = 1,
+                                       .name = "kafka",
+                                       .open = open_none,
+                                       .lanes = list_none,
+                                       .start = start_none,
+                                       .fetch = fetch_none,
+                                       .encoded_size = size_none,
+                                       .encode = write_none,
+                                       .settle = settle_none,
+                                       .release = release_none,
+                                       .close = close_none,
+                                       .traits = &traits };
 
     (void)user, (void)engine, (void)err;
     source->ops = &ops;
@@ -233,12 +251,19 @@ START_TEST(test_esm_11_a_topic_is_mapped_once_whichever_of_its_servers_are_named
     check_lacks(got.body, "FunctionResponseTypes");
     check_lacks(got.body, "MaximumRetryAttempts");
     check_lacks(got.body, "DestinationConfig");
-    snprintf(text, sizeof text, "An event source mapping with event source (\\\"" CLUSTER "\\\"), function (\\\"" ARN "scripted\\\"), topics (\\\"t\\\") "
-                                "already exists. Please update or delete the existing mapping with UUID %s", uuid);
-    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\"}", 409, text);
+    snprintf(text, sizeof text,
+             "An event source mapping with event source (\\\"" CLUSTER "\\\"), function (\\\"" ARN
+             "scripted\\\"), topics (\\\"t\\\") "
+             "already exists. Please update or delete the existing mapping with UUID %s",
+             uuid);
+    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\"}", 409,
+        text);
     create(OF_SERVERS("\"a:1\",\"b:1\"", "t"));
-    snprintf(text, sizeof text, "event source (\\\"c:1,b:1\\\"), function (\\\"" ARN "scripted\\\"), topics (\\\"t\\\") already exists. Please update or "
-                                "delete the existing mapping with UUID %s", uuid);
+    snprintf(text, sizeof text,
+             "event source (\\\"c:1,b:1\\\"), function (\\\"" ARN
+             "scripted\\\"), topics (\\\"t\\\") already exists. Please update or "
+             "delete the existing mapping with UUID %s",
+             uuid);
     ASK("POST", MAPPINGS, OF_SERVERS("\"c:1\",\"b:1\"", "t"), 409, text);
     create(OF_SERVERS("\"c:1\",\"b:1\"", "other"));
     create(OF_SERVERS("\"c:1\",\"d:1\"", "t"));
@@ -249,56 +274,85 @@ static const struct {
     const char *body, *text;
 } wrong[] = {
     { "{" DATABASES "}", "\"Invalid parameters: documentDBEventSourceConfig, databaseName\"" },
-    { "{" DATABASES ",\"DocumentDBEventSourceConfig\":{\"CollectionName\":\"c\"}}", "\"Invalid parameters: databaseName\"" },
-    { "{" DATABASES ",\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"d\"},\"FilterCriteria\":{\"Filters\":[{\"Pattern\":\"{}\"}]}}",
+    { "{" DATABASES ",\"DocumentDBEventSourceConfig\":{\"CollectionName\":\"c\"}}",
+      "\"Invalid parameters: databaseName\"" },
+    { "{" DATABASES
+      ",\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"d\"},\"FilterCriteria\":{\"Filters\":[{\"Pattern\":\"{}\"}]}}",
       "\"Invalid parameters: filterCriteria\"" },
-    { "{" DATABASES ",\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"d\"},\"FunctionResponseTypes\":[\"ReportBatchItemFailures\"]}",
+    { "{" DATABASES
+      ",\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"d\"},\"FunctionResponseTypes\":[\"ReportBatchItemFailures\"]}",
       "\"Invalid parameters: functionResponseTypes\"" },
     { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":1}"), "minimumPollers" },
-    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":9,\"MaximumPollers\":2}"), "MinimumPollers must not be greater than MaximumPollers." },
-    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2},\"ScalingConfig\":{\"MaximumConcurrency\":2}"), "cannot both be set" },
-    { "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\",\"ProvisionedPollerConfig\":{\"MaximumPollers\":2001}}",
+    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":9,\"MaximumPollers\":2}"),
+      "MinimumPollers must not be greater than MaximumPollers." },
+    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2},\"ScalingConfig\":{\"MaximumConcurrency\":2}"),
+      "cannot both be set" },
+    { "{\"EventSourceArn\":\"" CLUSTER
+      "\",\"Topics\":[\"t\"],\"FunctionName\":\"scripted\",\"ProvisionedPollerConfig\":{\"MaximumPollers\":2001}}",
       "maximumPollers" },
     { "{\"SelfManagedEventSource\":{\"Endpoints\":{\"KAFKA_BOOTSTRAP_SERVERS\":[\"a:1\"]}},\"Topics\":[\"t\"],\"FunctionName\":\"scripted\","
       "\"SourceAccessConfigurations\":[{\"Type\":\"BASIC_AUTH\",\"URI\":\"arn:s\"}],\"SelfManagedKafkaEventSourceConfig\":{\"ConsumptionMode\":"
-      "\"Queue\"}}", "ConsumptionMode Queue" },
-    { OF_CLUSTER("\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]}"), "For this type of event source, the EventCount metric requires ProvisionedPollerConfig." },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"TumblingWindowInSeconds\":30,\"ParallelizationFactor\":2"), "or with a ParallelizationFactor above 1" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"" QUEUE "q.fifo\"}}"), "a standard queue" },
+      "\"Queue\"}}",
+      "ConsumptionMode Queue" },
+    { OF_CLUSTER("\"MetricsConfig\":{\"Metrics\":[\"EventCount\"]}"),
+      "For this type of event source, the EventCount metric requires ProvisionedPollerConfig." },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"TumblingWindowInSeconds\":30,\"ParallelizationFactor\":2"),
+      "or with a ParallelizationFactor above 1" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"" QUEUE
+                "q.fifo\"}}"),
+      "a standard queue" },
     { OF_CLUSTER(REGISTRY("\"EventRecordFormat\":\"JSON\"")), "SchemaRegistryURI must be" },
     { OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"XML\"")),
       "Value 'XML' at 'eventRecordFormat' failed to satisfy constraint: Member must satisfy enum value set: [JSON, SOURCE]" },
-    { OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\",\"SchemaValidationConfigs\":[{\"Attribute\":\"ALL\"}]")),
+    { OF_CLUSTER(REGISTRY(
+          "\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\",\"SchemaValidationConfigs\":[{\"Attribute\":\"ALL\"}]")),
       "[KEY, VALUE]" },
-    { OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"")), "needs ProvisionedPollerConfig" },
-    { OF_QUEUE("\"MetricsConfig\":{\"Metrics\":[\"ErrorCount\"]}"), "For this type of event source, MetricsConfig supports only EventCount." },
-    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2,\"PollerGroupName\":\"g\"}"), "PollerGroupName is only supported for" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"), "A Kafka topic can only be the Destination of a Kafka event source." },
-    { OF_CLUSTER("\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"), "The Destination must not be the source topic." },
+    { OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"")),
+      "needs ProvisionedPollerConfig" },
+    { OF_QUEUE("\"MetricsConfig\":{\"Metrics\":[\"ErrorCount\"]}"),
+      "For this type of event source, MetricsConfig supports only EventCount." },
+    { OF_QUEUE("\"ProvisionedPollerConfig\":{\"MinimumPollers\":2,\"PollerGroupName\":\"g\"}"),
+      "PollerGroupName is only supported for" },
+    { OF_STREAM(
+          "\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"),
+      "A Kafka topic can only be the Destination of a Kafka event source." },
+    { OF_CLUSTER("\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"kafka://t\"}}"),
+      "The Destination must not be the source topic." },
     { OF_QUEUE("\"Tags\":{\"a\":5}"), "message" },
     { OF_QUEUE("\"Tags\":[\"a\"]"), "message" },
-    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":1e99"), "StartingPositionTimestamp must be in the past" },
+    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":1e99"),
+      "StartingPositionTimestamp must be in the past" },
     { OF_QUEUE("\"BatchSize\":0"), "batchSize" },
     { OF_QUEUE("\"FunctionResponseTypes\":\"ReportBatchItemFailures\""), "FunctionResponseTypes must be a list" },
-    { OF_QUEUE("\"FunctionResponseTypes\":[\"ReportBatchItemFailures\",\"ReportBatchItemFailures\"]"), "FunctionResponseTypes must be at most 1, but is 2" },
+    { OF_QUEUE("\"FunctionResponseTypes\":[\"ReportBatchItemFailures\",\"ReportBatchItemFailures\"]"),
+      "FunctionResponseTypes must be at most 1, but is 2" },
     { OF_QUEUE("\"FunctionResponseTypes\":[\"All\"]"), "Value 'All' at 'functionResponseTypes'" },
     { OF_QUEUE("\"FilterCriteria\":{\"Filters\":\"{}\"}"), "Filters must be a list" },
     { OF_QUEUE("\"MetricsConfig\":{\"Metrics\":[\"Events\"]}"), "[EventCount, ErrorCount, KafkaMetrics]" },
     { OF_QUEUE("\"KMSKeyArn\":\"key\""), "KMSKeyArn must be the ARN of a KMS key" },
-    { OF_CLUSTER("\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"" LONG LONG LONG "\"}"), "less than or equal to 200" },
+    { OF_CLUSTER("\"AmazonManagedKafkaEventSourceConfig\":{\"ConsumerGroupId\":\"" LONG LONG LONG "\"}"),
+      "less than or equal to 200" },
     { OF_CLUSTER("\"ProvisionedPollerConfig\":{\"PollerGroupName\":\"" LONG LONG "\"}"), "less than or equal to 128" },
     { OF_CLUSTER("\"LoggingConfig\":{\"SystemLogLevel\":\"ALL\"}"), "[DEBUG, INFO, WARN]" },
-    { OF_CLUSTER("\"SourceAccessConfigurations\":[{\"Type\":\"KERBEROS\",\"URI\":\"u\"}]"), "Value 'KERBEROS' at 'sourceAccessConfigurations.type'" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":\"" QUEUE "q\"}"), "OnFailure must be an object" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"q\"}}"), "must be the ARN of a standard queue" },
-    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"MaximumRecordAgeInSeconds\":59"), "MaximumRecordAgeInSeconds must be -1, or between 60 and 604800" },
-    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":4e9"), "StartingPositionTimestamp must be in the past" },
+    { OF_CLUSTER("\"SourceAccessConfigurations\":[{\"Type\":\"KERBEROS\",\"URI\":\"u\"}]"),
+      "Value 'KERBEROS' at 'sourceAccessConfigurations.type'" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":\"" QUEUE "q\"}"),
+      "OnFailure must be an object" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"DestinationConfig\":{\"OnFailure\":{\"Destination\":\"q\"}}"),
+      "must be the ARN of a standard queue" },
+    { OF_STREAM("\"StartingPosition\":\"LATEST\",\"MaximumRecordAgeInSeconds\":59"),
+      "MaximumRecordAgeInSeconds must be -1, or between 60 and 604800" },
+    { OF_STREAM("\"StartingPosition\":\"AT_TIMESTAMP\",\"StartingPositionTimestamp\":4e9"),
+      "StartingPositionTimestamp must be in the past" },
     { "{\"EventSourceArn\":\"arn:aws:mq:us-east-1:000000000000:broker:b:b-1\",\"Queues\":[\"q\"],\"FunctionName\":\"scripted\","
-      "\"SourceAccessConfigurations\":[{\"Type\":\"BASIC_AUTH\",\"URI\":\"s\"}]}", "--endpoint mq=URI" },
+      "\"SourceAccessConfigurations\":[{\"Type\":\"BASIC_AUTH\",\"URI\":\"s\"}]}",
+      "--endpoint mq=URI" },
     { "{\"EventSourceArn\":\"arn:aws:mq:us-east-1:000000000000:broker:b:b-1\",\"Queues\":[\"q\"],\"FunctionName\":\"scripted\","
-      "\"SourceAccessConfigurations\":[]}", "Required 'sourceAccessConfigurations' parameter is missing." },
+      "\"SourceAccessConfigurations\":[]}",
+      "Required 'sourceAccessConfigurations' parameter is missing." },
     { "{\"EventSourceArn\":\"arn:aws:rds:us-east-1:000000000000:cluster:c\",\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"d\"},"
-      "\"FunctionName\":\"scripted\"}", "Required 'sourceAccessConfigurations' parameter is missing." },
+      "\"FunctionName\":\"scripted\"}",
+      "Required 'sourceAccessConfigurations' parameter is missing." },
     { OF_QUEUE("\"MaximumBatchingWindowInSeconds\":301"), "maximumBatchingWindowInSeconds" },
 };
 
@@ -317,8 +371,9 @@ static li_status decode_nothing(void *user, li_schema_data *data, const li_write
 START_TEST(test_esm_246_a_mapping_with_a_schema_registry_is_kept_and_enabled_when_somebody_decodes)
 {
     li_schema_decoder decoder = { sizeof decoder, decode_nothing, NULL, NULL };
-    static const char body[] = OF_CLUSTER(REGISTRY("\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"") ",\"ProvisionedPollerConfig\":"
-                                          "{\"MinimumPollers\":1},\"Enabled\":false");
+    static const char body[] = OF_CLUSTER(REGISTRY(
+        "\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"") ",\"ProvisionedPollerConfig\":"
+                                                                              "{\"MinimumPollers\":1},\"Enabled\":false");
     li_source_finder finder = { sizeof finder, find_cluster, NULL, NULL };
     char enabled[sizeof body];
 
@@ -327,12 +382,14 @@ START_TEST(test_esm_246_a_mapping_with_a_schema_registry_is_kept_and_enabled_whe
     memcpy(strstr(enabled, ":false"), ":true ", 6);
     ASK("POST", MAPPINGS, enabled, 400, "ESM_CONFIG_NOT_VALID");
     create(body);
-    check_contains(got.body, "\"SchemaRegistryConfig\":{\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"}");
+    check_contains(got.body,
+                   "\"SchemaRegistryConfig\":{\"SchemaRegistryURI\":\"https://r\",\"EventRecordFormat\":\"JSON\"}");
     ASK("PUT", one, "{\"Enabled\":true}", 400, "ESM_CONFIG_NOT_VALID");
     ck_assert_int_eq(li_schema_decoder_set(w.engine, &decoder, NULL), LI_OK);
     ASK("PUT", one, "{\"Enabled\":true}", 202, "\"State\":\"Enabling\"");
     ASK("PUT", one, "{\"Enabled\":false}", 202, "\"State\":\"Disabling\"");
-    ASK("PUT", one, "{\"Enabled\":true,\"AmazonManagedKafkaEventSourceConfig\":{\"SchemaRegistryConfig\":{}}}", 202, "\"State\":\"Enabling\"");
+    ASK("PUT", one, "{\"Enabled\":true,\"AmazonManagedKafkaEventSourceConfig\":{\"SchemaRegistryConfig\":{}}}", 202,
+        "\"State\":\"Enabling\"");
     check_lacks(got.body, "SchemaRegistryConfig");
 }
 END_TEST
@@ -341,9 +398,11 @@ START_TEST(test_esm_39_esm_240_a_queue_is_scaled_by_concurrency_or_by_pollers)
 {
     create(OF_QUEUE("\"ScalingConfig\":{\"MaximumConcurrency\":5}"));
     ASK("PUT", one, "{\"ProvisionedPollerConfig\":{\"MinimumPollers\":2}}", 400, "cannot both be set");
-    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{\"MinimumPollers\":2},\"ScalingConfig\":{}}", 202, "\"MinimumPollers\":2");
+    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{\"MinimumPollers\":2},\"ScalingConfig\":{}}", 202,
+        "\"MinimumPollers\":2");
     ASK("PUT", one, "{\"ScalingConfig\":{\"MaximumConcurrency\":5}}", 400, "cannot both be set");
-    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{},\"ScalingConfig\":{\"MaximumConcurrency\":5}}", 202, "\"MaximumConcurrency\":5");
+    ASK("PUT", one, "{\"ProvisionedPollerConfig\":{},\"ScalingConfig\":{\"MaximumConcurrency\":5}}", 202,
+        "\"MaximumConcurrency\":5");
 }
 END_TEST
 
@@ -359,7 +418,8 @@ START_TEST(test_esm_58_a_function_that_reads_a_cluster_ends_within_14_minutes)
     ck_assert_int_eq(li_function_register(w.engine, &spec, NULL, NULL), LI_OK);
     create(OF_CLUSTER("\"BatchSize\":5"));
     ASK("PUT", one, "{\"FunctionName\":\"long\"}", 400, "FUNCTION_CONFIG_NOT_VALID");
-    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"long\"}", 400, "FUNCTION_CONFIG_NOT_VALID");
+    ASK("POST", MAPPINGS, "{\"EventSourceArn\":\"" CLUSTER "\",\"Topics\":[\"t\"],\"FunctionName\":\"long\"}", 400,
+        "FUNCTION_CONFIG_NOT_VALID");
 }
 END_TEST
 
@@ -390,7 +450,8 @@ START_TEST(test_esm_35_esm_229_esm_230_criteria_with_a_key_are_kept_and_used_and
     put();
     advance_s(&w, 1);
     ck_assert_int_eq(w.script.runs, 0);
-    ASK("PUT", one, "{\"FilterCriteria\":{\"Filters\":[{\"Pattern\":\"{\\\"data\\\":{\\\"a\\\":[1]}}\"}]}}", 202, "[1]");
+    ASK("PUT", one, "{\"FilterCriteria\":{\"Filters\":[{\"Pattern\":\"{\\\"data\\\":{\\\"a\\\":[1]}}\"}]}}", 202,
+        "[1]");
     put();
     advance_s(&w, 1);
     ck_assert_int_eq(w.script.runs, 1);
@@ -412,7 +473,8 @@ Suite *suite_mapping_api(void)
     tcase_add_test(t, test_esm_22_esm_23_a_change_takes_its_time_and_refuses_others_until_it_is_over);
     tcase_add_test(t, test_esm_20_only_reasons_that_the_service_has_are_answered);
     tcase_add_test(t, test_esm_11_a_topic_is_mapped_once_whichever_of_its_servers_are_named);
-    tcase_add_loop_test(t, test_esm_40_esm_41_esm_73_esm_152_esm_240_what_a_source_does_not_have_is_refused, 0, sizeof wrong / sizeof wrong[0]);
+    tcase_add_loop_test(t, test_esm_40_esm_41_esm_73_esm_152_esm_240_what_a_source_does_not_have_is_refused, 0,
+                        sizeof wrong / sizeof wrong[0]);
     tcase_add_test(t, test_esm_246_a_mapping_with_a_schema_registry_is_kept_and_enabled_when_somebody_decodes);
     tcase_add_test(t, test_esm_39_esm_240_a_queue_is_scaled_by_concurrency_or_by_pollers);
     tcase_add_test(t, test_esm_58_a_function_that_reads_a_cluster_ends_within_14_minutes);

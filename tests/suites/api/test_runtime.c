@@ -10,7 +10,7 @@ static reply parked, got;
 
 enum { STARTED, INIT_ERROR, RUNNING, ANSWERING, SENT, READY };
 
-static li_runtime_request *half;         /* an answer that has only begun */
+static li_runtime_request *half; /* an answer that has only begun */
 static char event_id[LI_ID_TEXT_SIZE];
 
 static void come_to(int state)
@@ -40,8 +40,8 @@ static void come_to(int state)
 }
 
 static const struct row {
-    int state, status;           /* of the runtime; of the answer, 0: it waits */
-    const char *method, *call;   /* %s: the id of its event */
+    int state, status;         /* of the runtime; of the answer, 0: it waits */
+    const char *method, *call; /* %s: the id of its event */
     const char *part;
 } rows[] = {
     /* INV-402: `next` ends the initialisation, then the invocation; in between it gives the same event again */
@@ -50,11 +50,15 @@ static const struct row {
     { SENT, 0, "GET", "/runtime/invocation/next", "" },
     { READY, 0, "GET", "/runtime/invocation/next", "" },
     /* INV-403: what is out of order */
-    { INIT_ERROR, 403, "GET", "/runtime/invocation/next", "State transition from InitError to Ready failed for runtime. Error: " },
+    { INIT_ERROR, 403, "GET", "/runtime/invocation/next",
+      "State transition from InitError to Ready failed for runtime. Error: " },
     { ANSWERING, 403, "GET", "/runtime/invocation/next", "State transition from InvocationResponse to Ready failed" },
-    { ANSWERING, 403, "POST", "/runtime/invocation/%s/response", "from InvocationResponse to InvocationResponse failed" },
-    { SENT, 403, "POST", "/runtime/invocation/%s/response", "from RuntimeResponseSentState to InvocationResponse failed" },
-    { SENT, 403, "POST", "/runtime/invocation/%s/error", "from RuntimeResponseSentState to InvocationErrorResponse failed" },
+    { ANSWERING, 403, "POST", "/runtime/invocation/%s/response",
+      "from InvocationResponse to InvocationResponse failed" },
+    { SENT, 403, "POST", "/runtime/invocation/%s/response",
+      "from RuntimeResponseSentState to InvocationResponse failed" },
+    { SENT, 403, "POST", "/runtime/invocation/%s/error",
+      "from RuntimeResponseSentState to InvocationErrorResponse failed" },
     { READY, 403, "POST", "/runtime/invocation/%s/response", "from Ready to InvocationResponse failed" },
     { STARTED, 202, "POST", "/runtime/init/error", "{\"status\":\"OK\"}" },
     { INIT_ERROR, 403, "POST", "/runtime/init/error", "from InitError to InitError failed" },
@@ -62,7 +66,8 @@ static const struct row {
     { RUNNING, 202, "POST", "/runtime/invocation/%s/response", "{\"status\":\"OK\"}" },
     { RUNNING, 202, "POST", "/runtime/invocation/%s/error", "{\"status\":\"OK\"}" },
     /* INV-404: the id of another event, or of none */
-    { STARTED, 400, "POST", "/runtime/invocation//response", "{\"errorMessage\":\"Invalid request ID\",\"errorType\":\"InvalidRequestID\"}" },
+    { STARTED, 400, "POST", "/runtime/invocation//response",
+      "{\"errorMessage\":\"Invalid request ID\",\"errorType\":\"InvalidRequestID\"}" },
     { RUNNING, 400, "POST", "/runtime/invocation/11111111-2222-3333-4444-555555555555/response", "InvalidRequestID" },
     { RUNNING, 400, "POST", "/runtime/invocation/11111111-2222-3333-4444-555555555555/error", "InvalidRequestID" },
     { SENT, 400, "POST", "/runtime/invocation/11111111-2222-3333-4444-555555555555/response", "InvalidRequestID" },
@@ -135,8 +140,12 @@ static const struct {
     const char *headers;
     int status;
 } origins[] = {
-    { "Host: 127.0.0.1:9001\n", 200 }, { "Host: localhost\n", 200 }, { "Host: r\n", 200 },
-    { "Host: example.com\n", 403 }, { "Host: 10.0.0.1\n", 403 }, { "Host: localhost\nOrigin: http://example.com\n", 403 },
+    { "Host: 127.0.0.1:9001\n", 200 },
+    { "Host: localhost\n", 200 },
+    { "Host: r\n", 200 },
+    { "Host: example.com\n", 403 },
+    { "Host: 10.0.0.1\n", 403 },
+    { "Host: localhost\nOrigin: http://example.com\n", 403 },
 };
 
 START_TEST(test_a_web_page_gets_nothing_of_a_runtime)
@@ -209,9 +218,11 @@ START_TEST(test_inv_405_a_response_may_have_6_mb_and_100_bytes)
         return;
     }
     ck_assert_int_eq(got.status, 413);
-    ck_assert_str_eq(got.body, "{\"errorMessage\":\"Exceeded maximum allowed payload size (6291556 bytes).\",\"errorType\":\"RequestEntityTooLarge\"}");
+    ck_assert_str_eq(
+        got.body,
+        "{\"errorMessage\":\"Exceeded maximum allowed payload size (6291556 bytes).\",\"errorType\":\"RequestEntityTooLarge\"}");
     check_contains(called.payload, "Function.ResponseSizeTooLarge");
-    next(&got);                          /* it goes on as usual */
+    next(&got); /* it goes on as usual */
     invoke("3");
     ck_assert_str_eq(got.body, "3");
 }
@@ -225,14 +236,20 @@ START_TEST(test_inv_406_a_truncated_answer_is_an_error_of_the_runtime)
     half = NULL;
     idle();
     ck_assert_int_eq(parked.status, 400);
-    ck_assert_str_eq(parked.body, "{\"errorMessage\":\"HTTP request detected as truncated\",\"errorType\":\"TruncatedHTTPRequest\"}");
+    ck_assert_str_eq(
+        parked.body,
+        "{\"errorMessage\":\"HTTP request detected as truncated\",\"errorType\":\"TruncatedHTTPRequest\"}");
     check_contains(called.payload, "Runtime.TruncatedResponse");
 }
 END_TEST
 
 static const char *const types[][2] = {
-    { "Runtime.NoSuchHandler", "Runtime.NoSuchHandler" }, { "Function.Boom", "Function.Boom" },
-    { "Function.boom", "Function.Unknown" }, { "Error", "Runtime.Unknown" }, { "Runtime.X", "Runtime.Unknown" }, { "", "Runtime.Unknown" },
+    { "Runtime.NoSuchHandler", "Runtime.NoSuchHandler" },
+    { "Function.Boom", "Function.Boom" },
+    { "Function.boom", "Function.Unknown" },
+    { "Error", "Runtime.Unknown" },
+    { "Runtime.X", "Runtime.Unknown" },
+    { "", "Runtime.Unknown" },
 };
 
 START_TEST(test_inv_407_inv_408_the_error_type_of_the_head_counts_when_the_body_is_none)
@@ -246,7 +263,7 @@ START_TEST(test_inv_407_inv_408_the_error_type_of_the_head_counts_when_the_body_
     idle();
     ck_assert_int_eq(got.status, 202);
     check_contains(called.payload, types[_i][1]);
-    check_contains(called.payload, "Invalid error body");        /* INV-408 */
+    check_contains(called.payload, "Invalid error body"); /* INV-408 */
 }
 END_TEST
 
@@ -259,7 +276,9 @@ START_TEST(test_inv_410_only_streaming_is_a_mode)
     ask_with(asked.runtime, "POST", target, "Lambda-Runtime-Function-Response-Mode: fast\n", "1", &got);
     idle();
     ck_assert_int_eq(got.status, 400);
-    ck_assert_str_eq(got.body, "{\"errorMessage\":\"Invalid function response mode\",\"errorType\":\"InvalidFunctionResponseMode\"}");
+    ck_assert_str_eq(
+        got.body,
+        "{\"errorMessage\":\"Invalid function response mode\",\"errorType\":\"InvalidFunctionResponseMode\"}");
     check_contains(called.payload, "Runtime.InvalidResponseModeHeader");
 }
 END_TEST
@@ -293,7 +312,8 @@ static void take_end(void *user, li_status status, const li_invoke_result *resul
     (void)user, (void)status, (void)err;
     reader.n_done++;
     reader.function_error = result ? result->function_error : -1;
-    snprintf(called.payload, sizeof called.payload, "%.*s", result ? (int)result->payload_len : 0, result ? result->payload : "");
+    snprintf(called.payload, sizeof called.payload, "%.*s", result ? (int)result->payload_len : 0,
+             result ? result->payload : "");
 }
 
 /* A reader calls, and the runtime begins its answer. */
@@ -321,7 +341,8 @@ static li_runtime_request *begin_stream(void)
 
 START_TEST(test_an_http_integration_response_is_streamed_without_the_mode_header)
 {
-    li_runtime_request *request = begin_stream_with("Content-Type: application/vnd.awslambda.http-integration-response\n");
+    li_runtime_request *request =
+        begin_stream_with("Content-Type: application/vnd.awslambda.http-integration-response\n");
 
     li_runtime_add(request, "one ", 4);
     ck_assert_str_eq(reader.text, "one ");
@@ -432,7 +453,7 @@ START_TEST(test_inv_413_a_program_that_ends_before_next_fails_the_initialisation
     invoke("{}");
     li_runtime_exited(asked.runtime, 1, 0);
     idle();
-    ck_assert_int_eq(asked.n_started, 2);        /* once more inside the invocation (INV-331) */
+    ck_assert_int_eq(asked.n_started, 2); /* once more inside the invocation (INV-331) */
     li_runtime_exited(asked.runtime, 1, 0);
     idle();
     ck_assert_int_eq(called.n, 1);
@@ -448,7 +469,8 @@ START_TEST(test_inv_147_the_caller_gets_the_document_of_a_failed_initialisation)
 
     invoke("{}");
     for (i = 0; i < 2; i++) {
-        ask_with(asked.runtime, "POST", "/2018-06-01/runtime/init/error", NULL, "{\"errorType\":\"ImportError\",\"requestId\":\"\"}", &got);
+        ask_with(asked.runtime, "POST", "/2018-06-01/runtime/init/error", NULL,
+                 "{\"errorType\":\"ImportError\",\"requestId\":\"\"}", &got);
         ck_assert_int_eq(got.status, 202);
         idle();
     }
@@ -531,7 +553,7 @@ END_TEST
 START_TEST(test_an_invocation_goes_to_a_new_process_when_the_old_one_exits_while_its_next_waits)
 {
     come_to(READY);
-    asked.is_gone = 1;           /* its connection is closed, and its exit is noticed later */
+    asked.is_gone = 1; /* its connection is closed, and its exit is noticed later */
     invoke("[2]");
     asked.is_gone = 0;
     li_runtime_exited(asked.runtime, 0, 0);
@@ -589,12 +611,12 @@ START_TEST(test_inv_412_inv_409_a_reply_after_the_deadline_is_for_no_request)
     ck_assert_int_eq(asked.n_stopped, 1);
     ck_assert_int_eq(asked.reason, LI_RETIRE_TIMEOUT);
     ck_assert_int_eq(li_metrics_get(w.engine, NULL, 0, &m), LI_OK);
-    ck_assert_uint_eq(m.late_results, 0);        /* it was ended, and has not answered */
+    ck_assert_uint_eq(m.late_results, 0); /* it was ended, and has not answered */
     answer(event_id, "response", "2", &got);
     ck_assert_int_eq(got.status, 400);
     check_contains(got.body, "InvalidRequestID");
     next(&got);
-    ck_assert_int_eq(got.status, 500);           /* INV-409: it should end */
+    ck_assert_int_eq(got.status, 500); /* INV-409: it should end */
     invoke("{}");
     ck_assert_int_eq(asked.n_started, 2);
 }
@@ -605,7 +627,7 @@ START_TEST(test_inv_330_a_program_that_never_asks_for_work_is_ended_at_the_limit
     invoke("{}");
     advance_s(&w, 11);
     ck_assert_int_eq(asked.n_stopped, 1);
-    ck_assert_int_eq(asked.n_started, 2);        /* now under the time-out of the function */
+    ck_assert_int_eq(asked.n_started, 2); /* now under the time-out of the function */
     advance_s(&w, 4);
     ck_assert_int_eq(asked.n_stopped, 2);
     ck_assert_int_eq(called.n, 1);
@@ -666,13 +688,13 @@ START_TEST(test_the_next_invocation_goes_to_an_attached_runtime_that_waits)
     ck_assert_int_eq(got.n, 0);
     invoke("[3]");
     ck_assert_str_eq(got.body, "[3]");
-    advance_s(&w, 1800);                         /* somebody thinks */
+    advance_s(&w, 1800); /* somebody thinks */
     ck_assert_int_eq(called.n, 0);
     answer(id_of(&got), "response", "3", &got);
     idle();
     ck_assert_str_eq(called.payload, "3");
     next(&got);
-    asked.is_gone = 1;                           /* the debugger ends: all is as before */
+    asked.is_gone = 1; /* the debugger ends: all is as before */
     asked.runtime = own;
     ck_assert_int_eq(parked.n, 0);
     li_runtime_release(debugger);
@@ -696,7 +718,7 @@ START_TEST(test_an_invocation_right_behind_another_waits_for_the_attached_runtim
     ck_assert_str_eq(got.body, "[4]");
     answer(id_of(&got), "response", "4", &got);
     idle();
-    invoke("[5]");                               /* but it has gone, and nobody has an hour */
+    invoke("[5]"); /* but it has gone, and nobody has an hour */
     advance_s(&w, 4);
     check_contains(called.payload, "Task timed out after 3.00 seconds");
     li_runtime_release(debugger);
@@ -714,7 +736,7 @@ START_TEST(test_an_attached_runtime_needs_no_program_beside_it)
     next(&parked);
     invoke("[3]");
     ck_assert_str_eq(parked.body, "[3]");
-    next(&got);                                  /* another debugger, which begins anew: the same event */
+    next(&got); /* another debugger, which begins anew: the same event */
     ck_assert_str_eq(got.body, "[3]");
     answer(id_of(&got), "response", "3", &got);
     idle();
@@ -769,9 +791,11 @@ Suite *suite_runtime(void)
     TCase *c = tcase_create("tables");
 
     tcase_add_checked_fixture(c, runtimes_begin, runtimes_end);
-    tcase_add_loop_test(c, test_inv_403_inv_404_a_call_is_answered_by_the_state_of_the_runtime, 0, sizeof rows / sizeof rows[0]);
+    tcase_add_loop_test(c, test_inv_403_inv_404_a_call_is_answered_by_the_state_of_the_runtime, 0,
+                        sizeof rows / sizeof rows[0]);
     tcase_add_loop_test(c, test_inv_405_a_response_may_have_6_mb_and_100_bytes, 0, 2);
-    tcase_add_loop_test(c, test_inv_407_inv_408_the_error_type_of_the_head_counts_when_the_body_is_none, 0, sizeof types / sizeof types[0]);
+    tcase_add_loop_test(c, test_inv_407_inv_408_the_error_type_of_the_head_counts_when_the_body_is_none, 0,
+                        sizeof types / sizeof types[0]);
     tcase_add_loop_test(c, test_a_web_page_gets_nothing_of_a_runtime, 0, sizeof origins / sizeof origins[0]);
     suite_add_tcase(suite, c);
     return suite;

@@ -48,7 +48,9 @@ static void ask_sqs(const char *action, const char *body, int status, const char
 {
     char target[80] = "";
     li_api_header headers[] = { { li_z("Authorization"), li_z(SIGNED) },
-                                { li_z("Content-Type"), li_z(action ? "application/x-amz-json-1.0" : "application/x-www-form-urlencoded; charset=utf-8") },
+                                { li_z("Content-Type"),
+                                  li_z(action ? "application/x-amz-json-1.0"
+                                              : "application/x-www-form-urlencoded; charset=utf-8") },
                                 { li_z("X-Amz-Target"), li_z(target) } };
 
     snprintf(target, sizeof target, "AmazonSQS.%s", action ? action : "");
@@ -70,17 +72,22 @@ static void check_newest(size_t index, const char *body, const char *attribute)
 
 START_TEST(test_a_message_can_wait_before_anybody_gets_it)
 {
-    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/in\",\"MessageBody\":\"later\",\"DelaySeconds\":10}", 200, "\"MessageId\":\"");
-    ask_sqs("SendMessageBatch", "{\"QueueUrl\":\"http://x/1/in\",\"Entries\":[{\"Id\":\"a\",\"MessageBody\":\"1\",\"DelaySeconds\":5},"
-            "{\"Id\":\"b\",\"MessageBody\":\"2\",\"DelaySeconds\":901}]}", 200, "\"Failed\":[{\"Id\":\"b\",\"SenderFault\":true,\"Code\":\"InvalidParameterValue\"");
+    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/in\",\"MessageBody\":\"later\",\"DelaySeconds\":10}", 200,
+            "\"MessageId\":\"");
+    ask_sqs("SendMessageBatch",
+            "{\"QueueUrl\":\"http://x/1/in\",\"Entries\":[{\"Id\":\"a\",\"MessageBody\":\"1\",\"DelaySeconds\":5},"
+            "{\"Id\":\"b\",\"MessageBody\":\"2\",\"DelaySeconds\":901}]}",
+            200, "\"Failed\":[{\"Id\":\"b\",\"SenderFault\":true,\"Code\":\"InvalidParameterValue\"");
     ck_assert_uint_eq(li_local_queue_count(queue), 2);
     ck_assert_uint_eq(li_local_queue_visible(queue), 0);
     advance_s(&w, 5);
     ck_assert_uint_eq(li_local_queue_visible(queue), 1);
     advance_s(&w, 5);
     ck_assert_uint_eq(li_local_queue_visible(queue), 2);
-    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/in\",\"MessageBody\":\"a\",\"DelaySeconds\":-1}", 400, "DelaySeconds must be >= 0 and <= 900");
-    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/in\",\"MessageBody\":\"a\",\"DelaySeconds\":\"nan\"}", 400, "DelaySeconds must be >= 0 and <= 900");
+    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/in\",\"MessageBody\":\"a\",\"DelaySeconds\":-1}", 400,
+            "DelaySeconds must be >= 0 and <= 900");
+    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/in\",\"MessageBody\":\"a\",\"DelaySeconds\":\"nan\"}", 400,
+            "DelaySeconds must be >= 0 and <= 900");
 }
 END_TEST
 
@@ -94,12 +101,14 @@ START_TEST(test_a_queue_delays_what_has_no_delay_of_its_own)
     ck_assert_int_eq(li_local_queue_new(w.engine, &o, &queue, &err), LI_E_VALIDATION);
     o.delay_ms = 60000;
     ck_assert_msg(li_local_queue_new(w.engine, &o, &queue, &err) == LI_OK, "%s", err.text);
-    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/slow\",\"MessageBody\":\"its own\",\"DelaySeconds\":0}", 200, "");
+    ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/slow\",\"MessageBody\":\"its own\",\"DelaySeconds\":0}", 200,
+            "");
     ask_sqs("SendMessage", "{\"QueueUrl\":\"http://x/1/slow\",\"MessageBody\":\"the queue's\"}", 200, "");
     ck_assert_int_eq(li_local_queue_send(queue, "the queue's", LI_Z, NULL, 0, NULL), LI_OK);
-    ask_sqs("GetQueueAttributes", "{\"QueueUrl\":\"http://x/1/slow\",\"AttributeNames\":[\"All\"]}", 200,
-            "\"ApproximateNumberOfMessages\":\"1\",\"ApproximateNumberOfMessagesNotVisible\":\"0\",\"ApproximateNumberOfMessagesDelayed\":\"2\","
-            "\"VisibilityTimeout\":\"30\",\"DelaySeconds\":\"60\"");
+    ask_sqs(
+        "GetQueueAttributes", "{\"QueueUrl\":\"http://x/1/slow\",\"AttributeNames\":[\"All\"]}", 200,
+        "\"ApproximateNumberOfMessages\":\"1\",\"ApproximateNumberOfMessagesNotVisible\":\"0\",\"ApproximateNumberOfMessagesDelayed\":\"2\","
+        "\"VisibilityTimeout\":\"30\",\"DelaySeconds\":\"60\"");
     o.delay_ms = 5000;
     ck_assert_int_eq(li_local_queue_new(w.engine, &o, NULL, &err), LI_E_CONFLICT);
     o.is_change = 1;
@@ -129,31 +138,49 @@ END_TEST
 START_TEST(test_clients_that_send_forms_are_answered_in_xml)
 {
     ask_sqs(NULL, "Action=GetQueueUrl&QueueName=in", 200, "<GetQueueUrlResult><QueueUrl>http://");
-    ask_sqs(NULL, FORM("SendMessage", "&MessageBody=a+%3Cb%3E%26&MessageAttribute.1.Name=kind&MessageAttribute.1.Value.DataType=String"
-            "&MessageAttribute.1.Value.StringValue=x%2By"), 200, "<SendMessageResponse xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\"><SendMessageResult>");
+    ask_sqs(NULL,
+            FORM("SendMessage",
+                 "&MessageBody=a+%3Cb%3E%26&MessageAttribute.1.Name=kind&MessageAttribute.1.Value.DataType=String"
+                 "&MessageAttribute.1.Value.StringValue=x%2By"),
+            200, "<SendMessageResponse xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\"><SendMessageResult>");
     check_newest(0, "a <b>&", "x+y");
-    ask_sqs(NULL, FORM("SendMessageBatch", "&SendMessageBatchRequestEntry.1.Id=a&SendMessageBatchRequestEntry.1.MessageBody=1"
-            "&SendMessageBatchRequestEntry.2.Id=b&SendMessageBatchRequestEntry.2.MessageBody=2&SendMessageBatchRequestEntry.2.DelaySeconds=901"), 200,
-            "<SendMessageBatchResultEntry><Id>a</Id><MessageId>");
-    check_contains(got.body, "<BatchResultErrorEntry><Id>b</Id><SenderFault>true</SenderFault><Code>InvalidParameterValue</Code>");
+    ask_sqs(
+        NULL,
+        FORM(
+            "SendMessageBatch",
+            "&SendMessageBatchRequestEntry.1.Id=a&SendMessageBatchRequestEntry.1.MessageBody=1"
+            "&SendMessageBatchRequestEntry.2.Id=b&SendMessageBatchRequestEntry.2.MessageBody=2&SendMessageBatchRequestEntry.2.DelaySeconds=901"),
+        200, "<SendMessageBatchResultEntry><Id>a</Id><MessageId>");
+    check_contains(
+        got.body, "<BatchResultErrorEntry><Id>b</Id><SenderFault>true</SenderFault><Code>InvalidParameterValue</Code>");
     check_newest(1, "1", NULL);
-    ask_sqs(NULL, FORM("GetQueueAttributes", "&AttributeName.1=ApproximateNumberOfMessages"), 200,
-            "<GetQueueAttributesResult><Attribute><Name>ApproximateNumberOfMessages</Name><Value>2</Value></Attribute></GetQueueAttributesResult>");
-    ask_sqs(NULL, "Action=SendMessage&QueueUrl=http://x/1/none&MessageBody=a", 400, "<Code>AWS.SimpleQueueService.NonExistentQueue</Code>");
+    ask_sqs(
+        NULL, FORM("GetQueueAttributes", "&AttributeName.1=ApproximateNumberOfMessages"), 200,
+        "<GetQueueAttributesResult><Attribute><Name>ApproximateNumberOfMessages</Name><Value>2</Value></Attribute></GetQueueAttributesResult>");
+    ask_sqs(NULL, "Action=SendMessage&QueueUrl=http://x/1/none&MessageBody=a", 400,
+            "<Code>AWS.SimpleQueueService.NonExistentQueue</Code>");
     ask_sqs(NULL, FORM("SendMessage", ""), 400, "<Code>MissingParameter</Code>");
 }
 END_TEST
 
 START_TEST(test_forms_that_make_no_sense_are_refused)
 {
-    static const char *const forms[] = { "", "&", "&MessageBody.1=a&MessageBody=b&MessageBody.1.2=c", "&MessageAttribute=a", "&MessageAttribute.1=b&=c&.=d&..=e",
-                                         "&MessageBody=%zz", "&SendMessageBatchRequestEntry=1", "&MessageAttribute.1.Value=a" };
+    static const char *const forms[] = { "",
+                                         "&",
+                                         "&MessageBody.1=a&MessageBody=b&MessageBody.1.2=c",
+                                         "&MessageAttribute=a",
+                                         "&MessageAttribute.1=b&=c&.=d&..=e",
+                                         "&MessageBody=%zz",
+                                         "&SendMessageBatchRequestEntry=1",
+                                         "&MessageAttribute.1.Value=a" };
     char form[300];
 
     snprintf(form, sizeof form, FORM("SendMessage", "%s"), forms[_i]);
     ask_sqs(NULL, form, 400, "<Code>");
     snprintf(form, sizeof form, FORM("SendMessageBatch", "%s"), forms[_i]);
-    ask_sqs(NULL, form, 400, strstr(form, "%zz") ? "<Code>MalformedQueryString</Code>" : "<Code>AWS.SimpleQueueService.EmptyBatchRequest</Code>");
+    ask_sqs(NULL, form, 400,
+            strstr(form, "%zz") ? "<Code>MalformedQueryString</Code>"
+                                : "<Code>AWS.SimpleQueueService.EmptyBatchRequest</Code>");
 }
 END_TEST
 
@@ -172,8 +199,9 @@ START_TEST(test_trg_105_functions_ask_for_clients_of_a_websocket_api)
 
     ask_connection("POST", "/@connections/a%2F%3D", li_z("hello"), 200, "");
     ck_assert_str_eq(client.message, "hello");
-    ask_connection("GET", "/_aws/execute-api/chat/live/stage/@connections/a%2F=?x=1", li_z(""), 200,
-                   "{\"connectedAt\":\"1970-01-01T00:00:01.000Z\",\"identity\":{\"sourceIp\":\"10.0.0.1\",\"userAgent\":\"\"},\"lastActiveAt\":");
+    ask_connection(
+        "GET", "/_aws/execute-api/chat/live/stage/@connections/a%2F=?x=1", li_z(""), 200,
+        "{\"connectedAt\":\"1970-01-01T00:00:01.000Z\",\"identity\":{\"sourceIp\":\"10.0.0.1\",\"userAgent\":\"\"},\"lastActiveAt\":");
     ask_connection("DELETE", "/@connections/a%2F%3D", li_z(""), 204, "");
     ck_assert_int_eq(client.what, LI_API_CONNECTION_END);
     ask_connection("POST", "/@connections/gone", li_z("x"), 410, "GoneException");

@@ -94,8 +94,8 @@ START_TEST(test_files_folders_permissions_and_links_come_out_as_they_went_in)
     ck_assert_int_eq(mode_of("empty"), S_IFREG | 0644);
     ck_assert(S_ISDIR(mode_of("folder")));
     ck_assert_str_eq(read_text("node_modules/.bin/x/er/a.py"), "a");
-    ck_assert_int_eq(mode_of("of/windows"), S_IFREG | 0644);     /* as on AWS: it cannot be run */
-    ck_assert_str_eq(read_text("of\\windows"), "c");             /* as there, too: a name, and no folder */
+    ck_assert_int_eq(mode_of("of/windows"), S_IFREG | 0644); /* as on AWS: it cannot be run */
+    ck_assert_str_eq(read_text("of\\windows"), "c");         /* as there, too: a name, and no folder */
     ck_assert_int_eq(count_in(place), 1);
 }
 END_TEST
@@ -148,12 +148,13 @@ START_TEST(test_inv_621_a_damaged_package_is_refused_or_has_the_same_files)
     add(&zip, "a", S_IFREG | 0644, "some text");
     add(&zip, "b/c", S_IFREG | 0755, "and more");
     zip_end(&zip);
-    for (i = 0; i < zip.out.len - 6; i++)        /* the last six say what can be seen without them */
+    for (i = 0; i < zip.out.len - 6; i++) /* the last six say what can be seen without them */
         ck_assert_msg(lii_package_check(zip.out.data, i, NULL) != LI_OK, "%zu of %zu bytes", i, zip.out.len);
     for (i = 0; i < zip.out.len; i++) {
         zip.out.data[i] ^= 32;
         if (lii_unpack(target, zip.out.data, zip.out.len, NULL) == LI_OK && S_ISREG(mode_of("a")))
-            ck_assert_msg(strcmp(read_text("a"), "some text") == 0, "byte %zu of %zu: %s", i, zip.out.len, read_text("a"));
+            ck_assert_msg(strcmp(read_text("a"), "some text") == 0, "byte %zu of %zu: %s", i, zip.out.len,
+                          read_text("a"));
         lii_unpack_remove(target);
         ck_assert_int_eq(count_in(place), 0);
         zip.out.data[i] ^= 32;
@@ -200,7 +201,7 @@ static void tear_down_api(void)
 {
     ck_assert_int_eq(li_api_free(api), LI_OK);
     world_free(&w);
-    ck_assert_int_le(count_in(place), 2);        /* packages alone */
+    ck_assert_int_le(count_in(place), 2); /* packages alone */
     teardown();
 }
 
@@ -226,9 +227,11 @@ static void send_code(const char *method, const char *url, const char *format, c
 
 static void make_f(void)
 {
-    send_code("POST", "/2015-03-31/functions",
-              "{\"FunctionName\":\"f\",\"Runtime\":\"provided.al2023\",\"Handler\":\"h\",\"Role\":\"arn:aws:iam::000000000000:role/r\","
-              "\"Code\":{\"ZipFile\":\"%s\"}}", "old", sha256[0]);
+    send_code(
+        "POST", "/2015-03-31/functions",
+        "{\"FunctionName\":\"f\",\"Runtime\":\"provided.al2023\",\"Handler\":\"h\",\"Role\":\"arn:aws:iam::000000000000:role/r\","
+        "\"Code\":{\"ZipFile\":\"%s\"}}",
+        "old", sha256[0]);
 }
 
 static li_api_code *open_code(const char *hash)
@@ -289,8 +292,14 @@ END_TEST
 
 START_TEST(test_a_hash_that_is_none_has_no_code)
 {
-    static const char *const hashes[] = { "", ".", "../../etc", "/", "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
-                                          "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" };
+    static const char *const hashes[] = {
+        "",
+        ".",
+        "../../etc",
+        "/",
+        "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+        "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+    };
     li_api_code *code = NULL;
 
     ck_assert_int_eq(li_api_code_open(api, hashes[_i], LI_Z, &code, NULL), LI_E_NOT_FOUND);
@@ -313,7 +322,7 @@ START_TEST(test_what_a_killed_process_has_unpacked_is_removed_by_the_next)
     ck_assert(WIFSIGNALED(status));
     ck_assert_int_eq(count_in(place), 2);
     li_api_code_close(open_code(sha256[0]));
-    ck_assert_int_eq(count_in(place), 2);        /* the package, and our own folder */
+    ck_assert_int_eq(count_in(place), 2); /* the package, and our own folder */
 }
 END_TEST
 

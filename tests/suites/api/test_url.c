@@ -6,7 +6,7 @@
 #define S_SIZE(s) { s, sizeof(s) - 1 }
 
 static world w;
-static char base[80];            /* the path of f's URL */
+static char base[80]; /* the path of f's URL */
 
 /* What f answers, and the event that it got. */
 static struct {
@@ -77,7 +77,8 @@ START_TEST(test_inv_501_a_url_config_is_made_read_changed_listed_and_removed)
 {
     ASK("GET", URL, NULL, 404, "The resource you requested does not exist.");
     make_url("{\"AuthType\":\"NONE\"}");
-    ASK("GET", URL, NULL, 200, "\"FunctionArn\":\"arn:aws:lambda:us-east-1:000000000000:function:f\",\"AuthType\":\"NONE\"");
+    ASK("GET", URL, NULL, 200,
+        "\"FunctionArn\":\"arn:aws:lambda:us-east-1:000000000000:function:f\",\"AuthType\":\"NONE\"");
     ASK("PUT", URL, "{\"Cors\":{\"AllowOrigins\":[\"*\"]}}", 200, "\"Cors\":{\"AllowOrigins\":[\"*\"]}");
     ASK("GET", URL "s", NULL, 200, "{\"FunctionUrlConfigs\":[{\"FunctionUrl\":");
     ck_assert_ptr_null(strstr(got.body, "NextMarker"));
@@ -104,7 +105,8 @@ END_TEST
 START_TEST(test_inv_503_a_function_and_each_of_its_aliases_have_one_url)
 {
     make_url("{\"AuthType\":\"NONE\"}");
-    ASK("POST", URL, "{\"AuthType\":\"NONE\"}", 409, "Failed to create function url config for [functionArn = arn:aws:lambda:us-east-1:"
+    ASK("POST", URL, "{\"AuthType\":\"NONE\"}", 409,
+        "Failed to create function url config for [functionArn = arn:aws:lambda:us-east-1:"
         "000000000000:function:f]. Error message:  FunctionUrlConfig exists for this Lambda function");
     ASK("POST", URL "?Qualifier=1", "{\"AuthType\":\"NONE\"}", 400, "at 'qualifier' failed to satisfy constraint");
     ASK("POST", URL "?Qualifier=live", "{\"AuthType\":\"NONE\"}", 404, "");
@@ -140,7 +142,7 @@ START_TEST(test_inv_505_a_url_keeps_its_id_and_ends_with_its_function)
 
     make_url("{\"AuthType\":\"NONE\"}");
     ASK("PUT", URL, "{\"InvokeMode\":\"BUFFERED\"}", 200, base);
-    ck_assert_int_eq(li_api_free(api), LI_OK);               /* another host on the same engine */
+    ck_assert_int_eq(li_api_free(api), LI_OK); /* another host on the same engine */
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
     ASK("GET", base, NULL, 200, "{}");
     ck_assert_int_eq(li_function_remove(w.engine, "f", LI_Z, NULL), LI_OK);
@@ -164,29 +166,37 @@ START_TEST(test_inv_510_inv_511_the_event_has_payload_format_2_and_its_context)
 
     make_url("{\"AuthType\":\"NONE\"}");
     ASK("GET", at_url("a%20b"), NULL, 200, "{}");
-    check_contains(f.event, "{\"version\":\"2.0\",\"routeKey\":\"$default\",\"rawPath\":\"/a%20b\",\"rawQueryString\":\"\",\"headers\":{");
+    check_contains(
+        f.event,
+        "{\"version\":\"2.0\",\"routeKey\":\"$default\",\"rawPath\":\"/a%20b\",\"rawQueryString\":\"\",\"headers\":{");
     check_contains(f.event, "\"requestContext\":{\"accountId\":\"anonymous\",\"apiId\":\"");
-    check_contains(f.event, "\"http\":{\"method\":\"GET\",\"path\":\"/a b\",\"protocol\":\"HTTP/1.1\",\"sourceIp\":\"127.0.0.1\",\"userAgent\":\"\"}");
+    check_contains(
+        f.event,
+        "\"http\":{\"method\":\"GET\",\"path\":\"/a b\",\"protocol\":\"HTTP/1.1\",\"sourceIp\":\"127.0.0.1\",\"userAgent\":\"\"}");
     check_contains(f.event, "\"routeKey\":\"$default\",\"stage\":\"$default\",\"time\":\"");
     check_contains(f.event, "\"isBase64Encoded\":false}");
     ck_assert_ptr_null(strstr(f.event, "\"body\""));
     ck_assert_ptr_null(strstr(f.event, "cookies"));
     snprintf(id, sizeof id, "x-amzn-RequestId: %.36s\n", strstr(f.event, "\"requestId\":\"") + 13);
     check_contains(got.headers, id);
-    snprintf(id, sizeof id, "X-Amzn-Trace-Id: %.35s", strstr(f.event, "\"x-amzn-trace-id\":\"") + 19);        /* INV-529 */
+    snprintf(id, sizeof id, "X-Amzn-Trace-Id: %.35s", strstr(f.event, "\"x-amzn-trace-id\":\"") + 19); /* INV-529 */
     check_contains(got.headers, id);
 }
 END_TEST
 
 START_TEST(test_inv_512_headers_are_in_small_letters_and_what_a_client_says_of_its_way_counts_for_nothing)
 {
-    const li_api_header headers[] = { { li_z("X-One"), li_z("1") }, { li_z("x-one"), li_z("2") }, { li_z("Cookie"), li_z("a=1; b=2") },
-                                      { li_z("X-Forwarded-For"), li_z("8.8.8.8") }, { li_z("x-amzn-trust"), li_z("me") },
-                                      { li_z("Connection"), li_z("close") } };
+    const li_api_header headers[] = {
+        { li_z("X-One"), li_z("1") },         { li_z("x-one"), li_z("2") },
+        { li_z("Cookie"), li_z("a=1; b=2") }, { li_z("X-Forwarded-For"), li_z("8.8.8.8") },
+        { li_z("x-amzn-trust"), li_z("me") }, { li_z("Connection"), li_z("close") }
+    };
 
     make_url("{\"AuthType\":\"NONE\"}");
     ck_assert_int_eq(ask_with("GET", base, headers, 6, li_z("")), 200);
-    check_contains(f.event, "\"cookies\":[\"a=1\",\"b=2\"],\"headers\":{\"x-one\":\"1,2\",\"cookie\":\"a=1; b=2\",\"x-forwarded-for\":\"127.0.0.1\"");
+    check_contains(
+        f.event,
+        "\"cookies\":[\"a=1\",\"b=2\"],\"headers\":{\"x-one\":\"1,2\",\"cookie\":\"a=1; b=2\",\"x-forwarded-for\":\"127.0.0.1\"");
     ck_assert_ptr_null(strstr(f.event, "8.8.8.8"));
     ck_assert_ptr_null(strstr(f.event, "x-amzn-trust"));
     ck_assert_ptr_null(strstr(f.event, "connection"));
@@ -195,20 +205,24 @@ END_TEST
 
 START_TEST(test_inv_512_a_request_by_https_says_so_in_its_event_and_gets_urls_of_https)
 {
-    const li_api_header headers[] = { { li_z("Host"), li_z("localhost") }, { li_z("x-amzn-tls-version"), li_z("mine") } };
-    li_api_request request = { .size = sizeof request, .method = li_z("GET"), .headers = headers, .n_headers = 2, .body = li_z("") };
+    const li_api_header headers[] = { { li_z("Host"), li_z("localhost") },
+                                      { li_z("x-amzn-tls-version"), li_z("mine") } };
+    li_api_request request = {
+        .size = sizeof request, .method = li_z("GET"), .headers = headers, .n_headers = 2, .body = li_z("")
+    };
 
     make_url("{\"AuthType\":\"NONE\"}");
     request.tls_version = li_z("TLSv1.2");
     request.tls_cipher = li_z("ECDHE-RSA-AES128-GCM-SHA256");
     request.target = li_z(base);
     ck_assert_int_eq(li_api_handle(api, &request, keep_answer, NULL), LI_OK);
-    check_contains(f.event, "\"x-forwarded-port\":\"443\",\"x-forwarded-proto\":\"https\","
-                            "\"x-amzn-tls-cipher-suite\":\"ECDHE-RSA-AES128-GCM-SHA256\",\"x-amzn-tls-version\":\"TLSv1.2\"");
+    check_contains(f.event,
+                   "\"x-forwarded-port\":\"443\",\"x-forwarded-proto\":\"https\","
+                   "\"x-amzn-tls-cipher-suite\":\"ECDHE-RSA-AES128-GCM-SHA256\",\"x-amzn-tls-version\":\"TLSv1.2\"");
     request.target = li_z(URL);
     ck_assert_int_eq(li_api_handle(api, &request, keep_answer, NULL), LI_OK);
     check_contains(got.body, "\"FunctionUrl\":\"https://localhost/_aws/lambda-url/");
-    request.size = offsetof(li_api_request, tls_version);       /* a program that was built before */
+    request.size = offsetof(li_api_request, tls_version); /* a program that was built before */
     ck_assert_int_eq(li_api_handle(api, &request, keep_answer, NULL), LI_OK);
     check_contains(got.body, "\"FunctionUrl\":\"http://localhost/_aws/lambda-url/");
 }
@@ -220,7 +234,7 @@ START_TEST(test_inv_513_the_query_is_decoded_and_several_values_are_joined)
     ASK("GET", at_url("?multiQuery=foo&multiQuery=%2Fbar&a+b&bad=%zz&=x"), NULL, 200, "{}");
     check_contains(f.event, "\"rawQueryString\":\"multiQuery=foo&multiQuery=%2Fbar&a+b&bad=%zz&=x\"");
     check_contains(f.event, "\"queryStringParameters\":{\"multiQuery\":\"foo,/bar\",\"a b\":\"\",\"\":\"x\"}");
-    ASK("GET", at_url("?Qualifier=%zz"), NULL, 200, "{}");               /* it is not ours */
+    ASK("GET", at_url("?Qualifier=%zz"), NULL, 200, "{}"); /* it is not ours */
 }
 END_TEST
 
@@ -228,7 +242,8 @@ static const struct {
     const char *type;
     li_slice body;
     const char *event;
-} bodies[] = { { "application/json; charset=utf-8", S_SIZE("{\"a\":1}"), "\"body\":\"{\\\"a\\\":1}\",\"isBase64Encoded\":false" },
+} bodies[] = { { "application/json; charset=utf-8", S_SIZE("{\"a\":1}"),
+                 "\"body\":\"{\\\"a\\\":1}\",\"isBase64Encoded\":false" },
                { "text/plain", S_SIZE("\xc3\xa4"), "\"body\":\"\xc3\xa4\",\"isBase64Encoded\":false" },
                { "text/plain", S_SIZE("\xe4"), "\"body\":\"5A==\",\"isBase64Encoded\":true" },
                { "application/problem+json", S_SIZE("1"), "\"body\":\"1\",\"isBase64Encoded\":false" },
@@ -255,14 +270,15 @@ static const struct {
     { "{\"a\": 1}", 200, "Content-Type: application/json\n", "{\"a\":1}" },
     { "[\"hello\",3,true]", 200, "Content-Type: application/json\n", "[\"hello\",3,true]" },
     { "\"hello\"", 200, "Content-Type: application/json\n", "hello" },
-    { " [\"a b\\\" c\" ,\n 3, {\"k\" : true} ]\n", 200, "Content-Type: application/json\n", "[\"a b\\\" c\",3,{\"k\":true}]" },
+    { " [\"a b\\\" c\" ,\n 3, {\"k\" : true} ]\n", 200, "Content-Type: application/json\n",
+      "[\"a b\\\" c\",3,{\"k\":true}]" },
     { "{\"statusCode\":200,\"body\":{\"a\": [1, 2]}}", 200, "", "{\"a\":[1,2]}" },
     { "3.1", 200, "Content-Type: application/json\n", "3.1" },
     { "{\"statusCode\":200,\"body\":\"body123\"}", 200, "Content-Type: application/json\n", "body123" },
     { "{\"statusCode\":\"418\"}", 418, "", "" },
     { "{\"statusCode\":201,\"headers\":{\"content-type\":\"text/html\",\"X-N\":5,\"X-L\":[1,\"b\"],\"X-O\":{\"k\":true},\"Content-Length\":\"9\"},"
-      "\"cookies\":[\"a=1\",\"b=2\"],\"body\":\"<p>\"}", 201,
-      "X-N: 5\nX-L: [1, b]\nX-O: {k=true}\nset-cookie: a=1\nset-cookie: b=2\nContent-Type: text/html\n", "<p>" },
+      "\"cookies\":[\"a=1\",\"b=2\"],\"body\":\"<p>\"}",
+      201, "X-N: 5\nX-L: [1, b]\nX-O: {k=true}\nset-cookie: a=1\nset-cookie: b=2\nContent-Type: text/html\n", "<p>" },
     { "{\"statusCode\":200,\"body\":{\"a\":[1]}}", 200, "", "{\"a\":[1]}" },
     { "{\"statusCode\":200,\"isBase64Encoded\":true,\"body\":\"aGVs\\nbG8_\"}", 200, "", "hello?" },
     { "{\"statusCode\":204,\"body\":\"no\"}", 204, "", "" },
@@ -290,7 +306,8 @@ END_TEST
 START_TEST(test_inv_523_headers_keep_their_names_beside_many_cookies)
 {
     static char payload[4000];
-    size_t i, n = (size_t)snprintf(payload, sizeof payload, "{\"statusCode\":200,\"headers\":{\"X-First\":\"1\"},\"cookies\":[0");
+    size_t i, n = (size_t)snprintf(payload, sizeof payload,
+                                   "{\"statusCode\":200,\"headers\":{\"X-First\":\"1\"},\"cookies\":[0");
 
     make_url("{\"AuthType\":\"NONE\"}");
     for (i = 0; i < 90; i++)
@@ -401,18 +418,21 @@ END_TEST
 
 START_TEST(test_inv_542_a_preflight_is_answered_without_the_function)
 {
-    li_api_header headers[] = { { li_z("Origin"), li_z("https://a.example") }, { li_z("Access-Control-Request-Method"), li_z("PUT") },
+    li_api_header headers[] = { { li_z("Origin"), li_z("https://a.example") },
+                                { li_z("Access-Control-Request-Method"), li_z("PUT") },
                                 { li_z("Access-Control-Request-Headers"), li_z("X-A, x-b") } };
 
     make_url(CORS);
     ck_assert_int_eq(ask_with("OPTIONS", base, headers, 3, li_z("")), 200);
-    check_contains(got.headers, "Access-Control-Allow-Origin: https://a.example\nVary: Origin\nAccess-Control-Allow-Credentials: true\n"
-                                "Access-Control-Allow-Methods: PUT\nAccess-Control-Allow-Headers: x-a,x-b\nAccess-Control-Max-Age: 60\n");
+    check_contains(
+        got.headers,
+        "Access-Control-Allow-Origin: https://a.example\nVary: Origin\nAccess-Control-Allow-Credentials: true\n"
+        "Access-Control-Allow-Methods: PUT\nAccess-Control-Allow-Headers: x-a,x-b\nAccess-Control-Max-Age: 60\n");
     headers[2].value = li_z("x-a,x-d");
     ck_assert_int_eq(ask_with("OPTIONS", base, headers, 3, li_z("")), 200);
     ck_assert_ptr_null(strstr(got.headers, "Access-Control"));
     ck_assert_str_eq(f.event, "");
-    ASK("PUT", URL, "{\"AuthType\":\"AWS_IAM\"}", 200, "");        /* a browser does not sign it */
+    ASK("PUT", URL, "{\"AuthType\":\"AWS_IAM\"}", 200, ""); /* a browser does not sign it */
     headers[2].value = li_z("x-a");
     ck_assert_int_eq(ask_with("OPTIONS", base, headers, 3, li_z("")), 200);
     check_contains(got.headers, "Access-Control-Allow-Methods: PUT\n");
@@ -447,8 +467,10 @@ END_TEST
 
 START_TEST(test_inv_540_a_url_for_everybody_needs_a_statement_where_policies_are_enforced)
 {
-    static const char wrong[] = "{\"StatementId\":\"a\",\"Action\":\"lambda:InvokeFunctionUrl\",\"Principal\":\"*\",\"FunctionUrlAuthType\":\"AWS_IAM\"}";
-    static const char right[] = "{\"StatementId\":\"b\",\"Action\":\"lambda:InvokeFunctionUrl\",\"Principal\":\"*\",\"FunctionUrlAuthType\":\"NONE\"}";
+    static const char wrong[] =
+        "{\"StatementId\":\"a\",\"Action\":\"lambda:InvokeFunctionUrl\",\"Principal\":\"*\",\"FunctionUrlAuthType\":\"AWS_IAM\"}";
+    static const char right[] =
+        "{\"StatementId\":\"b\",\"Action\":\"lambda:InvokeFunctionUrl\",\"Principal\":\"*\",\"FunctionUrlAuthType\":\"NONE\"}";
 
     make_url("{\"AuthType\":\"NONE\"}");
     ASK("GET", base, NULL, 200, "");
@@ -597,21 +619,24 @@ START_TEST(test_inv_554_an_error_midway_breaks_the_answer_off)
     f.pieces[0] = li_z("one");
     f.fails = 1;
     ask("GET", base, NULL);
-    ck_assert_int_eq(got.status, 502);                       /* of a host that does not stream nothing has been sent */
+    ck_assert_int_eq(got.status, 502); /* of a host that does not stream nothing has been sent */
 }
 END_TEST
 
 START_TEST(test_inv_528_inv_541_a_url_for_signed_requests_refuses_others)
 {
-    li_api_header signature = { li_z("Authorization"), li_z("AWS4-HMAC-SHA256 Credential=K/20260101/us-east-1/lambda/aws4_request") };
+    li_api_header signature = { li_z("Authorization"),
+                                li_z("AWS4-HMAC-SHA256 Credential=K/20260101/us-east-1/lambda/aws4_request") };
 
     make_url("{\"AuthType\":\"AWS_IAM\"}");
     ASK("GET", base, NULL, 403, "Forbidden. For troubleshooting Function URL authorization issues");
     ck_assert_int_eq(ask_with("GET", base, &signature, 1, li_z("")), 200);
     ck_assert_ptr_null(strstr(f.event, "AWS4-HMAC"));
     /* INV-511 */
-    check_contains(f.event, "\"authorizer\":{\"iam\":{\"accessKey\":\"K\",\"accountId\":\"000000000000\",\"callerId\":\"000000000000\","
-                            "\"cognitoIdentity\":null,\"principalOrgId\":null,\"userArn\":\"arn:aws:iam::000000000000:root\"");
+    check_contains(
+        f.event,
+        "\"authorizer\":{\"iam\":{\"accessKey\":\"K\",\"accountId\":\"000000000000\",\"callerId\":\"000000000000\","
+        "\"cognitoIdentity\":null,\"principalOrgId\":null,\"userArn\":\"arn:aws:iam::000000000000:root\"");
 }
 END_TEST
 
@@ -623,8 +648,11 @@ static int32_t one_secret(void *user, li_slice id, char *out, size_t size)
 
 START_TEST(test_inv_528_a_wrong_signature_at_a_url_is_told_as_any_other_refusal_there)
 {
-    li_api_header headers[] = { { li_z("X-Amz-Date"), li_z("20260101T000000Z") }, { li_z("Authorization"), li_z("AWS4-HMAC-SHA256 Credential="
-        "K/20260101/us-east-1/lambda/aws4_request, SignedHeaders=host, Signature=00") } };
+    li_api_header headers[] = {
+        { li_z("X-Amz-Date"), li_z("20260101T000000Z") },
+        { li_z("Authorization"), li_z("AWS4-HMAC-SHA256 Credential="
+                                      "K/20260101/us-east-1/lambda/aws4_request, SignedHeaders=host, Signature=00") }
+    };
     li_api_options options = LI_API_OPTIONS_INIT;
 
     make_url("{\"AuthType\":\"AWS_IAM\"}");

@@ -94,7 +94,8 @@ static const char *receive_from(li_local_queue *from, size_t max)
 
     words[0] = '\0';
     for (i = 0; i < n; i++)
-        len += (size_t)snprintf(words + len, sizeof words - len, "%s%.*s", i ? " " : "", (int)received[i].body_len, received[i].body);
+        len += (size_t)snprintf(words + len, sizeof words - len, "%s%.*s", i ? " " : "", (int)received[i].body_len,
+                                received[i].body);
     return words;
 }
 
@@ -481,8 +482,13 @@ static void purge_and_refill(const void *data, size_t len, uint8_t digest[16])
 
 START_TEST(test_a_purge_does_not_free_the_messages_that_a_fetch_is_copying)
 {
-    li_source_host host = { .size = sizeof host, .now_ms = engine_now_ms, .post_event = ignore_event, .region = "us-east-1",
-                            .source_arn = QUEUE "q.fifo", .md5 = purge_and_refill, .host = w.engine };
+    li_source_host host = { .size = sizeof host,
+                            .now_ms = engine_now_ms,
+                            .post_event = ignore_event,
+                            .region = "us-east-1",
+                            .source_arn = QUEUE "q.fifo",
+                            .md5 = purge_and_refill,
+                            .host = w.engine };
     li_item items[2];
     li_fetch fetch = { .size = sizeof fetch, .items = items, .max = 2 };
     li_source source;
@@ -519,7 +525,8 @@ START_TEST(test_a_receive_does_not_scan_blocked_groups)
     ck_assert_int_eq(n, 20001);
     for (i = n = 0; i < 50000; i++) {
         send_as("free", NULL, "x");
-        n += li_local_queue_receive(queue, 0, 10, received) == 1 && li_local_queue_delete(queue, &received[0].receipt) == LI_OK;
+        n += li_local_queue_receive(queue, 0, 10, received) == 1 &&
+             li_local_queue_delete(queue, &received[0].receipt) == LI_OK;
     }
     ck_assert_int_eq(n, 50000);
 }

@@ -11,15 +11,15 @@ typedef struct lives {
     li_clock *clock;
     li_engine *engine;
     uint64_t wall_ms;
-    int64_t set_ms;              /* by which the clock is set between lives */
+    int64_t set_ms; /* by which the clock is set between lives */
     script script;
-    li_io io;                    /* of the file, which notes each sync */
+    li_io io; /* of the file, which notes each sync */
     li_io_ops io_ops;
-    int with;                    /* of the file */
-    int has_threads;             /* and a real clock */
+    int with;        /* of the file */
+    int has_threads; /* and a real clock */
     li_store_ops store_ops;
     int n_syncs;
-    int keeps_moments;           /* a copy of the file after each sync */
+    int keeps_moments; /* a copy of the file after each sync */
     int n_moments;
 } lives;
 
@@ -54,14 +54,16 @@ static void begin_life(int n)
 
     if (w.wall_ms)
         co.wall_ms = w.wall_ms + (uint64_t)w.set_ms;
-    ck_assert_int_eq(w.has_threads ? li_clock_real_new(NULL, &w.clock) : li_clock_virtual_new(NULL, &co, &w.clock), LI_OK);
+    ck_assert_int_eq(w.has_threads ? li_clock_real_new(NULL, &w.clock) : li_clock_virtual_new(NULL, &co, &w.clock),
+                     LI_OK);
     w.io_ops = *li_io_system()->ops;
     w.io_ops.fdatasync = sync_file;
     w.io.ops = &w.io_ops;
     w.io.self = li_io_system()->self;
     file.path = li_z(file_of(n, ""));
     file.io = &w.io;
-    ck_assert_msg(li_sqlite_open(&file, w.with == STORE_ALONE ? NULL : &o.queue, &o.store, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_sqlite_open(&file, w.with == STORE_ALONE ? NULL : &o.queue, &o.store, &err) == LI_OK, "%s",
+                  err.text);
     if (w.with == STORE_OF_0_1) {
         w.store_ops = *o.store.ops;
         w.store_ops.size = offsetof(li_store_ops, submit);
@@ -69,7 +71,7 @@ static void begin_life(int n)
     }
     o.clock = w.clock;
     ck_assert_msg(li_engine_new(&w.engine, &o, &err) == LI_OK, "%s", err.text);
-    add_function(w.engine, "f", w.has_threads ? echo : scripted, &w.script);   /* a script is for one thread */
+    add_function(w.engine, "f", w.has_threads ? echo : scripted, &w.script); /* a script is for one thread */
     ck_assert_int_eq(li_destination_callback_new(on_record, NULL, &d), LI_OK);
     ck_assert_int_eq(li_destination_add(w.engine, "test://d", LI_Z, &d, NULL), LI_OK);
 }
@@ -317,7 +319,7 @@ START_TEST(test_a_message_received_too_often_is_in_one_of_both_queues_at_each_mo
         advance(60000);
         receive("q", 1, NULL);
         advance(60000);
-        receive("q", 1, NULL);   /* the rule is there too */
+        receive("q", 1, NULL); /* the rule is there too */
         ck_assert_str_eq(receive("dead", 1, NULL), "a");
         end_life();
     }

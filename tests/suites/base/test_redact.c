@@ -23,8 +23,10 @@ static const struct {
     { "host=db password=hunter2 user=me", NULL, "host=db password=*** user=me" },
     { "host=db password = hunter2", NULL, "host=db password = ***" },
     { "host=db password='x y=\\'z' user=me", NULL, "host=db password=*** user=me" },
-    { "postgresql://me:one@Two@db/x", "could not translate host name \"two@db\"", "could not translate host name \"***@db\"" },
-    { "postgresql://me:one/two@db/x", "invalid integer value \"one\" for \"port\"", "invalid integer value \"***\" for \"port\"" },
+    { "postgresql://me:one@Two@db/x", "could not translate host name \"two@db\"",
+      "could not translate host name \"***@db\"" },
+    { "postgresql://me:one/two@db/x", "invalid integer value \"one\" for \"port\"",
+      "invalid integer value \"***\" for \"port\"" },
     { "postgresql://me:averylongpassword@db/x", "at postgresql://me:averyl", "at postgresql://me:***" },
     { "postgresql://me:password@db/x", "password authentication failed", "password authentication failed" },
     { "postgresql://me@db:5432,db2:5432/x?sslkey=k&passfile=p", NULL, NULL },
@@ -69,7 +71,9 @@ START_TEST(test_the_error_of_li_part_open_has_no_secret_in_its_text_or_subject)
     li_error err = LI_ERROR_INIT;
     li_queue queue;
 
-    ck_assert_int_eq(li_part_open(NULL, 0, _i ? "host=db password=hunter2" : "mysql://me:hunter2@db", LI_Z, NULL, &queue, NULL, &err), LI_E_NOTSUP);
+    ck_assert_int_eq(li_part_open(NULL, 0, _i ? "host=db password=hunter2" : "mysql://me:hunter2@db", LI_Z, NULL,
+                                  &queue, NULL, &err),
+                     LI_E_NOTSUP);
     check_lacks(err.text, "hunter2");
     check_lacks(err.subject, "hunter2");
     check_contains(err.subject, "***");
@@ -91,8 +95,13 @@ static void keep_text(void *host, li_status status, const char *reason, const ch
 /* The options are those of amqp://me:one@two/three@mq. No connection is made. */
 START_TEST(test_a_broker_s_error_hides_the_parts_of_a_password_that_were_taken_for_its_host)
 {
-    lii_broker_options o = { .hosts = li_z("two"), .queue = li_z("q"), .user = li_z("me"), .password = li_z("one"), .port = 5672,
-                             .virtual_host = li_z("three@mq"), .arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1") };
+    lii_broker_options o = { .hosts = li_z("two"),
+                             .queue = li_z("q"),
+                             .user = li_z("me"),
+                             .password = li_z("one"),
+                             .port = 5672,
+                             .virtual_host = li_z("three@mq"),
+                             .arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1") };
     char text[100] = "";
     li_source_host host = { .size = sizeof host, .host = text, .now_ms = no_time, .state = keep_text };
     li_status status;

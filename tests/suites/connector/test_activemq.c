@@ -57,10 +57,12 @@ START_TEST(test_esm_120_text_messages_reach_the_function_with_all_that_they_have
     event.arrival_ms = 1598827811999;
     ck_assert_int_eq(lii_activemq_write(&event, m, "orders"), LI_OK);
     lii_buf_add(&event.text, "", 1);
-    ck_assert_str_eq(event.text.data, "{\"messageID\":\"ID:1\",\"messageType\":\"jms/text-message\",\"timestamp\":1598827811958,\"deliveryMode\":2,"
-                                      "\"correlationID\":null,\"replyTo\":null,\"destination\":{\"physicalName\":\"orders\"},\"redelivered\":true,"
-                                      "\"type\":null,\"expiration\":0,\"priority\":7,\"brokerInTime\":1598827811958,\"brokerOutTime\":1598827811999,"
-                                      "\"properties\":{\"index\":\"1\",\"doAlarm\":\"false\"}");
+    ck_assert_str_eq(
+        event.text.data,
+        "{\"messageID\":\"ID:1\",\"messageType\":\"jms/text-message\",\"timestamp\":1598827811958,\"deliveryMode\":2,"
+        "\"correlationID\":null,\"replyTo\":null,\"destination\":{\"physicalName\":\"orders\"},\"redelivered\":true,"
+        "\"type\":null,\"expiration\":0,\"priority\":7,\"brokerInTime\":1598827811958,\"brokerOutTime\":1598827811999,"
+        "\"properties\":{\"index\":\"1\",\"doAlarm\":\"false\"}");
     ck_assert(text_is(event.body.data, event.body.len, "\xc3\xa9!"));
     lii_message_fini(&event);
     pn_message_free(m);
@@ -192,7 +194,10 @@ END_TEST
 
 START_TEST(test_esm_41_a_mapping_of_activemq_has_no_virtual_host)
 {
-    li_endpoint place = { .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z("activemq://127.0.0.1:1") };
+    li_endpoint place = { .size = sizeof place,
+                          .service = li_z("mq"),
+                          .target = li_z("arn:aws:mq:"),
+                          .uri = li_z("activemq://127.0.0.1:1") };
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     world w;
 
@@ -201,7 +206,8 @@ START_TEST(test_esm_41_a_mapping_of_activemq_has_no_virtual_host)
     add_function(w.engine, "see", scripted, NULL);
     spec.source_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:b:b-1#orders");
     spec.function = li_z("see");
-    spec.properties = li_z("{\"Queues\":[\"orders\"],\"SourceAccessConfigurations\":[{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}");
+    spec.properties =
+        li_z("{\"Queues\":[\"orders\"],\"SourceAccessConfigurations\":[{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}");
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_VALIDATION);
     check_contains(err.text, "VIRTUAL_HOST is only supported for RabbitMQ");
     world_free(&w);
@@ -273,7 +279,9 @@ static uint64_t real_ms(void *user)
 
 START_TEST(test_esm_360_a_queue_of_activemq_keeps_the_contract_of_sources)
 {
-    li_contract_source_env env = { open_source, put, work, pass, real_ms, &memory, "arn:aws:mq:us-east-1:000000000000:broker:b:b-1", 2000, 0, NULL };
+    li_contract_source_env env = {
+        open_source, put, work, pass, real_ms, &memory, "arn:aws:mq:us-east-1:000000000000:broker:b:b-1", 2000, 0, NULL
+    };
     verdicts v;
     li_contract c;
 
@@ -309,7 +317,8 @@ static void settle(heard *h, const li_source *source, li_fetch *fetch, int32_t h
 
     for (i = 0; i < fetch->n; i++)
         items[i] = &fetch->items[i];
-    ck_assert_int_eq(source->ops->settle(source->self, NULL, items, fetch->n, how, how == LI_SETTLE_RETRY ? 1000 : 0), LI_OK);
+    ck_assert_int_eq(source->ops->settle(source->self, NULL, items, fetch->n, how, how == LI_SETTLE_RETRY ? 1000 : 0),
+                     LI_OK);
     /* or nobody would fetch again, if there is nothing else */
     ck_assert(how != LI_SETTLE_RETRY || heard_posts(h) > n_posted);
     source->ops->release(source->self, fetch);
@@ -490,9 +499,11 @@ START_TEST(test_esm_20_a_broker_that_refuses_the_user_is_told_as_that)
 END_TEST
 
 static const struct {
-    const char *name, *trusted;        /* of the certificate; whom the mapping trusts */
+    const char *name, *trusted; /* of the certificate; whom the mapping trusts */
     li_status status;
-} certificates[] = { { "localhost", "localhost", LI_OK }, { "localhost", "other.example", LI_E_DENIED }, { "other.example", "other.example", LI_E_DENIED } };
+} certificates[] = { { "localhost", "localhost", LI_OK },
+                     { "localhost", "other.example", LI_E_DENIED },
+                     { "other.example", "other.example", LI_E_DENIED } };
 
 START_TEST(test_esm_148_a_broker_whose_certificate_does_not_fit_is_not_told_the_password)
 {
@@ -504,7 +515,8 @@ START_TEST(test_esm_148_a_broker_whose_certificate_does_not_fit_is_not_told_the_
     heard h;
 
     ck_assert_ptr_nonnull(mkdtemp(folder));
-    ck_assert(make_certificate(folder, "localhost", trusted, none) && make_certificate(folder, "other.example", certificate, key));
+    ck_assert(make_certificate(folder, "localhost", trusted, none) &&
+              make_certificate(folder, "other.example", certificate, key));
     snprintf(trusted, sizeof trusted, "%s/%s.crt", folder, certificates[_i].trusted);
     snprintf(certificate, sizeof certificate, "%s/%s.crt", folder, certificates[_i].name);
     snprintf(key, sizeof key, "%s/%s.key", folder, certificates[_i].name);
@@ -553,7 +565,8 @@ Suite *suite_activemq(void)
     else
         printf("skipped: certificates of brokers: openssl is missing\n");
     suite_add_tcase(s, t);
-    tcase_add_loop_test(bad, test_esm_20_a_broker_that_answers_wrongly_or_never_is_told_and_tried_again_later, 0, N_BAD_BROKERS);
+    tcase_add_loop_test(bad, test_esm_20_a_broker_that_answers_wrongly_or_never_is_told_and_tried_again_later, 0,
+                        N_BAD_BROKERS);
     suite_add_tcase(s, bad);
     return s;
 }

@@ -15,7 +15,8 @@
 
 START_TEST(test_esm_130_a_message_has_all_properties_and_null_for_those_that_were_not_sent)
 {
-    amqp_table_entry_t header = { { 1, (void *)(uintptr_t)"h" }, { AMQP_FIELD_KIND_UTF8, { .bytes = { 2, (void *)(uintptr_t)"a\xff" } } } };
+    amqp_table_entry_t header = { { 1, (void *)(uintptr_t)"h" },
+                                  { AMQP_FIELD_KIND_UTF8, { .bytes = { 2, (void *)(uintptr_t)"a\xff" } } } };
     amqp_basic_properties_t p;
     lii_rabbit_message m;
 
@@ -23,7 +24,8 @@ START_TEST(test_esm_130_a_message_has_all_properties_and_null_for_those_that_wer
     memset(&p, 0, sizeof p);
     lii_buf_init(&m.event.text, &lii_malloc_allocator);
     m.body_size = 3;
-    p._flags = AMQP_BASIC_HEADERS_FLAG | AMQP_BASIC_TIMESTAMP_FLAG | AMQP_BASIC_DELIVERY_MODE_FLAG | AMQP_BASIC_CONTENT_TYPE_FLAG;
+    p._flags = AMQP_BASIC_HEADERS_FLAG | AMQP_BASIC_TIMESTAMP_FLAG | AMQP_BASIC_DELIVERY_MODE_FLAG |
+               AMQP_BASIC_CONTENT_TYPE_FLAG;
     p.headers.num_entries = 1;
     p.headers.entries = &header;
     p.timestamp = 2021;
@@ -31,10 +33,12 @@ START_TEST(test_esm_130_a_message_has_all_properties_and_null_for_those_that_wer
     p.content_type = amqp_cstring_bytes("text/plain");
     lii_rabbit_write(&m, &p, 1);
     lii_buf_add(&m.event.text, "", 1);
-    ck_assert_str_eq(m.event.text.data, "{\"basicProperties\":{\"contentType\":\"text/plain\",\"contentEncoding\":null,\"headers\":{\"h\":{\"bytes\":[97,-1]}},"
-                                  "\"deliveryMode\":2,\"priority\":null,\"correlationId\":null,\"replyTo\":null,\"expiration\":null,"
-                                  "\"messageId\":null,\"timestamp\":\"Jan 1, 1970, 12:33:41 AM\",\"type\":null,\"userId\":null,\"appId\":null,"
-                                  "\"clusterId\":null,\"bodySize\":3},\"redelivered\":true");
+    ck_assert_str_eq(
+        m.event.text.data,
+        "{\"basicProperties\":{\"contentType\":\"text/plain\",\"contentEncoding\":null,\"headers\":{\"h\":{\"bytes\":[97,-1]}},"
+        "\"deliveryMode\":2,\"priority\":null,\"correlationId\":null,\"replyTo\":null,\"expiration\":null,"
+        "\"messageId\":null,\"timestamp\":\"Jan 1, 1970, 12:33:41 AM\",\"type\":null,\"userId\":null,\"appId\":null,"
+        "\"clusterId\":null,\"bodySize\":3},\"redelivered\":true");
     lii_buf_fini(&m.event.text);
 }
 END_TEST
@@ -59,7 +63,8 @@ static const char *header_of(amqp_field_value_t value)
 
 START_TEST(test_esm_130_headers_of_each_type_reach_the_function)
 {
-    amqp_field_value_t two[] = { { AMQP_FIELD_KIND_I32, { .i32 = -1 } }, { AMQP_FIELD_KIND_UTF8, { .bytes = amqp_cstring_bytes("a") } } };
+    amqp_field_value_t two[] = { { AMQP_FIELD_KIND_I32, { .i32 = -1 } },
+                                 { AMQP_FIELD_KIND_UTF8, { .bytes = amqp_cstring_bytes("a") } } };
     amqp_table_entry_t count = { amqp_cstring_bytes("count"), { AMQP_FIELD_KIND_I64, { .i64 = 3 } } };
     amqp_field_value_t death = { AMQP_FIELD_KIND_TABLE, { .table = { 1, &count } } }, nested[40];
     size_t i;
@@ -69,17 +74,22 @@ START_TEST(test_esm_130_headers_of_each_type_reach_the_function)
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U8, { .u8 = 255 } }), "255");
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U16, { .u16 = 65535 } }), "65535");
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U32, { .u32 = 4000000000u } }), "4000000000");
-    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U64, { .u64 = UINT64_MAX } }), "18446744073709551615");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_U64, { .u64 = UINT64_MAX } }),
+                     "18446744073709551615");
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F32, { .f32 = 0.1f } }), "0.1");
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F64, { .f64 = 1e300 } }), "1.0E300");
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F64, { .f64 = 2 } }), "2.0");
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_F64, { .f64 = (double)INFINITY } }), "null");
     ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_DECIMAL, { .decimal = { 2, 125 } } }), "1.25");
-    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_TIMESTAMP, { .u64 = 2021 } }), "\"Jan 1, 1970, 12:33:41 AM\"");
-    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { 2, two } } }), "[-1,{\"bytes\":[97]}]");
-    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { 1, &death } } }), "[{\"count\":3}]");
-    for (i = 0; i < 40; i++)               /* deeper than anybody reads */
-        nested[i] = (amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { i > 0, i > 0 ? &nested[i - 1] : NULL } } };
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_TIMESTAMP, { .u64 = 2021 } }),
+                     "\"Jan 1, 1970, 12:33:41 AM\"");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { 2, two } } }),
+                     "[-1,{\"bytes\":[97]}]");
+    ck_assert_str_eq(header_of((amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { 1, &death } } }),
+                     "[{\"count\":3}]");
+    for (i = 0; i < 40; i++) /* deeper than anybody reads */
+        nested[i] =
+            (amqp_field_value_t){ AMQP_FIELD_KIND_ARRAY, { .array = { i > 0, i > 0 ? &nested[i - 1] : NULL } } };
     ck_assert_str_eq(header_of(nested[39]), "[[[[[[[[[[[[[[[[null]]]]]]]]]]]]]]]]");
     lii_buf_fini(&written.event.text);
 }
@@ -163,7 +173,7 @@ static int is_done(fake_rabbit *r)
 static char bodies[200];
 static uint64_t runs_ms[8];
 static int n_runs;
-static const char *filters;                                   /* of mappings that are made; NULL: they have none */
+static const char *filters; /* of mappings that are made; NULL: they have none */
 
 static int32_t fail_first(li_invocation *invocation, void *environment, void *user)
 {
@@ -191,7 +201,9 @@ static int32_t fail_first(li_invocation *invocation, void *environment, void *us
 /* As many batches as it takes; what the function saw is in bodies. uri NULL: the mapping has a source of its own. */
 static void read_all_at(fake_rabbit *rabbit, uint32_t batch_size, const char *uri)
 {
-    li_endpoint place = { .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(uri) };
+    li_endpoint place = {
+        .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(uri)
+    };
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
     int i;
@@ -230,13 +242,13 @@ START_TEST(test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_wh
     rabbit_start(&rabbit, 5);
     read_all(&rabbit, 3);
     rabbit_stop(&rabbit);
-    ck_assert_str_eq(bodies, "MAMQMg MA!MQ!Mg! MA!MQ!Mg! MwNA ");       /* base64 of 0, 1, 2, … */
+    ck_assert_str_eq(bodies, "MAMQMg MA!MQ!Mg! MA!MQ!Mg! MwNA "); /* base64 of 0, 1, 2, … */
     ck_assert_uint_ge(runs_ms[1], runs_ms[0] + 1000);
     ck_assert_uint_ge(runs_ms[2], runs_ms[1] + 2000);
     ck_assert_int_eq(rabbit.n_returned, 2);
     ck_assert_int_eq(rabbit.prefetch, 3);
     ck_assert_int_eq(rabbit.most_out, 3);
-    ck_assert_int_eq(rabbit.heartbeat, 0);                 /* none is promised, which a function could keep us from sending */
+    ck_assert_int_eq(rabbit.heartbeat, 0); /* none is promised, which a function could keep us from sending */
 }
 END_TEST
 
@@ -258,7 +270,7 @@ START_TEST(test_esm_132_esm_227_a_batch_that_failed_goes_back_though_the_last_me
     fake_rabbit rabbit;
 
     rabbit_start(&rabbit, 11);
-    filters = "[{\"basicProperties\":{\"bodySize\":[1]}}]";          /* all but "10" */
+    filters = "[{\"basicProperties\":{\"bodySize\":[1]}}]"; /* all but "10" */
     read_all(&rabbit, 20);
     rabbit_stop(&rabbit);
     filters = NULL;
@@ -367,7 +379,7 @@ START_TEST(test_a_broker_that_stands_by_is_tried_when_the_first_is_gone)
 
     rabbit_start(&rabbit, 1);
     snprintf(uri, sizeof uri, "amqp://127.0.0.1:1,127.0.0.1:%d/shop", rabbit.port);
-    n_runs = 2;                            /* none fails */
+    n_runs = 2; /* none fails */
     read_all_at(&rabbit, 10, uri);
     rabbit_stop(&rabbit);
     ck_assert_str_eq(bodies, "MA ");
@@ -405,7 +417,7 @@ START_TEST(test_esm_20_a_queue_that_is_deleted_and_made_again_is_read_again)
 
     rabbit_start(&rabbit, 1);
     rabbit.n_deleted = 1;
-    n_runs = 2;                            /* none fails */
+    n_runs = 2; /* none fails */
     read_all(&rabbit, 10);
     rabbit_stop(&rabbit);
     ck_assert_str_eq(bodies, "MA ");
@@ -422,7 +434,7 @@ static const struct {
     { "amqp://[::1]:5672", NULL },
     { "amqps://b-1.example.org:5671,b-2.example.org:5671", NULL },
     { "amqps://b-1.example.org:5671,:5671", "HOST[:PORT]" },
-    { "activemq://localhost", NULL },                      /* of another part */
+    { "activemq://localhost", NULL }, /* of another part */
     { "http://localhost:5672", "amqp://HOST or amqps://HOST" },
     { "localhost:5672", "amqp://HOST or amqps://HOST" },
     { "amqp://", "HOST[:PORT]" },
@@ -435,12 +447,15 @@ static const struct {
 
 START_TEST(test_the_place_of_a_broker_is_read_whole_or_refused_with_what_is_right)
 {
-    li_endpoint e = { .size = sizeof e, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(places[_i].uri) };
+    li_endpoint e = {
+        .size = sizeof e, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(places[_i].uri)
+    };
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_msg(li_engine_connect(engine, li_part_amqp(), &e, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK), "%s: %s", places[_i].uri, err.text);
+    ck_assert_msg(li_engine_connect(engine, li_part_amqp(), &e, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK),
+                  "%s: %s", places[_i].uri, err.text);
     if (places[_i].said)
         check_contains(err.text, places[_i].said);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
@@ -449,7 +464,9 @@ END_TEST
 
 static li_mapping_info live(world *w, const char *uri, const char *uuid)
 {
-    li_endpoint place = { .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(uri) };
+    li_endpoint place = {
+        .size = sizeof place, .service = li_z("mq"), .target = li_z("arn:aws:mq:"), .uri = li_z(uri)
+    };
     li_mapping_info info = { .size = sizeof info };
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     li_mapping *mapping = NULL;
@@ -499,7 +516,8 @@ END_TEST
 static const char *const no_access[][2] = {
     { "[]", "Required 'sourceAccessConfigurations' parameter is missing." },
     { "[{\"Type\":\"SASL_SCRAM_512_AUTH\",\"URI\":\"s\"}]", "Invalid parameters: SASL_SCRAM_512_AUTH" },
-    { "[{\"Type\":\"BASIC_AUTH\",\"URI\":\"" FIFTY FIFTY FIFTY FIFTY "1\"}]", "Member must have length less than or equal to 200" },
+    { "[{\"Type\":\"BASIC_AUTH\",\"URI\":\"" FIFTY FIFTY FIFTY FIFTY "1\"}]",
+      "Member must have length less than or equal to 200" },
 };
 
 START_TEST(test_esm_41_an_update_changes_the_access_to_a_broker_and_keeps_the_virtual_host)
@@ -518,9 +536,12 @@ START_TEST(test_esm_41_an_update_changes_the_access_to_a_broker_and_keeps_the_vi
     add_function(w.engine, "see", fail_first, NULL);
     ck_assert_int_eq(li_engine_connect(w.engine, li_part_amqp(), &place, 1, NULL), LI_OK);
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
-    ASK("POST", MAPPINGS, "{" BROKER "[{\"Type\":\"BASIC_AUTH\",\"URI\":\"old\"},{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}", 202, "\"UUID\":\"");
+    ASK("POST", MAPPINGS,
+        "{" BROKER "[{\"Type\":\"BASIC_AUTH\",\"URI\":\"old\"},{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}", 202,
+        "\"UUID\":\"");
     snprintf(one, sizeof one, MAPPINGS "/%.36s", strstr(got.body, "\"UUID\":\"") + 8);
-    ASK("PUT", one, "{\"SourceAccessConfigurations\":[{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}", 400, "Invalid parameters: VIRTUAL_HOST");
+    ASK("PUT", one, "{\"SourceAccessConfigurations\":[{\"Type\":\"VIRTUAL_HOST\",\"URI\":\"shop\"}]}", 400,
+        "Invalid parameters: VIRTUAL_HOST");
     for (i = 0; i < sizeof no_access / sizeof no_access[0]; i++) {
         snprintf(body, sizeof body, "{\"SourceAccessConfigurations\":%s}", no_access[i][0]);
         ASK("PUT", one, body, 400, no_access[i][1]);
@@ -544,8 +565,11 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_esm_130_a_message_has_all_properties_and_null_for_those_that_were_not_sent);
     tcase_add_test(t, test_esm_133_a_queue_needs_a_host_and_a_name);
     tcase_add_test(t, test_esm_131_messages_stand_under_their_queue_and_its_virtual_host);
-    tcase_add_loop_test(t, test_esm_20_a_rabbit_that_answers_wrongly_or_never_is_told_and_tried_again_later, 0, N_BAD_BROKERS);
-    tcase_add_test(t, test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first);
+    tcase_add_loop_test(t, test_esm_20_a_rabbit_that_answers_wrongly_or_never_is_told_and_tried_again_later, 0,
+                        N_BAD_BROKERS);
+    tcase_add_test(
+        t,
+        test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first);
     tcase_add_test(t, test_esm_130_headers_of_each_type_reach_the_function);
     tcase_add_test(t, test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line);
     tcase_add_test(t, test_esm_132_esm_227_a_batch_that_failed_goes_back_though_the_last_message_was_left_out);
@@ -556,7 +580,8 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_a_broker_that_stands_by_is_tried_when_the_first_is_gone);
     tcase_add_test(t, test_esm_148_a_mapping_shows_that_its_broker_is_not_there_until_it_is);
     tcase_add_test(t, test_esm_20_a_queue_that_is_deleted_and_made_again_is_read_again);
-    tcase_add_loop_test(t, test_the_place_of_a_broker_is_read_whole_or_refused_with_what_is_right, 0, sizeof places / sizeof places[0]);
+    tcase_add_loop_test(t, test_the_place_of_a_broker_is_read_whole_or_refused_with_what_is_right, 0,
+                        sizeof places / sizeof places[0]);
     suite_add_tcase(s, t);
     return s;
 }

@@ -20,7 +20,7 @@ static world w;
 static fake_aws fake;
 static struct {
     int runs, fail_times;
-    const char *response;        /* of the first; static */
+    const char *response; /* of the first; static */
     char event[4096];
 } f;
 
@@ -41,8 +41,8 @@ static int32_t keep_event(li_invocation *invocation, void *environment, void *us
 
 static void setup(void)
 {
-    static const char *const services[] = { "sqs", "arn:aws:sqs:", "kinesis", "arn:aws:kinesis:", "dynamodb", "arn:aws:dynamodb:",
-                                            "s3", "arn:aws:s3:" };
+    static const char *const services[] = { "sqs",      "arn:aws:sqs:",      "kinesis", "arn:aws:kinesis:",
+                                            "dynamodb", "arn:aws:dynamodb:", "s3",      "arn:aws:s3:" };
     li_endpoint places[4];
     li_error err = LI_ERROR_INIT;
     static char uri[60];
@@ -97,15 +97,17 @@ static void wait_for(const char *action, const char *part, int n)
 
 START_TEST(test_esm_59_esm_72_texts_of_a_message_go_over_as_they_were_sent)
 {
-    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE("a", "{ \\\"a\\\" : 1.0, \\\"\\u00e9\\\":2 }") "]}");
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE,
+             "{\"Messages\":[" MESSAGE("a", "{ \\\"a\\\" : 1.0, \\\"\\u00e9\\\":2 }") "]}");
     fake_always(&fake, "DeleteMessageBatch", "{\"Successful\":[" DELETED("0") "]}");
     map(ORDERS);
     wait_for("DeleteMessageBatch", "r-a", 1);
-    ck_assert_str_eq(f.event,
-                     "{\"Records\":[{\"messageId\":\"a\",\"receiptHandle\":\"r-a\",\"body\":\"{ \\\"a\\\" : 1.0, \\\"\\u00e9\\\":2 }\","
-                     "\"attributes\":{\"ApproximateReceiveCount\":\"1\",\"SentTimestamp\":\"5\",\"SenderId\":\"me\","
-                     "\"ApproximateFirstReceiveTimestamp\":\"6\"},\"messageAttributes\":{},\"md5OfBody\":\"m\",\"eventSource\":\"aws:sqs\","
-                     "\"eventSourceARN\":\"" ORDERS "\",\"awsRegion\":\"us-east-1\"}]}");
+    ck_assert_str_eq(
+        f.event,
+        "{\"Records\":[{\"messageId\":\"a\",\"receiptHandle\":\"r-a\",\"body\":\"{ \\\"a\\\" : 1.0, \\\"\\u00e9\\\":2 }\","
+        "\"attributes\":{\"ApproximateReceiveCount\":\"1\",\"SentTimestamp\":\"5\",\"SenderId\":\"me\","
+        "\"ApproximateFirstReceiveTimestamp\":\"6\"},\"messageAttributes\":{},\"md5OfBody\":\"m\",\"eventSource\":\"aws:sqs\","
+        "\"eventSourceARN\":\"" ORDERS "\",\"awsRegion\":\"us-east-1\"}]}");
 }
 END_TEST
 
@@ -113,10 +115,12 @@ START_TEST(test_esm_261_each_entry_of_a_deletion_has_its_own_answer)
 {
     const char *last = NULL;
 
-    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE("a", "1") "," MESSAGE("b", "2") "," MESSAGE("c", "3") "]}");
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE,
+             "{\"Messages\":[" MESSAGE("a", "1") "," MESSAGE("b", "2") "," MESSAGE("c", "3") "]}");
     fake_say(&fake, "DeleteMessageBatch", 200, FAKE_WHOLE,
-             "{\"Successful\":[" DELETED("0") "],\"Failed\":[{\"Id\":\"1\",\"SenderFault\":false,\"Code\":\"InternalError\"},"
-             "{\"Id\":\"2\",\"SenderFault\":true,\"Code\":\"ReceiptHandleIsInvalid\"}]}");
+             "{\"Successful\":[" DELETED(
+                 "0") "],\"Failed\":[{\"Id\":\"1\",\"SenderFault\":false,\"Code\":\"InternalError\"},"
+                      "{\"Id\":\"2\",\"SenderFault\":true,\"Code\":\"ReceiptHandleIsInvalid\"}]}");
     fake_always(&fake, "DeleteMessageBatch", "{\"Successful\":[" DELETED("0") "]}");
     map(ORDERS);
     wait_for("DeleteMessageBatch", "r-b", 2);
@@ -129,7 +133,8 @@ END_TEST
 
 START_TEST(test_esm_74_esm_260_esm_262_a_receive_waits_and_asks_for_all_attributes)
 {
-    static const char *const parts[] = { "\"WaitTimeSeconds\":20", "\"AttributeNames\":[\"All\"]", "\"MessageSystemAttributeNames\":[\"All\"]",
+    static const char *const parts[] = { "\"WaitTimeSeconds\":20", "\"AttributeNames\":[\"All\"]",
+                                         "\"MessageSystemAttributeNames\":[\"All\"]",
                                          "\"MessageAttributeNames\":[\"All\"]", "/000000000000/orders\"" };
     size_t i;
 
@@ -207,7 +212,9 @@ START_TEST(test_esm_24_what_a_long_poll_still_brings_does_not_wait_for_a_batch_t
     ck_assert_int_eq(li_mapping_set_enabled(w.engine, li_mapping_get_uuid(mapping), LI_Z, 0, NULL), LI_OK);
     li_engine_run_until_idle(w.engine, NULL);
     atomic_store(&fake.is_let, 1);
-    for (i = 0; i < 2000 && fake_count(&fake, "ChangeMessageVisibilityBatch", "\"ReceiptHandle\":\"r-b\",\"VisibilityTimeout\":0", NULL) == 0; i++) {
+    for (i = 0; i < 2000 && fake_count(&fake, "ChangeMessageVisibilityBatch",
+                                       "\"ReceiptHandle\":\"r-b\",\"VisibilityTimeout\":0", NULL) == 0;
+         i++) {
         li_engine_run_until_idle(w.engine, NULL);
         poll(NULL, 0, 1);
     }
@@ -259,9 +266,14 @@ START_TEST(test_esm_76_receives_go_side_by_side_as_far_as_batches_can_start)
 {
     int i;
 
-    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE,
-             "{\"Messages\":[" MESSAGE("a", "1") "," MESSAGE("b", "2") "," MESSAGE("c", "3") "," MESSAGE("d", "4") "," MESSAGE("e", "5") ","
-             MESSAGE("f", "6") "," MESSAGE("g", "7") "," MESSAGE("h", "8") "," MESSAGE("i", "9") "," MESSAGE("j", "10") "]}");
+    fake_say(
+        &fake, "ReceiveMessage", 200, FAKE_WHOLE,
+        "{\"Messages\":[" MESSAGE("a", "1") "," MESSAGE("b", "2") "," MESSAGE("c", "3") "," MESSAGE("d", "4") "," MESSAGE(
+            "e", "5") "," MESSAGE("f", "6") "," MESSAGE("g",
+                                                        "7") "," MESSAGE("h",
+                                                                         "8") "," MESSAGE("i",
+                                                                                          "9") "," MESSAGE("j",
+                                                                                                           "10") "]}");
     for (i = 0; i < 2; i++)
         fake_say(&fake, "ReceiveMessage", 200, FAKE_NEVER, "");
     fake_always(&fake, "DeleteMessageBatch", "{}");
@@ -475,14 +487,17 @@ START_TEST(test_esm_109_esm_270_esm_273_gs_16_an_iterator_that_has_expired_is_ma
 {
     fake_always(&fake, "ListShards", "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"}]}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     fake_say(&fake, "GetRecords", 400, FAKE_WHOLE, "{\"__type\":\"ExpiredIteratorException\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("8") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("8") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     map_stream(CLICKS, NULL);
     wait_for_runs(2);
     ck_assert_int_eq(fake_count(&fake, "Kinesis_20131202.GetShardIterator", "TRIM_HORIZON", NULL), 1);
-    ck_assert_int_eq(fake_count(&fake, "GetShardIterator", "\"AFTER_SEQUENCE_NUMBER\",\"StartingSequenceNumber\":\"7\"", NULL), 1);
+    ck_assert_int_eq(
+        fake_count(&fake, "GetShardIterator", "\"AFTER_SEQUENCE_NUMBER\",\"StartingSequenceNumber\":\"7\"", NULL), 1);
     check_contains(f.event, "\"sequenceNumber\":\"8\"");
 }
 END_TEST
@@ -490,11 +505,13 @@ END_TEST
 START_TEST(test_esm_272_when_a_shard_has_ended_its_children_are_looked_for)
 {
     fake_say(&fake, "ListShards", 200, FAKE_WHOLE, "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"}]}");
-    fake_always(&fake, "ListShards", "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"},{\"ShardId\":\"shardId-000000000001\","
-                                     "\"ParentShardId\":\"shardId-000000000000\"}]}");
+    fake_always(&fake, "ListShards",
+                "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"},{\"ShardId\":\"shardId-000000000001\","
+                "\"ParentShardId\":\"shardId-000000000000\"}]}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
     fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("7") "],\"MillisBehindLatest\":0}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("8") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("8") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     map_stream(CLICKS, NULL);
     wait_for_runs(2);
@@ -505,12 +522,15 @@ END_TEST
 /* It was closed, and its records were older than the stream keeps them: the service knows it no more. */
 START_TEST(test_esm_106_esm_272_a_shard_that_has_expired_is_over_and_its_child_is_read)
 {
-    fake_say(&fake, "ListShards", 200, FAKE_WHOLE, "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"},{\"ShardId\":\"shardId-000000000001\","
-                                                   "\"ParentShardId\":\"shardId-000000000000\"}]}");
-    fake_always(&fake, "ListShards", "{\"Shards\":[{\"ShardId\":\"shardId-000000000001\",\"ParentShardId\":\"shardId-000000000000\"}]}");
+    fake_say(&fake, "ListShards", 200, FAKE_WHOLE,
+             "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"},{\"ShardId\":\"shardId-000000000001\","
+             "\"ParentShardId\":\"shardId-000000000000\"}]}");
+    fake_always(&fake, "ListShards",
+                "{\"Shards\":[{\"ShardId\":\"shardId-000000000001\",\"ParentShardId\":\"shardId-000000000000\"}]}");
     fake_say(&fake, "GetShardIterator", 400, FAKE_WHOLE, "{\"__type\":\"ResourceNotFoundException\"}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("8") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("8") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     map_stream(CLICKS, NULL);
     wait_for_runs(1);
@@ -524,16 +544,19 @@ END_TEST
  * it. */
 START_TEST(test_a_new_stream_with_the_name_of_one_that_was_deleted_is_read_from_its_first_record)
 {
-    fake_say(&fake, "DescribeStreamSummary", 200, FAKE_WHOLE, "{\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":1000}}");
+    fake_say(&fake, "DescribeStreamSummary", 200, FAKE_WHOLE,
+             "{\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":1000}}");
     fake_always(&fake, "DescribeStreamSummary", "{\"StreamDescriptionSummary\":{\"StreamCreationTimestamp\":2000}}");
     fake_always(&fake, "ListShards", "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"}]}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
     fake_always(&fake, "Iterator {\"ShardId\":\"shardId-000000000000\",\"ShardIteratorType\":\"A",
                 _i ? "{\"__type\":\"InvalidArgumentException\"}" : "{\"__type\":\"ResourceNotFoundException\"}");
     fake.answers[fake.n_answers - 1].status = 400;
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     fake_say(&fake, "GetRecords", 400, FAKE_WHOLE, "{\"__type\":\"ResourceNotFoundException\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("3") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("3") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     map_stream(CLICKS, NULL);
     wait_for_runs(2);
@@ -559,19 +582,22 @@ START_TEST(test_esm_109_a_shard_that_was_not_found_for_a_moment_keeps_its_place)
     fake_say(&fake, OF_A, 404, FAKE_WHOLE, "{}");
     fake_always(&fake, OF_A, "{\"ShardIterator\":\"a\"}");
     fake_say(&fake, "GetRecords {\"ShardIterator\":\"b\"", 200, FAKE_LATE, "{\"Records\":[],\"MillisBehindLatest\":0}");
-    fake_say(&fake, FROM_A, 200, FAKE_WHOLE, "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"a\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, FROM_A, 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"a\",\"MillisBehindLatest\":0}");
     fake_say(&fake, FROM_A, 404, FAKE_WHOLE, "{}");
     fake_always(&fake, FROM_A, "{\"Records\":[],\"NextShardIterator\":\"a\",\"MillisBehindLatest\":0}");
     map_stream(CLICKS, NULL);
     wait_for("GetRecords", "\"ShardIterator\":\"a\"", 3);
-    wait_for("ListShards", "", 3);     /* the one that failed is retried */
+    wait_for("ListShards", "", 3); /* the one that failed is retried */
     atomic_store(&fake.is_let, 1);
     wait_for("ListShards", "", 4);
     /* its answer was read */
-    wait_for("GetRecords", "\"ShardIterator\":\"a\"", fake_count(&fake, "GetRecords", "\"ShardIterator\":\"a\"", NULL) + 2);
+    wait_for("GetRecords", "\"ShardIterator\":\"a\"",
+             fake_count(&fake, "GetRecords", "\"ShardIterator\":\"a\"", NULL) + 2);
     fake_say(&fake, FROM_A, 400, FAKE_WHOLE, "{\"__type\":\"ExpiredIteratorException\"}");
     wait_for("GetShardIterator", "\"ShardId\":\"a\"", 4);
-    ck_assert_int_eq(fake_count(&fake, "GetShardIterator", "\"ShardId\":\"a\",\"ShardIteratorType\":\"TRIM_HORIZON\"", NULL), 1);
+    ck_assert_int_eq(
+        fake_count(&fake, "GetShardIterator", "\"ShardId\":\"a\",\"ShardIteratorType\":\"TRIM_HORIZON\"", NULL), 1);
     ck_assert_int_eq(f.runs, 1);
 }
 END_TEST
@@ -611,7 +637,9 @@ START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lane
 {
     atomic_int lists = 0;
     li_endpoint there = { .size = sizeof there };
-    li_source_host host = { .size = sizeof host, .host = &lists, .post_event = count_event, .region = "us-east-1", .source_arn = CLICKS };
+    li_source_host host = {
+        .size = sizeof host, .host = &lists, .post_event = count_event, .region = "us-east-1", .source_arn = CLICKS
+    };
     li_source_position from = { .size = sizeof from, .kind = LI_POSITION_TRIM_HORIZON };
     lii_aws *client = lii_aws_new(&lii_malloc_allocator);
     li_source_lane lanes[2], unknown = { .size = sizeof unknown };
@@ -635,7 +663,7 @@ START_TEST(test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lane
     ck_assert_int_eq(source.ops->lanes(source.self, lanes, 2, &n), LI_OK);
     ck_assert_uint_eq(n, 2);
     unknown.id = lii_slice("c", 1);
-    ck_assert_int_eq(source.ops->start(source.self, &unknown, &from), LI_E_NOT_FOUND);     /* which asks for another list */
+    ck_assert_int_eq(source.ops->start(source.self, &unknown, &from), LI_E_NOT_FOUND); /* which asks for another list */
     while (atomic_load(&lists) < 2)
         poll(NULL, 0, 1);
     ck_assert_int_eq(lanes[0].id.ptr[0], 'a');
@@ -670,7 +698,8 @@ START_TEST(test_esm_21_the_result_of_a_mapping_whose_stream_is_gone_is_no_longer
 
     fake_say(&fake, "ListShards", 200, FAKE_WHOLE, "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"}]}");
     fake_say(&fake, "GetShardIterator", 200, FAKE_WHOLE, "{\"ShardIterator\":\"i\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\",\"MillisBehindLatest\":0}");
     for (i = 0; i < 3; i++) {
         fake_always(&fake, actions[i], "{\"__type\":\"ResourceNotFoundException\"}");
         fake.answers[fake.n_answers - 1].status = 400;
@@ -699,7 +728,8 @@ START_TEST(test_esm_102_esm_271_refused_throughput_is_asked_for_again_and_no_tro
     map_stream(CLICKS, NULL);
     wait_for_runs(1);
     ck_assert_int_eq(f.runs, 1);
-    ck_assert_int_eq(fake_count(&fake, "GetRecords", "\"Limit\":10000,", NULL), fake_count(&fake, "GetRecords", "", NULL));
+    ck_assert_int_eq(fake_count(&fake, "GetRecords", "\"Limit\":10000,", NULL),
+                     fake_count(&fake, "GetRecords", "", NULL));
 }
 END_TEST
 
@@ -707,14 +737,17 @@ START_TEST(test_esm_110_esm_111_a_change_of_a_table_keeps_its_values_and_has_who
 {
     fake_always(&fake, "DescribeStream", "{\"StreamDescription\":{\"Shards\":[{\"ShardId\":\"shardId-1\"}]}}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
-             "{\"Records\":[{\"eventID\":\"e\",\"eventName\":\"INSERT\",\"dynamodb\":{\"ApproximateCreationDateTime\":1700000000.9,"
-             "\"Keys\":{\"id\":{\"N\":\"1.0\"}},\"SequenceNumber\":\"5\"}}],\"NextShardIterator\":\"i\"}");
+    fake_say(
+        &fake, "GetRecords", 200, FAKE_WHOLE,
+        "{\"Records\":[{\"eventID\":\"e\",\"eventName\":\"INSERT\",\"dynamodb\":{\"ApproximateCreationDateTime\":1700000000.9,"
+        "\"Keys\":{\"id\":{\"N\":\"1.0\"}},\"SequenceNumber\":\"5\"}}],\"NextShardIterator\":\"i\"}");
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\"}");
     map_stream(PEOPLE, NULL);
     wait_for_runs(1);
-    ck_assert_str_eq(f.event, "{\"Records\":[{\"eventID\":\"e\",\"eventName\":\"INSERT\",\"dynamodb\":{\"ApproximateCreationDateTime\":1700000000.0,"
-                              "\"Keys\":{\"id\":{\"N\":\"1.0\"}},\"SequenceNumber\":\"5\"},\"eventSourceARN\":\"" PEOPLE "\"}]}");
+    ck_assert_str_eq(
+        f.event,
+        "{\"Records\":[{\"eventID\":\"e\",\"eventName\":\"INSERT\",\"dynamodb\":{\"ApproximateCreationDateTime\":1700000000.0,"
+        "\"Keys\":{\"id\":{\"N\":\"1.0\"}},\"SequenceNumber\":\"5\"},\"eventSourceARN\":\"" PEOPLE "\"}]}");
 }
 END_TEST
 
@@ -722,9 +755,10 @@ START_TEST(test_esm_110_an_item_whose_time_was_over_says_who_deleted_it_as_lambd
 {
     fake_always(&fake, "DescribeStream", "{\"StreamDescription\":{\"Shards\":[{\"ShardId\":\"shardId-1\"}]}}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
-             "{\"Records\":[{\"eventName\":\"REMOVE\",\"userIdentity\":{\"PrincipalId\":\"dynamodb.amazonaws.com\",\"Type\":\"Service\"},"
-             "\"dynamodb\":{\"SequenceNumber\":\"5\"}}],\"NextShardIterator\":\"i\"}");
+    fake_say(
+        &fake, "GetRecords", 200, FAKE_WHOLE,
+        "{\"Records\":[{\"eventName\":\"REMOVE\",\"userIdentity\":{\"PrincipalId\":\"dynamodb.amazonaws.com\",\"Type\":\"Service\"},"
+        "\"dynamodb\":{\"SequenceNumber\":\"5\"}}],\"NextShardIterator\":\"i\"}");
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\"}");
     map_stream(PEOPLE, NULL);
     wait_for_runs(1);
@@ -751,8 +785,9 @@ END_TEST
 /* The first shard ends with its record: its answer names no iterator. */
 START_TEST(test_esm_112_esm_280_a_child_shard_of_a_table_is_read_once_its_parent_has_ended)
 {
-    fake_always(&fake, "DynamoDBStreams_20120810.DescribeStream",
-                "{\"StreamDescription\":{\"Shards\":[{\"ShardId\":\"shardId-2\",\"ParentShardId\":\"shardId-1\"},{\"ShardId\":\"shardId-1\"}]}}");
+    fake_always(
+        &fake, "DynamoDBStreams_20120810.DescribeStream",
+        "{\"StreamDescription\":{\"Shards\":[{\"ShardId\":\"shardId-2\",\"ParentShardId\":\"shardId-1\"},{\"ShardId\":\"shardId-1\"}]}}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
     fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" CHANGE("5") "]}");
     fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" CHANGE("6") "],\"NextShardIterator\":\"i\"}");
@@ -764,7 +799,8 @@ START_TEST(test_esm_112_esm_280_a_child_shard_of_a_table_is_read_once_its_parent
     ck_assert_int_eq(fake_count(&fake, "GetShardIterator", "shardId-2", NULL), 0);
     wait_for_runs(3);
     check_contains(f.event, "\"SequenceNumber\":\"6\"");
-    ck_assert_int_eq(fake_count(&fake, "GetShardIterator", "shardId-2\",\"ShardIteratorType\":\"TRIM_HORIZON\"", NULL), 1);
+    ck_assert_int_eq(fake_count(&fake, "GetShardIterator", "shardId-2\",\"ShardIteratorType\":\"TRIM_HORIZON\"", NULL),
+                     1);
 }
 END_TEST
 
@@ -788,7 +824,8 @@ START_TEST(test_esm_181_of_reported_numbers_the_lowest_counts_and_not_the_first_
 {
     fake_always(&fake, "ListShards", "{\"Shards\":[{\"ShardId\":\"shardId-000000000000\"}]}");
     fake_always(&fake, "GetShardIterator", "{\"ShardIterator\":\"i\"}");
-    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[" RECORD("8") "," RECORD("9") "," RECORD("10") "],\"NextShardIterator\":\"i\"}");
+    fake_say(&fake, "GetRecords", 200, FAKE_WHOLE,
+             "{\"Records\":[" RECORD("8") "," RECORD("9") "," RECORD("10") "],\"NextShardIterator\":\"i\"}");
     fake_always(&fake, "GetRecords", "{\"Records\":[],\"NextShardIterator\":\"i\"}");
     f.response = "{\"batchItemFailures\":[{\"itemIdentifier\":\"10\"},{\"itemIdentifier\":\"9\"}]}";
     map_stream(CLICKS, NULL);
@@ -822,20 +859,25 @@ static const struct {
     int status, how;
     const char *answer;
 } faults[] = {
-    { "credentials are refused", CLICKS, "ListShards", 400, FAKE_WHOLE, "{\"__type\":\"UnrecognizedClientException\"}" },
+    { "credentials are refused", CLICKS, "ListShards", 400, FAKE_WHOLE,
+      "{\"__type\":\"UnrecognizedClientException\"}" },
     { "the list of shards is a page", CLICKS, "ListShards", 200, FAKE_WHOLE, "<html>sign in</html>" },
     { "there is no shard yet", CLICKS, "ListShards", 200, FAKE_WHOLE, "{\"Shards\":[]}" },
     { "an iterator is none", CLICKS, "GetShardIterator", 200, FAKE_WHOLE, "{}" },
     { "an iterator is refused", CLICKS, "GetShardIterator", 403, FAKE_WHOLE, "no" },
     { "records are no list", CLICKS, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":3,\"NextShardIterator\":\"i\"}" },
-    { "a record has no data", CLICKS, "GetRecords", 200, FAKE_WHOLE, "{\"Records\":[{\"SequenceNumber\":\"7\"}],\"NextShardIterator\":\"i\"}" },
+    { "a record has no data", CLICKS, "GetRecords", 200, FAKE_WHOLE,
+      "{\"Records\":[{\"SequenceNumber\":\"7\"}],\"NextShardIterator\":\"i\"}" },
     { "data is no base64", CLICKS, "GetRecords", 200, FAKE_WHOLE,
       "{\"Records\":[{\"PartitionKey\":\"k\",\"SequenceNumber\":\"7\",\"Data\":\"=\"}],\"NextShardIterator\":\"i\"}" },
-    { "half an answer", CLICKS, "GetRecords", 200, FAKE_HALF, "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\"}" },
+    { "half an answer", CLICKS, "GetRecords", 200, FAKE_HALF,
+      "{\"Records\":[" RECORD("7") "],\"NextShardIterator\":\"i\"}" },
     { "the connection ends", CLICKS, "GetRecords", 200, FAKE_CLOSES, "" },
     { "the server is broken", CLICKS, "GetRecords", 500, FAKE_WHOLE, "" },
-    { "the position was trimmed", CLICKS, "GetRecords", 400, FAKE_WHOLE, "{\"__type\":\"TrimmedDataAccessException\"}" },
-    { "a queue is refused", ORDERS, "ReceiveMessage", 403, FAKE_WHOLE, "{\"__type\":\"com.amazonaws.sqs#AccessDenied\"}" },
+    { "the position was trimmed", CLICKS, "GetRecords", 400, FAKE_WHOLE,
+      "{\"__type\":\"TrimmedDataAccessException\"}" },
+    { "a queue is refused", ORDERS, "ReceiveMessage", 403, FAKE_WHOLE,
+      "{\"__type\":\"com.amazonaws.sqs#AccessDenied\"}" },
     { "a message is not an object", ORDERS, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[3]}" },
     { "messages are no list", ORDERS, "ReceiveMessage", 200, FAKE_WHOLE, "[]" },
 };
@@ -854,7 +896,8 @@ START_TEST(test_gs_33_behind_each_fault_of_a_server_the_record_arrives)
     else
         map_stream(CLICKS, NULL);
     wait_for_runs(1);
-    ck_assert_msg(strstr(f.event, "\"sequenceNumber\":\"7\"") || strstr(f.event, "\"messageId\":\"a\""), "%s: %s", faults[_i].what, f.event);
+    ck_assert_msg(strstr(f.event, "\"sequenceNumber\":\"7\"") || strstr(f.event, "\"messageId\":\"a\""), "%s: %s",
+                  faults[_i].what, f.event);
     ck_assert_int_eq(fake_count(&fake, faults[_i].action, "", NULL) > 1, 1);
     ck_assert_int_eq(f.runs, 1);
 }
@@ -863,7 +906,9 @@ END_TEST
 START_TEST(test_connecting_refuses_a_service_that_the_library_has_no_client_for)
 {
     static const li_part storage = { .size = sizeof storage, .version = 1, .name = "tape" };
-    li_endpoint endpoint = { .size = sizeof endpoint, .service = li_z("kafka"), .target = li_z("arn:aws:kafka:"), .uri = li_z("kafka://h:1") };
+    li_endpoint endpoint = {
+        .size = sizeof endpoint, .service = li_z("kafka"), .target = li_z("arn:aws:kafka:"), .uri = li_z("kafka://h:1")
+    };
     li_error err = LI_ERROR_INIT;
 
     ck_assert_int_eq(li_engine_connect(w.engine, li_part_aws(), &endpoint, 1, &err), LI_E_NOTSUP);
@@ -894,23 +939,30 @@ Suite *suite_aws(void)
     tcase_add_test(queue, test_esm_76_receives_go_side_by_side_as_far_as_batches_can_start);
     tcase_add_test(queue, test_esm_94_esm_265_a_receive_whose_answer_was_lost_is_the_same_attempt);
     tcase_add_loop_test(queue, test_esm_82_a_queue_of_a_server_hides_messages_for_as_long_as_their_mapping_needs, 0, 2);
-    tcase_add_loop_test(queue, test_esm_82_messages_are_hidden_for_longer_as_soon_as_their_function_may_run_for_longer, 0, 2);
-    tcase_add_loop_test(queue, test_esm_39_gs_28_a_function_may_not_run_for_longer_than_the_queue_of_a_server_hides_messages, 0, 2);
-    tcase_add_loop_test(queue, test_esm_20_a_server_that_refuses_access_is_the_reason_of_its_mapping_until_it_is_well_again, 0, 2);
+    tcase_add_loop_test(queue, test_esm_82_messages_are_hidden_for_longer_as_soon_as_their_function_may_run_for_longer,
+                        0, 2);
+    tcase_add_loop_test(
+        queue, test_esm_39_gs_28_a_function_may_not_run_for_longer_than_the_queue_of_a_server_hides_messages, 0, 2);
+    tcase_add_loop_test(
+        queue, test_esm_20_a_server_that_refuses_access_is_the_reason_of_its_mapping_until_it_is_well_again, 0, 2);
     tcase_add_test(queue, test_a_queue_whose_place_was_named_is_read_there_and_not_the_local_one);
     tcase_add_test(queue, test_esm_10_a_queue_that_is_not_there_is_said_when_its_mapping_is_made);
     tcase_add_test(queue, test_esm_20_a_queue_that_is_gone_is_told_by_the_name_of_the_error);
     suite_add_tcase(suite, queue);
     tcase_add_checked_fixture(stream, setup, teardown);
     tcase_set_timeout(stream, 30);
-    tcase_add_test(stream, test_esm_109_esm_270_esm_273_gs_16_an_iterator_that_has_expired_is_made_again_behind_the_last_record);
+    tcase_add_test(
+        stream, test_esm_109_esm_270_esm_273_gs_16_an_iterator_that_has_expired_is_made_again_behind_the_last_record);
     tcase_add_test(stream, test_esm_272_when_a_shard_has_ended_its_children_are_looked_for);
     tcase_add_test(stream, test_esm_106_esm_272_a_shard_that_has_expired_is_over_and_its_child_is_read);
-    tcase_add_loop_test(stream, test_a_new_stream_with_the_name_of_one_that_was_deleted_is_read_from_its_first_record, 0, 2);
+    tcase_add_loop_test(stream, test_a_new_stream_with_the_name_of_one_that_was_deleted_is_read_from_its_first_record,
+                        0, 2);
     tcase_add_test(stream, test_esm_109_a_shard_that_was_not_found_for_a_moment_keeps_its_place);
-    tcase_add_loop_test(stream, test_esm_110_a_stream_without_shards_is_asked_for_them_after_a_while_and_not_at_once, 0, 2);
+    tcase_add_loop_test(stream, test_esm_110_a_stream_without_shards_is_asked_for_them_after_a_while_and_not_at_once, 0,
+                        2);
     tcase_add_test(stream, test_esm_272_names_of_shards_stay_until_the_mapping_asks_for_its_lanes_again);
-    tcase_add_test(stream, test_esm_21_the_result_of_a_mapping_whose_stream_is_gone_is_no_longer_that_of_its_last_batch);
+    tcase_add_test(stream,
+                   test_esm_21_the_result_of_a_mapping_whose_stream_is_gone_is_no_longer_that_of_its_last_batch);
     tcase_add_test(stream, test_esm_102_esm_271_refused_throughput_is_asked_for_again_and_no_trouble_of_the_mapping);
     tcase_add_test(stream, test_esm_110_esm_111_a_change_of_a_table_keeps_its_values_and_has_whole_seconds);
     tcase_add_test(stream, test_esm_110_an_item_whose_time_was_over_says_who_deleted_it_as_lambda_spells_it);
@@ -919,7 +971,8 @@ Suite *suite_aws(void)
     tcase_add_test(stream, test_esm_281_a_place_that_was_trimmed_is_the_oldest_record_that_there_is);
     tcase_add_test(stream, test_esm_181_of_reported_numbers_the_lowest_counts_and_not_the_first_of_the_alphabet);
     tcase_add_test(stream, test_esm_203_a_batch_that_was_given_up_goes_into_a_bucket_with_its_event);
-    tcase_add_loop_test(stream, test_gs_33_behind_each_fault_of_a_server_the_record_arrives, 0, sizeof faults / sizeof faults[0]);
+    tcase_add_loop_test(stream, test_gs_33_behind_each_fault_of_a_server_the_record_arrives, 0,
+                        sizeof faults / sizeof faults[0]);
     suite_add_tcase(suite, stream);
     return suite;
 }

@@ -106,13 +106,14 @@ END_TEST
 
 START_TEST(test_a_rejected_key_is_not_used_again)
 {
-    static const char *const errors[] = { "{\"__type\":\"ExpiredToken\"}", "{\"__type\":\"InvalidClientTokenId\"}", "{\"__type\":\"AccessDenied\"}" };
+    static const char *const errors[] = { "{\"__type\":\"ExpiredToken\"}", "{\"__type\":\"InvalidClientTokenId\"}",
+                                          "{\"__type\":\"AccessDenied\"}" };
 
     fake_say(&fake, "GetQueueAttributes", 403, FAKE_WHOLE, errors[_i]);
     connect_queues();
     map_queue();
     ck_assert_int_eq(wait_for_key_of(0), 1);
-    ck_assert_int_eq(wait_for_key_of(1), _i < 2 ? 2 : 1);          /* another key would lack the permission, too */
+    ck_assert_int_eq(wait_for_key_of(1), _i < 2 ? 2 : 1); /* another key would lack the permission, too */
 }
 END_TEST
 
@@ -152,7 +153,7 @@ END_TEST
 #define KEYS(id) "aws_access_key_id = " id "\naws_secret_access_key = s\n"
 
 static const struct {
-    const char *text, *wanted, *key;   /* key NULL: the file is refused */
+    const char *text, *wanted, *key; /* key NULL: the file is refused */
 } files[] = {
     { "[a]\n" KEYS("A") "[default]\n" KEYS("D") "[b]\n" KEYS("B"), NULL, "D" },
     { "[a]\n" KEYS("A") "[default]\n" KEYS("D") "[b]\n" KEYS("B"), "b", "B" },
@@ -176,7 +177,9 @@ END_TEST
 
 START_TEST(test_only_the_name_of_a_region_becomes_part_of_a_host_name)
 {
-    static const char *const wrong[] = { "", "s3", "s3-us-west-2", "us-east", "us-east-1a", "us-east-1.example.com/", "us-gov-west", "US-EAST-1" };
+    static const char *const wrong[] = {
+        "", "s3", "s3-us-west-2", "us-east", "us-east-1a", "us-east-1.example.com/", "us-gov-west", "US-EAST-1"
+    };
     size_t i;
 
     for (i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
@@ -198,7 +201,8 @@ Suite *suite_aws_credentials(void)
     tcase_add_test(t, test_a_failure_of_the_callback_is_shown_by_the_mapping_and_retried);
     suite_add_tcase(s, t);
     t = tcase_create("formats");
-    tcase_add_loop_test(t, test_a_credentials_file_gives_the_wanted_or_the_default_or_the_first_profile, 0, sizeof files / sizeof files[0]);
+    tcase_add_loop_test(t, test_a_credentials_file_gives_the_wanted_or_the_default_or_the_first_profile, 0,
+                        sizeof files / sizeof files[0]);
     tcase_add_test(t, test_only_the_name_of_a_region_becomes_part_of_a_host_name);
     suite_add_tcase(s, t);
     return s;

@@ -37,7 +37,7 @@ static fake_aws fake;
 static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {
     int runs, is_failing;
-    int failing_from, n_records;       /* the first run that fails, or 0; Kinesis records of the runs before it */
+    int failing_from, n_records; /* the first run that fails, or 0; Kinesis records of the runs before it */
     char event[4096], uuid[40], result[2000], log[20000];
 } f;
 
@@ -103,13 +103,14 @@ static void setup(void)
     snprintf(uri, sizeof uri, "http://127.0.0.1:%d", fake.port);
     for (i = 0; i < 6; i++) {
         snprintf(targets[i], sizeof targets[i], "arn:aws:%s:", services[i]);
-        endpoints[i] = (li_endpoint){ sizeof endpoints[i], li_z(services[i]), li_z(targets[i]), li_z(uri), li_z("madeup"), li_z("madeup"), { NULL, 0 } };
+        endpoints[i] = (li_endpoint){ sizeof endpoints[i], li_z(services[i]), li_z(targets[i]), li_z(uri),
+                                      li_z("madeup"),      li_z("madeup"),    { NULL, 0 } };
     }
     ck_assert_msg(li_engine_connect(engine, li_part_aws(), endpoints, 6, &err) == LI_OK, "%s", err.text);
-    fake_always(&fake, "GetQueueUrl", J({"QueueUrl":"http://q/orders"}));
-    fake_always(&fake, "GetQueueAttributes", J({"Attributes":{"VisibilityTimeout":"43200"}}));
+    fake_always(&fake, "GetQueueUrl", J({ "QueueUrl" : "http://q/orders" }));
+    fake_always(&fake, "GetQueueAttributes", J({ "Attributes" : { "VisibilityTimeout" : "43200" } }));
     fake_always(&fake, "Kinesis_20131202.DescribeStreamSummary", CREATED(1000));
-    fake_always(&fake, "GetShardIterator", J({"ShardIterator":"i"}));
+    fake_always(&fake, "GetShardIterator", J({ "ShardIterator" : "i" }));
     fake_always(&fake, "GetRecords", PAGE(""));
 }
 
@@ -122,7 +123,7 @@ static void step(void)
 
 static void teardown(void)
 {
-    while (li_engine_free(engine) == LI_E_BUSY)        /* a delivery is still in progress */
+    while (li_engine_free(engine) == LI_E_BUSY) /* a delivery is still in progress */
         step();
     li_clock_free(virtual_clock);
     fake_stop(&fake);
@@ -220,15 +221,17 @@ START_TEST(test_esm_272_a_list_that_fails_or_lags_is_retried_with_backoff)
     static const struct {
         int status;
         const char *body;
-    } faults[] = { { 400, ERROR("LimitExceededException", "Rate exceeded") }, { 500, "down" }, { 200, SHARDS({"ShardId":"a"}) } };
+    } faults[] = { { 400, ERROR("LimitExceededException", "Rate exceeded") },
+                   { 500, "down" },
+                   { 200, SHARDS({ "ShardId" : "a" }) } };
     const char *list = streams[_i % 2].list;
     int i;
 
-    lii_aws_clock_speed = 40;          /* the first refresh must not come before the parent has ended */
-    once(list, 200, SHARDS({"ShardId":"a"}));
+    lii_aws_clock_speed = 40; /* the first refresh must not come before the parent has ended */
+    once(list, 200, SHARDS({ "ShardId" : "a" }));
     for (i = 0; i < 5; i++)
         once(list, faults[_i / 2].status, faults[_i / 2].body);
-    always(list, 200, SHARDS({"ShardId":"a"},{"ShardId":"b","ParentShardId":"a"}));
+    always(list, 200, SHARDS({ "ShardId" : "a" }, { "ShardId" : "b", "ParentShardId" : "a" }));
     once("GetRecords", 200, "{\"Records\":[" RECORD(1) "]}");
     once("GetRecords", 200, PAGE(RECORD(2)));
     map_stream(streams[_i % 2].arn);
@@ -241,8 +244,11 @@ END_TEST
 
 START_TEST(test_esm_272_a_page_that_names_itself_as_the_next_one_is_an_error)
 {
-    always(streams[_i].list, 200, J({"Shards":[{"ShardId":"a"}],"NextToken":"a",
-                                     "StreamDescription":{"Shards":[{"ShardId":"a"}],"LastEvaluatedShardId":"a"}}));
+    always(streams[_i].list, 200, J({
+               "Shards" : [ { "ShardId" : "a" } ],
+               "NextToken" : "a",
+               "StreamDescription" : { "Shards" : [ { "ShardId" : "a" } ], "LastEvaluatedShardId" : "a" }
+           }));
     map_stream(streams[_i].arn);
     UNTIL(shows("does not have the format"));
 }
@@ -252,8 +258,8 @@ START_TEST(test_esm_272_shards_are_listed_every_minute)
 {
     const char *list = streams[_i].list;
 
-    once(list, 200, SHARDS({"ShardId":"a"}));
-    always(list, 200, SHARDS({"ShardId":"a"},{"ShardId":"b"}));
+    once(list, 200, SHARDS({ "ShardId" : "a" }));
+    always(list, 200, SHARDS({ "ShardId" : "a" }, { "ShardId" : "b" }));
     map_stream(streams[_i].arn);
     UNTIL(asked("GetShardIterator", "\"b\"") > 0);
     ck_assert(least_ms_between(list, 0, 1) >= 60000);
@@ -262,11 +268,11 @@ END_TEST
 
 START_TEST(test_esm_272_a_paged_list_survives_throttling_and_restarts_when_its_token_has_expired)
 {
-    always("ListShards", 200, J({"Shards":[{"ShardId":"a"}],"NextToken":"fresh"}));
-    once("ListShards {\"Stream", 200, J({"Shards":[{"ShardId":"a"}],"NextToken":"stale"}));
+    always("ListShards", 200, J({ "Shards" : [ { "ShardId" : "a" } ], "NextToken" : "fresh" }));
+    once("ListShards {\"Stream", 200, J({ "Shards" : [ { "ShardId" : "a" } ], "NextToken" : "stale" }));
     once("ListShards {\"NextToken\":\"stale\"}", 400, ERROR("LimitExceededException", ""));
     always("ListShards {\"NextToken\":\"stale\"}", 400, ERROR("ExpiredNextTokenException", ""));
-    always("ListShards {\"NextToken\":\"fresh\"}", 200, SHARDS({"ShardId":"b"}));
+    always("ListShards {\"NextToken\":\"fresh\"}", 200, SHARDS({ "ShardId" : "b" }));
     map_stream(CLICKS);
     UNTIL(asked("GetShardIterator", "\"a\"") > 0 && asked("GetShardIterator", "\"b\"") > 0);
     ck_assert_int_eq(asked("ListShards", "stale"), 2);
@@ -280,7 +286,7 @@ START_TEST(test_kinesis_is_addressed_by_the_stream_s_arn)
     static const char *const actions[] = { "DescribeStreamSummary", "ListShards", "GetShardIterator", "GetRecords" };
     size_t i;
 
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     map_stream(_i ? THEIRS "/consumer/c:1" : THEIRS);
     UNTIL(asked("GetRecords", "") > 0);
     for (i = 0; i < 4; i++)
@@ -292,7 +298,7 @@ END_TEST
 static void fail_a_batch(const char *on_failure)
 {
     f.is_failing = 1;
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("GetRecords", 200, PAGE(RECORD(1)));
     map(CLICKS, LI_POSITION_TRIM_HORIZON, on_failure);
 }
@@ -300,7 +306,8 @@ static void fail_a_batch(const char *on_failure)
 START_TEST(test_rel_82_s3_is_signed_for_the_engine_s_region_and_then_for_the_one_that_s3_names)
 {
     once("PUT /failures", _i ? 301 : 400,
-         _i ? "<Error><Code>PermanentRedirect</Code></Error>" : "<Error><Code>AuthorizationHeaderMalformed</Code><Region>ap-south-1</Region></Error>");
+         _i ? "<Error><Code>PermanentRedirect</Code></Error>"
+            : "<Error><Code>AuthorizationHeaderMalformed</Code><Region>ap-south-1</Region></Error>");
     fake.answers[fake.n_answers - 1].header = _i ? "x-amz-bucket-region: ap-south-1\r\n" : NULL;
     fail_a_batch("arn:aws:s3:::failures");
     UNTIL(asked("PUT /failures", "") == 2);
@@ -318,12 +325,16 @@ START_TEST(test_esm_109_no_error_of_get_shard_iterator_discards_the_position)
     static const struct {
         int status;
         const char *body;
-    } faults[] = { { 408, "late" }, { 400, ERROR("RequestTimeout", "") }, { 400, ERROR("SomethingNew", "") }, { 404, "<html>" },
-                   { 400, ERROR("InvalidArgumentException", "") }, { 400, ERROR("ResourceNotFoundException", "") } };
+    } faults[] = { { 408, "late" },
+                   { 400, ERROR("RequestTimeout", "") },
+                   { 400, ERROR("SomethingNew", "") },
+                   { 404, "<html>" },
+                   { 400, ERROR("InvalidArgumentException", "") },
+                   { 400, ERROR("ResourceNotFoundException", "") } };
 
-    always(streams[_i % 2].list, 200, SHARDS({"ShardId":"a"}));
+    always(streams[_i % 2].list, 200, SHARDS({ "ShardId" : "a" }));
     always("Kinesis_20131202.DescribeStreamSummary", 200, CREATED(1000));
-    once("GetShardIterator", 200, J({"ShardIterator":"i"}));
+    once("GetShardIterator", 200, J({ "ShardIterator" : "i" }));
     once("GetShardIterator", faults[_i / 2].status, faults[_i / 2].body);
     once("GetShardIterator", faults[_i / 2].status, faults[_i / 2].body);
     once("GetRecords", 200, PAGE(RECORD(7)));
@@ -338,7 +349,7 @@ END_TEST
  * between. */
 START_TEST(test_a_stored_position_is_discarded_only_if_the_creation_time_has_changed)
 {
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("GetRecords", 200, PAGE(RECORD(7)));
     map_stream(CLICKS);
     UNTIL(f.runs == 1 && shows("\"OK\""));
@@ -351,7 +362,7 @@ END_TEST
 
 START_TEST(test_a_shard_that_had_ended_is_read_again_in_a_new_stream_of_the_same_name)
 {
-    always("ListShards", 200, SHARDS({"ShardId":"a"},{"ShardId":"b","ParentShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }, { "ShardId" : "b", "ParentShardId" : "a" }));
     once("GetRecords", 200, "{\"Records\":[" RECORD(7) "]}");
     map_stream(CLICKS);
     UNTIL(asked("GetShardIterator", "\"b\"") > 0);
@@ -362,10 +373,11 @@ END_TEST
 
 START_TEST(test_esm_105_a_table_at_latest_skips_old_records_after_its_first_iterator_has_expired)
 {
-    always("DescribeStream", 200, SHARDS({"ShardId":"a"}));
+    always("DescribeStream", 200, SHARDS({ "ShardId" : "a" }));
     once("GetRecords", 400, ERROR("ExpiredIteratorException", ""));
-    once("GetRecords", 200, PAGE(J({"dynamodb":{"SequenceNumber":"1","ApproximateCreationDateTime":1.7e9}},
-                                   {"dynamodb":{"SequenceNumber":"2","ApproximateCreationDateTime":9e9}})));
+    once("GetRecords", 200,
+         PAGE(J({ "dynamodb" : { "SequenceNumber" : "1", "ApproximateCreationDateTime" : 1.7e9 } },
+                { "dynamodb" : { "SequenceNumber" : "2", "ApproximateCreationDateTime" : 9e9 } })));
     map(PEOPLE, LI_POSITION_LATEST, NULL);
     UNTIL(f.runs == 1);
     check_lacks(f.event, "\"SequenceNumber\":\"1\"");
@@ -375,7 +387,7 @@ END_TEST
 
 START_TEST(test_esm_105_a_retry_at_latest_starts_at_the_time_of_the_first_attempt)
 {
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("GetShardIterator", 400, ERROR("ProvisionedThroughputExceededException", ""));
     map(CLICKS, LI_POSITION_LATEST, NULL);
     UNTIL(asked("GetShardIterator", "") == 2);
@@ -388,7 +400,7 @@ START_TEST(test_esm_105_latest_is_the_time_of_the_mapping_s_creation_if_the_firs
 {
     always(streams[_i].list, 400, ERROR("LimitExceededException", "Rate exceeded"));
     map(streams[_i].arn, LI_POSITION_LATEST, NULL);
-    always(streams[_i].list, 200, SHARDS({"ShardId":"a"}));
+    always(streams[_i].list, 200, SHARDS({ "ShardId" : "a" }));
     UNTIL(asked("GetShardIterator", "") > 0);
     check_contains(fake.asked[nth("GetShardIterator", 0)], _i ? "TRIM_HORIZON" : "AT_TIMESTAMP");
 }
@@ -405,7 +417,7 @@ START_TEST(test_esm_105_a_mapping_at_latest_that_is_updated_before_its_first_che
     ck_assert_int_eq(li_clock_advance(virtual_clock, 3600000 * LI_MS_NS, NULL), LI_OK);
     map(CLICKS, LI_POSITION_LATEST, NULL);
     step();
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     UNTIL(asked("GetShardIterator", "") > 0);
     ck_assert_int_eq(asked("GetShardIterator", "LATEST"), 0);
     ck_assert_double_le(atof(strstr(fake.asked[nth("GetShardIterator", 0)], "\"Timestamp\":") + 12), created_s);
@@ -429,7 +441,9 @@ static const char *aggregated(int n, int is_damaged)
     lii_md5(data.data + 4, data.len - 4 - (size_t)is_damaged, digest);
     lii_buf_add(&data, digest, sizeof digest);
     lii_base64(&text, data.data, data.len);
-    snprintf(response, sizeof response, PAGE(RECORD(6) ",{\"PartitionKey\":\"k\",\"SequenceNumber\":\"7\",\"Data\":\"%.*s\"}"), (int)text.len, text.data);
+    snprintf(response, sizeof response,
+             PAGE(RECORD(6) ",{\"PartitionKey\":\"k\",\"SequenceNumber\":\"7\",\"Data\":\"%.*s\"}"), (int)text.len,
+             text.data);
     lii_buf_fini(&data);
     lii_buf_fini(&text);
     return response;
@@ -438,11 +452,12 @@ static const char *aggregated(int n, int is_damaged)
 /* Cases: a consumer, a stream, and a consumer whose record has a wrong checksum. */
 START_TEST(test_esm_107_aggregated_records_are_unpacked_only_for_a_consumer)
 {
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("GetRecords", 200, aggregated(3, _i == 2));
     map_stream(_i == 1 ? CLICKS : CLICKS "/consumer/c:1");
     UNTIL(f.runs == 1);
-    check_contains(f.event, _i ? "\"partitionKey\":\"k\",\"sequenceNumber\":\"7\",\"data\":\"84ma" : "\"partitionKey\":\"u\",\"sequenceNumber\":\"7\",\"data\":\"Yw==\"");
+    check_contains(f.event, _i ? "\"partitionKey\":\"k\",\"sequenceNumber\":\"7\",\"data\":\"84ma"
+                               : "\"partitionKey\":\"u\",\"sequenceNumber\":\"7\",\"data\":\"Yw==\"");
     check_contains(f.event, "\"eventID\":\"a:7\"");
     ck_assert_int_eq(count_logged("the stream is polled with GetRecords"), _i != 1);
 }
@@ -454,13 +469,13 @@ START_TEST(test_esm_107_a_checkpoint_inside_an_aggregated_record_skips_and_repea
     const char *page = aggregated(101, 0);
     static char rest[2000];
 
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("GetRecords", 200, page);
     f.failing_from = 2;
     map_stream(CLICKS "/consumer/c:1");
     UNTIL(f.runs >= 2);
     snprintf(rest, sizeof rest, "{\"Records\":[%s", strstr(page, "},{") + 2);
-    once("GetShardIterator", 200, J({"ShardIterator":"again"}));
+    once("GetShardIterator", 200, J({ "ShardIterator" : "again" }));
     once("GetRecords {\"ShardIterator\":\"again\"", 200, rest);
     map_stream(CLICKS "/consumer/c:1");
     UNTIL(asked("GetShardIterator", "\"StartingSequenceNumber\":\"6\"") == 1);
@@ -479,7 +494,7 @@ START_TEST(test_esm_107_too_many_user_records_for_one_response_are_read_with_ano
     const char *page = aggregated(50010, 0);
 
     snprintf(rest, sizeof rest, "{\"Records\":[%s", strstr(page, "},{") + 2);
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("GetRecords", 200, page);
     once("GetRecords", 200, rest);
     map_stream(CLICKS "/consumer/c:1");
@@ -522,9 +537,11 @@ START_TEST(test_esm_105_records_from_earlier_in_the_starting_second_are_skipped_
     clock_gettime(CLOCK_REALTIME, &now);
     if (now.tv_nsec < 5000000)
         poll(NULL, 0, 5);
-    snprintf(page, sizeof page, PAGE(J({"dynamodb":{"SequenceNumber":"1","ApproximateCreationDateTime":%lld.001}},
-                                       {"dynamodb":{"SequenceNumber":"2","ApproximateCreationDateTime":9e9}})), (long long)now.tv_sec);
-    always("DescribeStream", 200, SHARDS({"ShardId":"a"}));
+    snprintf(page, sizeof page,
+             PAGE(J({ "dynamodb" : { "SequenceNumber" : "1", "ApproximateCreationDateTime" : % lld.001 } },
+                    { "dynamodb" : { "SequenceNumber" : "2", "ApproximateCreationDateTime" : 9e9 } })),
+             (long long)now.tv_sec);
+    always("DescribeStream", 200, SHARDS({ "ShardId" : "a" }));
     once("GetRecords", 400, ERROR("ExpiredIteratorException", ""));
     once("GetRecords", 200, page);
     map(PEOPLE, LI_POSITION_LATEST, NULL);
@@ -538,7 +555,7 @@ END_TEST
 START_TEST(test_the_creation_time_is_checked_when_get_records_does_not_find_the_stream)
 {
     lii_aws_clock_speed = 4;
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("Kinesis_20131202.DescribeStreamSummary", 200, CREATED(1000));
     always("DescribeStreamSummary", 200, CREATED(2000));
     once("GetRecords", 200, PAGE(RECORD(7)));
@@ -552,7 +569,7 @@ END_TEST
 START_TEST(test_a_throttled_request_for_the_creation_time_is_retried_before_the_next_refresh)
 {
     lii_aws_clock_speed = 4;
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
     once("DescribeStreamSummary", 400, ERROR("LimitExceededException", ""));
     map_stream(CLICKS);
     UNTIL(asked("DescribeStreamSummary", "") == 2);
@@ -588,11 +605,11 @@ START_TEST(test_esm_102_esm_271_a_shard_is_polled_once_a_second_or_five_times_wh
         const char *body;
     } cases[] = { { 0, 1000, "{\"MillisBehindLatest\":0,\"NextShardIterator\":\"i\",\"Records\":[" RECORD(1) "]}" },
                   { 0, 200, "{\"MillisBehindLatest\":9000,\"NextShardIterator\":\"i\",\"Records\":[" RECORD(1) "]}" },
-                  { 0, 200, J({"MillisBehindLatest":9000,"NextShardIterator":"i","Records":[]}) },
+                  { 0, 200, J({ "MillisBehindLatest" : 9000, "NextShardIterator" : "i", "Records" : [] }) },
                   { 1, 1000, PAGE(RECORD(1)) } };
 
     lii_aws_clock_speed = 40;
-    always(streams[cases[_i].stream].list, 200, SHARDS({"ShardId":"a"}));
+    always(streams[cases[_i].stream].list, 200, SHARDS({ "ShardId" : "a" }));
     always("GetRecords", 200, cases[_i].body);
     map_stream(streams[cases[_i].stream].arn);
     UNTIL(asked("GetRecords", "") > 3);
@@ -604,17 +621,20 @@ START_TEST(test_members_that_the_service_models_call_optional_may_be_missing)
 {
     static const struct {
         const char *arn, *action, *body, *event;
-    } cases[] = { { CLICKS, "GetRecords", PAGE(J({"SequenceNumber":"1","Data":""})), "\"partitionKey\":\"\",\"sequenceNumber\":\"1\"" },
-                  { PEOPLE, "GetRecords", PAGE(J({"eventID":"e"})), "\"eventID\":\"e\",\"dynamodb\":{}" },
-                  { PEOPLE, "GetRecords", PAGE(J({"dynamodb":{"SizeBytes":1}})), "\"dynamodb\":{\"SizeBytes\":1}" },
-                  { ORDERS, "ReceiveMessage", J({"Messages":[{"MessageId":"m","ReceiptHandle":"r"}]}), "\"body\":\"\"" },
-                  { ORDERS, "ReceiveMessage", J({"Messages":[{"Body":"b"}]}), "\"body\":\"b\"" } };
+    } cases[] = { { CLICKS, "GetRecords", PAGE(J({ "SequenceNumber" : "1", "Data" : "" })),
+                    "\"partitionKey\":\"\",\"sequenceNumber\":\"1\"" },
+                  { PEOPLE, "GetRecords", PAGE(J({ "eventID" : "e" })), "\"eventID\":\"e\",\"dynamodb\":{}" },
+                  { PEOPLE, "GetRecords", PAGE(J({ "dynamodb" : { "SizeBytes" : 1 } })),
+                    "\"dynamodb\":{\"SizeBytes\":1}" },
+                  { ORDERS, "ReceiveMessage", J({ "Messages" : [ { "MessageId" : "m", "ReceiptHandle" : "r" } ] }),
+                    "\"body\":\"\"" },
+                  { ORDERS, "ReceiveMessage", J({ "Messages" : [ { "Body" : "b" } ] }), "\"body\":\"b\"" } };
 
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
-    always("0.DescribeStream", 200, SHARDS({},{"ShardId":"a"}));
-    always("DeleteMessageBatch", 200, J({"Successful":[{"Id":"0"}]}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
+    always("0.DescribeStream", 200, SHARDS({}, { "ShardId" : "a" }));
+    always("DeleteMessageBatch", 200, J({ "Successful" : [ { "Id" : "0" } ] }));
     if (strcmp(cases[_i].arn, PEOPLE) == 0)
-        once("GetRecords", 200, J({"NextShardIterator":"i"}));
+        once("GetRecords", 200, J({ "NextShardIterator" : "i" }));
     once(cases[_i].action, 200, cases[_i].body);
     map(cases[_i].arn, strcmp(cases[_i].arn, ORDERS) == 0 ? 0 : LI_POSITION_TRIM_HORIZON, NULL);
     UNTIL(f.runs == 1);
@@ -632,36 +652,48 @@ static const struct {
     int status;
     const char *body, *text;
 } errors[] = {
-    { CLICKS, "ListShards", 400, ERROR("ExpiredTokenException", "The token is expired"), "ListShards failed (HTTP 400): ExpiredTokenException: The token is expired" },
-    { CLICKS, "ListShards", 400, ERROR("LimitExceededException", "Rate exceeded"), "LimitExceededException: Rate exceeded" },
-    { CLICKS, "GetShardIterator", 400, ERROR("InvalidSignatureException", "Signature expired\\nx-amz-security-token:x"), "InvalidSignatureException: Signature expired" },
-    { CLICKS, "GetRecords", 400, ERROR("KMSNotFoundException", "No key"), "GetRecords failed (HTTP 400): KMSNotFoundException: No key" },
-    { CLICKS, "GetRecords", 400, ERROR("ProvisionedThroughputExceededException", "Rate exceeded"), "ProvisionedThroughputExceededException: Rate exceeded" },
+    { CLICKS, "ListShards", 400, ERROR("ExpiredTokenException", "The token is expired"),
+      "ListShards failed (HTTP 400): ExpiredTokenException: The token is expired" },
+    { CLICKS, "ListShards", 400, ERROR("LimitExceededException", "Rate exceeded"),
+      "LimitExceededException: Rate exceeded" },
+    { CLICKS, "GetShardIterator", 400, ERROR("InvalidSignatureException", "Signature expired\\nx-amz-security-token:x"),
+      "InvalidSignatureException: Signature expired" },
+    { CLICKS, "GetRecords", 400, ERROR("KMSNotFoundException", "No key"),
+      "GetRecords failed (HTTP 400): KMSNotFoundException: No key" },
+    { CLICKS, "GetRecords", 400, ERROR("ProvisionedThroughputExceededException", "Rate exceeded"),
+      "ProvisionedThroughputExceededException: Rate exceeded" },
     { CLICKS, "GetRecords", 400, ERROR("ExpiredIteratorException", "Too old"), "ExpiredIteratorException: Too old" },
     { PEOPLE, "GetRecords", 400, ERROR("TrimmedDataAccessException", "Gone"), "TrimmedDataAccessException: Gone" },
-    { PEOPLE, "GetRecords", 400, J({"__type":"AccessDeniedException","Message":"Not authorized"}), "AccessDeniedException: Not authorized" },
-    { ORDERS, "GetQueueAttributes", 403, ERROR("InvalidClientTokenId", "Bad token"), "GetQueueAttributes failed (HTTP 403): InvalidClientTokenId: Bad token" },
-    { ORDERS, "ReceiveMessage", 403, ERROR("AccessDenied", "No"), "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
-    { ORDERS ".fifo", "ReceiveMessage", 403, ERROR("AccessDenied", "No"), "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
-    { ORDERS, "DeleteMessageBatch", 403, ERROR("AccessDenied", "No"), "DeleteMessageBatch failed (HTTP 403): AccessDenied: No" },
-    { ORDERS, "DeleteMessageBatch", 200, J({"Failed":[{"Id":"0","SenderFault":true,"Code":"ReceiptHandleIsInvalid","Message":"Old"}]}),
+    { PEOPLE, "GetRecords", 400, J({ "__type" : "AccessDeniedException", "Message" : "Not authorized" }),
+      "AccessDeniedException: Not authorized" },
+    { ORDERS, "GetQueueAttributes", 403, ERROR("InvalidClientTokenId", "Bad token"),
+      "GetQueueAttributes failed (HTTP 403): InvalidClientTokenId: Bad token" },
+    { ORDERS, "ReceiveMessage", 403, ERROR("AccessDenied", "No"),
+      "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
+    { ORDERS ".fifo", "ReceiveMessage", 403, ERROR("AccessDenied", "No"),
+      "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
+    { ORDERS, "DeleteMessageBatch", 403, ERROR("AccessDenied", "No"),
+      "DeleteMessageBatch failed (HTTP 403): AccessDenied: No" },
+    { ORDERS, "DeleteMessageBatch", 200,
+      J({ "Failed" : [ { "Id" : "0", "SenderFault" : true, "Code" : "ReceiptHandleIsInvalid", "Message" : "Old" } ] }),
       "DeleteMessageBatch failed: ReceiptHandleIsInvalid: Old" },
-    { ORDERS ".fifo", "ChangeMessageVisibilityBatch", 500, ERROR("InternalError", "No"), "ChangeMessageVisibilityBatch failed (HTTP 500): InternalError: No" },
+    { ORDERS ".fifo", "ChangeMessageVisibilityBatch", 500, ERROR("InternalError", "No"),
+      "ChangeMessageVisibilityBatch failed (HTTP 500): InternalError: No" },
 };
 
 START_TEST(test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_by_the_mapping)
 {
     int is_queue = strstr(errors[_i].arn, ":sqs:") != NULL, is_change = errors[_i].action[0] == 'C';
 
-    always("ListShards", 200, SHARDS({"ShardId":"a"}));
-    always("0.DescribeStream", 200, SHARDS({"ShardId":"a"}));
+    always("ListShards", 200, SHARDS({ "ShardId" : "a" }));
+    always("0.DescribeStream", 200, SHARDS({ "ShardId" : "a" }));
     if (is_change)
         fake_say(&fake, "ReceiveMessage", 200, FAKE_LATE, MESSAGE);
     else if (errors[_i].action[0] == 'D')
         once("ReceiveMessage", 200, MESSAGE);
     always(errors[_i].action, errors[_i].status, errors[_i].body);
     map(errors[_i].arn, is_queue ? 0 : LI_POSITION_TRIM_HORIZON, NULL);
-    if (is_change) {                   /* a disabled mapping returns what its long poll still receives */
+    if (is_change) { /* a disabled mapping returns what its long poll still receives */
         UNTIL(asked("ReceiveMessage", "") > 0);
         ck_assert_int_eq(li_mapping_set_enabled(engine, f.uuid, LI_Z, 0, NULL), LI_OK);
         step();
@@ -680,7 +712,7 @@ START_TEST(test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result)
     once("ReceiveMessage", 400, ERROR("RequestExpired", "second"));
     once("ReceiveMessage", 200, MESSAGE);
     once("DeleteMessageBatch", 408, "late");
-    always("DeleteMessageBatch", 200, J({"Successful":[{"Id":"0"}]}));
+    always("DeleteMessageBatch", 200, J({ "Successful" : [ { "Id" : "0" } ] }));
     map(ORDERS, 0, NULL);
     UNTIL(asked("DeleteMessageBatch", "") == 2 && shows("\"result\":\"OK\""));
     ck_assert_int_eq(count_logged("ExpiredToken: first") + count_logged("RequestExpired: second"), 2);
@@ -705,11 +737,14 @@ START_TEST(test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by
         const char *arn, *action;
         int status;
         const char *body, *text;
-    } cases[] = { { "arn:aws:s3:::b", "PUT /b", 403, "<Error><Code>RequestTimeTooSkewed</Code><Message>Late</Message></Error>",
-                    "PutObject failed (HTTP 403): RequestTimeTooSkewed: Late" },
-                  { "arn:aws:sns:eu-west-1:111122223333:t", "POST /", 403, "<Error><Code>AuthorizationError</Code><Message>No</Message></Error>",
-                    "Publish failed (HTTP 403): AuthorizationError: No" },
-                  { ORDERS, "SendMessage", 400, ERROR("KmsDisabled", "Off"), "SendMessage failed (HTTP 400): KmsDisabled: Off" } };
+    } cases[] = {
+        { "arn:aws:s3:::b", "PUT /b", 403, "<Error><Code>RequestTimeTooSkewed</Code><Message>Late</Message></Error>",
+          "PutObject failed (HTTP 403): RequestTimeTooSkewed: Late" },
+        { "arn:aws:sns:eu-west-1:111122223333:t", "POST /", 403,
+          "<Error><Code>AuthorizationError</Code><Message>No</Message></Error>",
+          "Publish failed (HTTP 403): AuthorizationError: No" },
+        { ORDERS, "SendMessage", 400, ERROR("KmsDisabled", "Off"), "SendMessage failed (HTTP 400): KmsDisabled: Off" }
+    };
 
     always(cases[_i].action, cases[_i].status, cases[_i].body);
     fail_a_batch(cases[_i].arn);
@@ -723,7 +758,10 @@ START_TEST(test_an_entry_that_eventbridge_rejects_is_logged)
 {
     li_event_config config = LI_EVENT_CONFIG_INIT;
 
-    always("PutEvents", 200, J({"FailedEntryCount":1,"Entries":[{"ErrorCode":"AccessDeniedException","ErrorMessage":"No"}]}));
+    always("PutEvents", 200, J({
+               "FailedEntryCount" : 1,
+               "Entries" : [ { "ErrorCode" : "AccessDeniedException", "ErrorMessage" : "No" } ]
+           }));
     config.on_success = li_z("arn:aws:events:eu-west-1:111122223333:event-bus/b");
     ck_assert_int_eq(li_event_config_put(engine, "keep", LI_Z, NULL, 0, &config, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_invoke_event(engine, "keep", LI_Z, "{}", 2, NULL, NULL, NULL), LI_OK);
@@ -756,11 +794,13 @@ Suite *suite_aws_faults(void)
     tcase_add_test(c, test_esm_208_the_offset_in_a_failure_record_is_the_sequence_number_alone);
     tcase_add_loop_test(c, test_esm_102_esm_271_a_shard_is_polled_once_a_second_or_five_times_when_behind, 0, 4);
     tcase_add_loop_test(c, test_members_that_the_service_models_call_optional_may_be_missing, 0, 5);
-    tcase_add_loop_test(c, test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_by_the_mapping, 0, sizeof errors / sizeof errors[0]);
+    tcase_add_loop_test(c, test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_by_the_mapping, 0,
+                        sizeof errors / sizeof errors[0]);
     tcase_add_test(c, test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result);
     tcase_add_test(c, test_esm_20_another_message_with_the_same_code_is_a_new_cause_but_another_time_is_not);
     tcase_add_loop_test(c, test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by_the_mapping, 0, 3);
-    tcase_add_test(c, test_esm_105_a_mapping_at_latest_that_is_updated_before_its_first_checkpoint_starts_at_its_creation);
+    tcase_add_test(c,
+                   test_esm_105_a_mapping_at_latest_that_is_updated_before_its_first_checkpoint_starts_at_its_creation);
     tcase_add_loop_test(c, test_esm_107_aggregated_records_are_unpacked_only_for_a_consumer, 0, 3);
     tcase_add_test(c, test_esm_107_a_checkpoint_inside_an_aggregated_record_skips_and_repeats_nothing);
     tcase_add_test(c, test_esm_107_too_many_user_records_for_one_response_are_read_with_another_request);

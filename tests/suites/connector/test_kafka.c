@@ -11,7 +11,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#ifdef __SANITIZE_THREAD__       /* the tests that start librdkafka's threads are left out */
+#ifdef __SANITIZE_THREAD__ /* the tests that start librdkafka's threads are left out */
 #pragma GCC diagnostic ignored "-Wunused-variable"
 #pragma GCC diagnostic ignored "-Wunused-function"
 #endif
@@ -28,16 +28,17 @@ static struct {
     pthread_cond_t changed;
     int runs, fail_times;
     int n_warnings, n_silences;
-    int held;                          /* the run that waits until this is 0 */
-    int n_seen;                        /* records, each once */
-    int next[PARTITIONS];              /* the offset that comes next of each */
-    int times[PARTITIONS][MOST];       /* how often each came */
-    char first[4000];                  /* event */
+    int held;                    /* the run that waits until this is 0 */
+    int n_seen;                  /* records, each once */
+    int next[PARTITIONS];        /* the offset that comes next of each */
+    int times[PARTITIONS][MOST]; /* how often each came */
+    char first[4000];            /* event */
 } f = { .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER };
 
 static void see_record(int partition, int offset)
 {
-    ck_assert_msg(offset <= f.next[partition], "offset %d of %d comes, and %d is next", offset, partition, f.next[partition]);
+    ck_assert_msg(offset <= f.next[partition], "offset %d of %d comes, and %d is next", offset, partition,
+                  f.next[partition]);
     f.next[partition] = offset + 1 > f.next[partition] ? offset + 1 : f.next[partition];
     f.n_seen += f.times[partition][offset]++ == 0;
 }
@@ -96,10 +97,18 @@ static const char *silent_ms = "4000"; /* for so long a member may ask for nothi
 
 /* window_ms: so long a batch may wait until it is full. The first member of a group waits for 3 s, and has to be heard
  * of again by the end of its session, or this cluster never answers it. */
-static li_mapping *map_slowly(li_engine *engine, const char *group, int32_t position, uint32_t batch_size, uint32_t window_ms)
+static li_mapping *map_slowly(li_engine *engine, const char *group, int32_t position, uint32_t batch_size,
+                              uint32_t window_ms)
 {
-    const char *const settings[] = { "session.timeout.ms", "4000", "heartbeat.interval.ms", "200", "max.poll.interval.ms", silent_ms,
-                                     "statistics.interval.ms", "500", NULL };
+    const char *const settings[] = { "session.timeout.ms",
+                                     "4000",
+                                     "heartbeat.interval.ms",
+                                     "200",
+                                     "max.poll.interval.ms",
+                                     silent_ms,
+                                     "statistics.interval.ms",
+                                     "500",
+                                     NULL };
     li_kafka_options options = LI_KAFKA_OPTIONS_INIT;
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     li_mapping *mapping = NULL;
@@ -161,21 +170,25 @@ START_TEST(test_esm_140_esm_141_esm_144_esm_150_esm_291_gs_19_the_event_is_a_sel
     rd_kafka_headers_t *headers = rd_kafka_headers_new(1);
 
     rd_kafka_header_add(headers, "h", 1, "\x01\xff", 2);
-    ck_assert_int_eq(rd_kafka_producev(there.producer, RD_KAFKA_V_TOPIC("orders"), RD_KAFKA_V_PARTITION(2), RD_KAFKA_V_VALUE("v", 1),
-                                       RD_KAFKA_V_TIMESTAMP(1767225600000), RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_END), 0);
+    ck_assert_int_eq(rd_kafka_producev(there.producer, RD_KAFKA_V_TOPIC("orders"), RD_KAFKA_V_PARTITION(2),
+                                       RD_KAFKA_V_VALUE("v", 1), RD_KAFKA_V_TIMESTAMP(1767225600000),
+                                       RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_END),
+                     0);
     produce_text(&there, "orders", 2, "", NULL);
     f.fail_times = 1;
-    map_slowly(engine, "shape", LI_POSITION_TRIM_HORIZON, 2, 60000);     /* a fetch may have one of them */
+    map_slowly(engine, "shape", LI_POSITION_TRIM_HORIZON, 2, 60000); /* a fetch may have one of them */
     wait_for(&f.runs, 1);
     ck_assert_int_eq(committed_of(there.servers, "shape", "orders", 2), -1);
     wait_for(&f.n_seen, 2);
     engine_end(engine);
     ck_assert_int_eq(committed_of(there.servers, "shape", "orders", 2), 2);
-    ck_assert_str_eq(f.first, "{\"eventSource\":\"SelfManagedKafka\",\"bootstrapServers\":\"broker:9092\",\"records\":{\"orders-2\":["
-                              "{\"topic\":\"orders\",\"partition\":2,\"offset\":0,\"timestamp\":1767225600000,\"timestampType\":"
-                              "\"CREATE_TIME\",\"key\":null,\"value\":\"dg==\",\"headers\":[{\"h\":[1,-1]}]},"
-                              "{\"topic\":\"orders\",\"partition\":2,\"offset\":1,\"timestamp\":1767225600000,\"timestampType\":"
-                              "\"CREATE_TIME\",\"key\":\"\",\"value\":null,\"headers\":[]}]}}");
+    ck_assert_str_eq(
+        f.first,
+        "{\"eventSource\":\"SelfManagedKafka\",\"bootstrapServers\":\"broker:9092\",\"records\":{\"orders-2\":["
+        "{\"topic\":\"orders\",\"partition\":2,\"offset\":0,\"timestamp\":1767225600000,\"timestampType\":"
+        "\"CREATE_TIME\",\"key\":null,\"value\":\"dg==\",\"headers\":[{\"h\":[1,-1]}]},"
+        "{\"topic\":\"orders\",\"partition\":2,\"offset\":1,\"timestamp\":1767225600000,\"timestampType\":"
+        "\"CREATE_TIME\",\"key\":\"\",\"value\":null,\"headers\":[]}]}}");
 }
 END_TEST
 
@@ -273,7 +286,8 @@ START_TEST(test_a_self_managed_cluster_is_read_at_its_endpoint_and_not_where_its
     spec.source_arn = li_z("arn:aws:kafka:us-east-1:000000000000:cluster/own");
     spec.function = li_z("see");
     spec.position = LI_POSITION_TRIM_HORIZON;
-    spec.properties = li_z("{\"Topics\":[\"orders\"],\"SelfManagedEventSource\":{\"Endpoints\":{\"KAFKA_BOOTSTRAP_SERVERS\":[\"127.0.0.1:1\"]}}}");
+    spec.properties = li_z(
+        "{\"Topics\":[\"orders\"],\"SelfManagedEventSource\":{\"Endpoints\":{\"KAFKA_BOOTSTRAP_SERVERS\":[\"127.0.0.1:1\"]}}}");
     ck_assert_msg(li_mapping_create(engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
     wait_for(&f.n_seen, PARTITIONS);
     engine_end(engine);
@@ -292,7 +306,8 @@ START_TEST(test_gs_20_esm_293_partitions_move_to_a_new_member_and_nothing_is_los
     map(two, "moving", LI_POSITION_TRIM_HORIZON, 10);
     put(50, 100);
     wait_for(&f.n_seen, 100 * PARTITIONS);
-    while (committed_of(there.servers, "moving", "orders", 0) < 100 || committed_of(there.servers, "moving", "orders", 3) < 100)
+    while (committed_of(there.servers, "moving", "orders", 0) < 100 ||
+           committed_of(there.servers, "moving", "orders", 3) < 100)
         ;
     engine_end(two);
     engine_end(one);
@@ -305,7 +320,7 @@ START_TEST(test_esm_143_a_mapping_begins_at_the_end_or_at_a_time_and_then_where_
 
     put(0, 5);
     map(engine, "late", LI_POSITION_LATEST, 10);
-    while (committed_of(there.servers, "late", "orders", 3) < 5)     /* its place is kept before there is a record */
+    while (committed_of(there.servers, "late", "orders", 3) < 5) /* its place is kept before there is a record */
         ;
     ck_assert_int_eq(f.runs, 0);
     engine_end(engine);
@@ -356,7 +371,8 @@ static struct {
 
 static void quiet_begin(void)
 {
-    static const char *const conf_of[] = { "group.id", "silent", "session.timeout.ms", "4000", "max.poll.interval.ms", "4000", NULL };
+    static const char *const conf_of[] = { "group.id", "silent", "session.timeout.ms", "4000", "max.poll.interval.ms",
+                                           "4000",     NULL };
     rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(1);
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     const char *const *s;
@@ -400,7 +416,7 @@ static int32_t run_long(li_invocation *invocation, void *environment, void *user
 {
     char news;
 
-    while (quiet_read())               /* what was before does not count */
+    while (quiet_read()) /* what was before does not count */
         ;
     while (read(quiet.news[0], &news, 1) == 1 && !quiet_read())
         ;
@@ -497,7 +513,7 @@ START_TEST(test_esm_20_a_cluster_that_does_not_answer_is_one_line_in_the_log)
     snprintf(uuid, sizeof uuid, "%s", li_mapping_get_uuid(map(engine, "down", LI_POSITION_TRIM_HORIZON, 10)));
     wait_for(&f.n_silences, 1);
     rd_kafka_mock_broker_set_up(there.mock, 1);
-    wait_for_reason(engine, uuid, "USER_INITIATED");       /* nobody sends a record */
+    wait_for_reason(engine, uuid, "USER_INITIATED"); /* nobody sends a record */
     engine_end(engine);
     ck_assert_int_eq(f.n_warnings, 1);
 }
@@ -508,7 +524,8 @@ START_TEST(test_esm_20_esm_246_a_mapping_without_a_decoder_says_so_again_when_it
     li_engine *engine = engine_new();
     char uuid[40];
 
-    properties = "{\"SelfManagedKafkaEventSourceConfig\":{\"SchemaRegistryConfig\":{\"SchemaRegistryURI\":\"https://r\"}}}";
+    properties =
+        "{\"SelfManagedKafkaEventSourceConfig\":{\"SchemaRegistryConfig\":{\"SchemaRegistryURI\":\"https://r\"}}}";
     snprintf(uuid, sizeof uuid, "%s", li_mapping_get_uuid(map(engine, "bare", LI_POSITION_TRIM_HORIZON, 10)));
     wait_for_reason(engine, uuid, "ESM_CONFIG_NOT_VALID");
     rd_kafka_mock_broker_set_down(there.mock, 1);
@@ -616,7 +633,8 @@ START_TEST(test_esm_361_a_cluster_gives_the_same_trace_as_a_local_log)
     world_free(&w);
     memcpy(local, trace.events, sizeof local);
     trace.n = 0;
-    snprintf(cluster_arn, sizeof cluster_arn, "%.*s", (int)strcspn(strstr(local[0], "arn:"), "\""), strstr(local[0], "arn:"));
+    snprintf(cluster_arn, sizeof cluster_arn, "%.*s", (int)strcspn(strstr(local[0], "arn:"), "\""),
+             strstr(local[0], "arn:"));
     engine = engine_new();
     add_function(engine, "trace", keep_trace, NULL);
     options.servers = li_z(there.servers);
@@ -648,7 +666,7 @@ START_TEST(test_esm_140_digits_of_records_are_those_of_base64_whatever_their_len
     size_t at, len;
 
     lii_buf_init(&plain, &lii_malloc_allocator);
-    for (at = 0; at < sizeof text; at++) {             /* each digit at each place */
+    for (at = 0; at < sizeof text; at++) { /* each digit at each place */
         for (len = 0; len < sizeof text; len++)
             text[len] = digits[(at + len) % sizeof text];
         ck_assert_uint_eq(lii_base64_read(text, sizeof text, data), sizeof data);
@@ -704,8 +722,17 @@ END_TEST
 
 START_TEST(test_esm_290_a_member_commits_what_is_finished_and_gives_up_no_partition_that_it_keeps)
 {
-    static const char *const wanted[] = { "enable.auto.commit", "false", "enable.auto.offset.store", "false", "partition.assignment.strategy",
-                                          "cooperative-sticky", "max.poll.interval.ms", "900000", "queued.max.messages.kbytes", "65536", NULL };
+    static const char *const wanted[] = { "enable.auto.commit",
+                                          "false",
+                                          "enable.auto.offset.store",
+                                          "false",
+                                          "partition.assignment.strategy",
+                                          "cooperative-sticky",
+                                          "max.poll.interval.ms",
+                                          "900000",
+                                          "queued.max.messages.kbytes",
+                                          "65536",
+                                          NULL };
     li_kafka_options options = LI_KAFKA_OPTIONS_INIT;
     const char *const *s;
     li_source source;
@@ -717,7 +744,8 @@ START_TEST(test_esm_290_a_member_commits_what_is_finished_and_gives_up_no_partit
     ck_assert_int_eq(li_kafka_source_new(&options, &source, &err), LI_OK);
     for (s = wanted; *s; s += 2) {
         len = sizeof value;
-        ck_assert_int_eq(rd_kafka_conf_get(((const lii_kafka *)source.self)->conf, s[0], value, &len), RD_KAFKA_CONF_OK);
+        ck_assert_int_eq(rd_kafka_conf_get(((const lii_kafka *)source.self)->conf, s[0], value, &len),
+                         RD_KAFKA_CONF_OK);
         ck_assert_str_eq(value, s[1]);
     }
     source.ops->free(source.self);
@@ -737,11 +765,15 @@ static const struct {
 
 START_TEST(test_the_place_of_a_cluster_is_read_whole_or_refused_without_its_password)
 {
-    li_endpoint place = { .size = sizeof place, .service = li_z("kafka"), .target = li_z("arn:aws:kafka:"), .uri = li_z(places[_i].uri) };
+    li_endpoint place = {
+        .size = sizeof place, .service = li_z("kafka"), .target = li_z("arn:aws:kafka:"), .uri = li_z(places[_i].uri)
+    };
     li_engine *engine;
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
-    ck_assert_msg(li_engine_connect(engine, li_part_kafka(), &place, 1, &err) == (places[_i].said ? LI_E_INVALID : LI_OK), "%s: %s", places[_i].uri, err.text);
+    ck_assert_msg(li_engine_connect(engine, li_part_kafka(), &place, 1, &err) ==
+                      (places[_i].said ? LI_E_INVALID : LI_OK),
+                  "%s: %s", places[_i].uri, err.text);
     if (places[_i].said)
         check_contains(err.text, places[_i].said);
     ck_assert(!strstr(err.text, "hush") && !strstr(err.subject, "hush"));
@@ -761,7 +793,9 @@ Suite *suite_kafka(void)
     t = tcase_create("topic");
 
     tcase_add_checked_fixture(t, set_up, tear_down);
-    tcase_add_test(t, test_esm_140_esm_141_esm_144_esm_150_esm_291_gs_19_the_event_is_a_self_managed_cluster_s_and_offsets_are_committed_after_success);
+    tcase_add_test(
+        t,
+        test_esm_140_esm_141_esm_144_esm_150_esm_291_gs_19_the_event_is_a_self_managed_cluster_s_and_offsets_are_committed_after_success);
     tcase_add_test(t, test_esm_144_what_is_finished_is_committed_while_the_next_batch_runs);
     tcase_add_test(t, test_esm_144_what_is_finished_is_committed_while_a_mapping_that_was_disabled_ends);
     tcase_add_test(t, test_esm_24_esm_293_a_mapping_that_was_disabled_gives_partitions_away_while_its_batch_ends);
@@ -781,7 +815,8 @@ Suite *suite_kafka(void)
     tcase_add_checked_fixture(t, set_up_error, NULL);
     tcase_add_test(t, test_esm_140_digits_of_records_are_those_of_base64_whatever_their_length);
     tcase_add_test(t, test_esm_290_a_member_commits_what_is_finished_and_gives_up_no_partition_that_it_keeps);
-    tcase_add_loop_test(t, test_the_place_of_a_cluster_is_read_whole_or_refused_without_its_password, 0, sizeof places / sizeof places[0]);
+    tcase_add_loop_test(t, test_the_place_of_a_cluster_is_read_whole_or_refused_without_its_password, 0,
+                        sizeof places / sizeof places[0]);
     tcase_add_test(t, test_esm_147_esm_151_what_cannot_be_right_is_refused_at_once);
     suite_add_tcase(s, t);
     return s;

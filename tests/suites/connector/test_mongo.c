@@ -9,7 +9,7 @@
 #include "support/mongod.h"
 
 static mongod there;
-static char shop[40], orders[200];     /* each test has a database of its own, and a mapping of one collection of it */
+static char shop[40], orders[200]; /* each test has a database of its own, and a mapping of one collection of it */
 
 static void set_up(void)
 {
@@ -44,7 +44,9 @@ static void must_map(int32_t position, uint64_t position_ms)
 
 static void insert_text(int id, const char *text)
 {
-    ck_assert(mongod_do(&there, shop, BCON_NEW("insert", "orders", "documents", "[", "{", "_id", BCON_INT32(id), "text", BCON_UTF8(text), "}", "]")));
+    ck_assert(mongod_do(
+        &there, shop,
+        BCON_NEW("insert", "orders", "documents", "[", "{", "_id", BCON_INT32(id), "text", BCON_UTF8(text), "}", "]")));
 }
 
 static void insert(int from, int to)
@@ -66,11 +68,14 @@ START_TEST(test_esm_160_esm_161_esm_320_the_event_has_each_change_as_extended_js
     p = strstr(f.event, "\"operationType\"");
     ck_assert_ptr_nonnull(p);
     check_contains(p, "\"operationType\":\"insert\",\"clusterTime\":{\"$timestamp\":{\"t\":");
-    snprintf(shape, sizeof shape, "\"fullDocument\":{\"_id\":1,\"text\":\"a \\\"b\\\"\\\\ c\"},\"ns\":{\"db\":\"%s\",\"coll\":\"orders\"},\"documentKey\":{\"_id\":1}}},{\"event\":", shop);
+    snprintf(
+        shape, sizeof shape,
+        "\"fullDocument\":{\"_id\":1,\"text\":\"a \\\"b\\\"\\\\ c\"},\"ns\":{\"db\":\"%s\",\"coll\":\"orders\"},\"documentKey\":{\"_id\":1}}},{\"event\":",
+        shop);
     check_contains(p, shape);
     ck_assert_str_eq(f.event + strlen(f.event) - 31, "}}}],\"eventSource\":\"aws:docdb\"}");
     check_ids(1, 15);
-    ck_assert_int_eq(f.runs, 2);       /* of ten, and of four */
+    ck_assert_int_eq(f.runs, 2); /* of ten, and of four */
 }
 END_TEST
 
@@ -127,10 +132,13 @@ START_TEST(test_esm_164_a_mapping_is_of_a_collection_or_a_database_and_may_ask_f
     insert(1, 2);
     snprintf(config, sizeof config, "{\"DatabaseName\":\"%s\"%s}", shop, rows[_i].more);
     ck_assert_msg(map(config, LI_POSITION_LATEST, 0) == LI_OK, "%s", err.text);
-    ck_assert(mongod_do(&there, shop, BCON_NEW("update", "orders", "updates", "[", "{", "q", "{", "_id", BCON_INT32(1), "}", "u", "{", "$set", "{", "text",
-                                               "new", "}", "}", "}", "]")));
+    ck_assert(mongod_do(&there, shop,
+                        BCON_NEW("update", "orders", "updates", "[", "{", "q", "{", "_id", BCON_INT32(1), "}", "u", "{",
+                                 "$set", "{", "text", "new", "}", "}", "}", "]")));
     ck_assert(mongod_do(&there, shop, BCON_NEW("insert", "others", "documents", "[", "{", "}", "]")));
-    ck_assert(mongod_do(&there, shop, BCON_NEW("delete", "others", "deletes", "[", "{", "q", "{", "}", "limit", BCON_INT32(0), "}", "]")));
+    ck_assert(
+        mongod_do(&there, shop,
+                  BCON_NEW("delete", "others", "deletes", "[", "{", "q", "{", "}", "limit", BCON_INT32(0), "}", "]")));
     while (!strstr(f.event, "\"operationType\":\"delete\""))
         wait_for(&f.runs, f.runs + 1);
     check_contains(f.event, rows[_i].says);
@@ -142,7 +150,8 @@ END_TEST
 static time_t oldest(void)
 {
     mongoc_collection_t *log = mongoc_client_get_collection(there.client, "local", "oplog.rs");
-    bson_t *first = BCON_NEW("sort", "{", "$natural", BCON_INT32(1), "}", "limit", BCON_INT64(1)), all = BSON_INITIALIZER;
+    bson_t *first = BCON_NEW("sort", "{", "$natural", BCON_INT32(1), "}", "limit", BCON_INT64(1)),
+           all = BSON_INITIALIZER;
     mongoc_cursor_t *found = mongoc_collection_find_with_opts(log, &all, first, NULL);
     uint32_t seconds = 0, increment;
     const bson_t *entry;
@@ -165,7 +174,8 @@ static void forget(void)
     memset(large, 'x', 2000000);
     large[2000000] = '\0';
     while (oldest() <= now)
-        ck_assert(mongod_do(&there, "other", BCON_NEW("insert", "large", "documents", "[", "{", "text", BCON_UTF8(large), "}", "]")));
+        ck_assert(mongod_do(&there, "other",
+                            BCON_NEW("insert", "large", "documents", "[", "{", "text", BCON_UTF8(large), "}", "]")));
     free(large);
 }
 
@@ -189,7 +199,8 @@ START_TEST(test_esm_163_lost_history_disables_the_mapping_with_its_reason)
     ck_assert_int_eq(f.n, 3);
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
     snprintf(target, sizeof target, "/2015-03-31/event-source-mappings/%s", uuid);
-    ASK("GET", target, NULL, 200, "\"State\":\"Disabled\",\"StateTransitionReason\":\"the change stream no longer contains");
+    ASK("GET", target, NULL, 200,
+        "\"State\":\"Disabled\",\"StateTransitionReason\":\"the change stream no longer contains");
     ck_assert_int_eq(li_api_free(api), LI_OK);
 }
 END_TEST
@@ -254,7 +265,7 @@ START_TEST(test_esm_20_esm_164_esm_247_the_keys_of_the_place_are_user_and_passwo
     ck_assert_int_eq(li_mapping_settings(w.engine, uuid, LI_Z, see_no_secret, NULL), LI_OK);
     world_free(&w);
     snprintf(uri, sizeof uri, "mongodb://me:hush@%s", there.uri + 10);
-    live(uri, "you");                      /* who stands in the URI goes before the keys */
+    live(uri, "you"); /* who stands in the URI goes before the keys */
     must_map(LI_POSITION_LATEST, 0);
     insert(1, 2);
     check_ids(0, 2);
@@ -275,7 +286,8 @@ START_TEST(test_esm_148_a_server_whose_certificate_does_not_fit_is_not_read)
     int n = 0;
 
     ck_assert(make_certificate(there.dir, "other.example", other, key));
-    snprintf(uri, sizeof uri, "mongodb://%s:%d/?tls=true&tlsCAFile=%s/%s.crt", rows[_i].host, there.port, there.dir, rows[_i].trusted);
+    snprintf(uri, sizeof uri, "mongodb://%s:%d/?tls=true&tlsCAFile=%s/%s.crt", rows[_i].host, there.port, there.dir,
+             rows[_i].trusted);
     world_free(&w);
     live(uri, NULL);
     ck_assert_int_eq(li_journal_listen(w.engine, see_line, &n), LI_OK);
@@ -297,9 +309,13 @@ START_TEST(test_esm_41_an_update_of_a_change_stream_changes_full_document_alone)
     must_map(LI_POSITION_LATEST, 0);
     ck_assert_int_eq(li_api_new(w.engine, &options, &api), LI_OK);
     snprintf(target, sizeof target, "/2015-03-31/event-source-mappings/%s", uuid);
-    ASK("PUT", target, "{\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"shop\",\"FullDocument\":\"UpdateLookup\"}}", 400,
+    ASK("PUT", target,
+        "{\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"shop\",\"FullDocument\":\"UpdateLookup\"}}", 400,
         "Invalid parameters: databaseName");
-    snprintf(says, sizeof says, "\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"%s\",\"CollectionName\":\"orders\",\"FullDocument\":\"UpdateLookup\"}", shop);
+    snprintf(
+        says, sizeof says,
+        "\"DocumentDBEventSourceConfig\":{\"DatabaseName\":\"%s\",\"CollectionName\":\"orders\",\"FullDocument\":\"UpdateLookup\"}",
+        shop);
     ASK("PUT", target, "{\"DocumentDBEventSourceConfig\":{\"FullDocument\":\"UpdateLookup\"}}", 202, says);
     ck_assert_int_eq(li_api_free(api), LI_OK);
 }
@@ -352,7 +368,11 @@ static li_status open_source(void *user, int32_t is_new, li_source *source)
 static li_status put_text(void *user, const char *group, const char *data)
 {
     (void)user, (void)group;
-    return mongod_do(&there, shop, BCON_NEW("insert", BCON_UTF8(collection), "documents", "[", "{", "text", BCON_UTF8(data), "}", "]")) ? LI_OK : LI_E_IO;
+    return mongod_do(
+               &there, shop,
+               BCON_NEW("insert", BCON_UTF8(collection), "documents", "[", "{", "text", BCON_UTF8(data), "}", "]"))
+               ? LI_OK
+               : LI_E_IO;
 }
 
 static void work(void *user)
@@ -401,7 +421,8 @@ Suite *suite_mongo(void)
     TCase *t = tcase_create("streams");
 
     if (!mongod_find(&there) || !can_make_certificates()) {
-        printf("skipped: mongo: %s is missing: make all-deps, with micromamba\n", can_make_certificates() ? "mongod" : "openssl");
+        printf("skipped: mongo: %s is missing: make all-deps, with micromamba\n",
+               can_make_certificates() ? "mongod" : "openssl");
         return s;
     }
     tcase_add_unchecked_fixture(t, begin, end);
@@ -409,9 +430,11 @@ Suite *suite_mongo(void)
     tcase_add_test(t, test_esm_160_esm_161_esm_320_the_event_has_each_change_as_extended_json_in_order);
     tcase_add_test(t, test_esm_163_a_batch_that_fails_comes_again_until_it_succeeds);
     tcase_add_loop_test(t, test_esm_162_a_mapping_begins_at_its_position_and_goes_on_behind_its_last_batch, 0, 2);
-    tcase_add_loop_test(t, test_esm_164_a_mapping_is_of_a_collection_or_a_database_and_may_ask_for_whole_documents, 0, 3);
+    tcase_add_loop_test(t, test_esm_164_a_mapping_is_of_a_collection_or_a_database_and_may_ask_for_whole_documents, 0,
+                        3);
     tcase_add_test(t, test_esm_163_lost_history_disables_the_mapping_with_its_reason);
-    tcase_add_test(t, test_esm_321_trim_horizon_is_the_oldest_change_that_there_is_and_a_dropped_collection_ends_no_mapping);
+    tcase_add_test(
+        t, test_esm_321_trim_horizon_is_the_oldest_change_that_there_is_and_a_dropped_collection_ends_no_mapping);
     tcase_add_test(t, test_esm_52_a_change_that_is_larger_than_an_event_may_be_is_left_out);
     tcase_add_test(t, test_esm_20_esm_164_esm_247_the_keys_of_the_place_are_user_and_password_and_a_refusal_is_told);
     tcase_add_loop_test(t, test_esm_148_a_server_whose_certificate_does_not_fit_is_not_read, 0, 3);

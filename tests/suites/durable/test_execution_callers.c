@@ -63,7 +63,8 @@ static void note(void *user, li_status status, const li_invoke_result *result, c
     (void)user;
     n_told++;
     if (status == LI_OK)
-        snprintf(told, sizeof told, "%d %s %.*s", (int)result->function_error, result->executed_version, (int)result->payload_len, result->payload);
+        snprintf(told, sizeof told, "%d %s %.*s", (int)result->function_error, result->executed_version,
+                 (int)result->payload_len, result->payload);
     else
         snprintf(told, sizeof told, "%s", error->text);
 }
@@ -94,7 +95,7 @@ START_TEST(test_dur_9_dur_114_calls_of_a_function_with_one_environment_sleep_sid
     ck_assert(text_is(result.payload, result.payload_len, "42"));
     ck_assert_int_eq(n_told, 3);
     ck_assert_str_eq(told, "0 $LATEST 42");
-    ck_assert_uint_eq(count_invocations("short"), 8);            /* of each two turns, and nothing for who waits (DUR-31) */
+    ck_assert_uint_eq(count_invocations("short"), 8); /* of each two turns, and nothing for who waits (DUR-31) */
     li_invoke_result_fini(&result);
 }
 END_TEST
@@ -184,7 +185,7 @@ START_TEST(test_dur_83_a_client_context_has_the_same_limit_as_that_of_a_call)
 
     memset(text, ' ', sizeof text);
     text[0] = '1';
-    o.client_context = (li_slice){ text, 2685 };         /* 3580 bytes as base64 */
+    o.client_context = (li_slice){ text, 2685 }; /* 3580 bytes as base64 */
     ck_assert_msg(li_durable_start(w.engine, "short", LI_Z, "1", 1, &o, arn, &err) == LI_OK, "%s", err.text);
     o.client_context.len = 2688;
     ck_assert_int_eq(li_durable_start(w.engine, "short", LI_Z, "1", 1, &o, arn, &err), LI_E_INVALID);
@@ -218,9 +219,12 @@ static void set_up_outer(void)
 Suite *suite_execution_callers(void);
 Suite *suite_execution_callers(void)
 {
-    const TTest *const tests[] = { test_dur_10_an_input_has_6_mb_when_somebody_waits_and_1_mb_else, test_dur_9_dur_114_calls_of_a_function_with_one_environment_sleep_side_by_side,
-                                   test_dur_9_a_caller_waits_for_15_minutes_and_the_execution_goes_on, test_dur_2_who_takes_pieces_gets_the_result_as_one,
-                                   test_dur_95_timers_of_a_paused_execution_are_no_invocations, test_dur_83_a_client_context_has_the_same_limit_as_that_of_a_call,
+    const TTest *const tests[] = { test_dur_10_an_input_has_6_mb_when_somebody_waits_and_1_mb_else,
+                                   test_dur_9_dur_114_calls_of_a_function_with_one_environment_sleep_side_by_side,
+                                   test_dur_9_a_caller_waits_for_15_minutes_and_the_execution_goes_on,
+                                   test_dur_2_who_takes_pieces_gets_the_result_as_one,
+                                   test_dur_95_timers_of_a_paused_execution_are_no_invocations,
+                                   test_dur_83_a_client_context_has_the_same_limit_as_that_of_a_call,
                                    test_dur_2_a_handler_of_a_driven_engine_is_told_that_it_cannot_wait };
 
     return suite_of("execution callers", set_up_outer, tear_down, tests, sizeof tests / sizeof tests[0]);

@@ -19,7 +19,7 @@ static void add_durable(const char *name, li_handler handler, void *user)
     spec.handler = handler;
     spec.user = user;
     spec.flags = LI_FUNCTION_DURABLE;
-    spec.timeout_ms = 30000;     /* no longer than a queue hides messages */
+    spec.timeout_ms = 30000; /* no longer than a queue hides messages */
     ck_assert_msg(li_function_register(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
 }
 
@@ -74,7 +74,7 @@ START_TEST(test_dur_8_each_delivery_of_a_mapping_is_an_execution_of_its_own)
     ck_assert_int_eq(li_local_queue_send(queue, "1", 1, NULL, 0, NULL), LI_OK);
     advance_s(&w, 10);
     ck_assert_int_eq(count_executions("f"), 1);
-    advance_s(&w, 100);                  /* the same message again */
+    advance_s(&w, 100); /* the same message again */
     ck_assert_int_eq(count_executions("f"), 2);
     ck_assert_int_eq(n_turns, 2);
     ck_assert_str_ne(arns[0], arns[1]);
@@ -86,7 +86,8 @@ static void keep_status(void *user, const li_api_response *response)
 {
     (void)user;
     got.status = response->status;
-    snprintf(got.body, sizeof got.body, "%.*s", (int)(response->body.len < 500 ? response->body.len : 500), response->body.ptr);
+    snprintf(got.body, sizeof got.body, "%.*s", (int)(response->body.len < 500 ? response->body.len : 500),
+             response->body.ptr);
 }
 
 /* As AWS's SDKs send it: 250 updates, with as much in them as they put into one request. */
@@ -112,9 +113,11 @@ START_TEST(test_dur_54_a_checkpoint_takes_all_that_an_sdk_sends_at_once)
     ck_assert_ptr_nonnull(turn);
     event = strstr(li_invocation_get_payload(turn, &len), "\"CheckpointToken\"");
     out += sprintf(out, "{%.*s,\"Updates\":[", (int)strcspn(event, ","), event);
-    for (i = 0; i < STEPS; i++) {        /* which start and end in it */
-        out += sprintf(out, "%s{\"Id\":\"%d\",\"Type\":\"STEP\",\"Action\":\"START\"},{\"Id\":\"%d\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\",\"Payload\":\"",
-                       i ? "," : "", i, i);
+    for (i = 0; i < STEPS; i++) { /* which start and end in it */
+        out += sprintf(
+            out,
+            "%s{\"Id\":\"%d\",\"Type\":\"STEP\",\"Action\":\"START\"},{\"Id\":\"%d\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\",\"Payload\":\"",
+            i ? "," : "", i, i);
         memset(out, '7', PAYLOAD);
         out += PAYLOAD;
         out += sprintf(out, "\"}");
@@ -168,7 +171,8 @@ static int32_t call_both(li_invocation *invocation, void *environment, void *use
 
     (void)environment;
     (void)user;
-    if ((r = li_durable_invoke(d, "plain", "plain", li_z("0"), &one)) != LI_DONE || (r = li_durable_invoke(d, "durable", "durable:$LATEST", li_z("0"), &two)) != LI_DONE)
+    if ((r = li_durable_invoke(d, "plain", "plain", li_z("0"), &one)) != LI_DONE ||
+        (r = li_durable_invoke(d, "durable", "durable:$LATEST", li_z("0"), &two)) != LI_DONE)
         return r;
     li_invocation_respond(invocation, "3", 1);
     return LI_DONE;
@@ -198,7 +202,7 @@ START_TEST(test_dur_84_functions_are_called_after_a_crash_a_durable_one_once)
     set_up_place();
     open_life(clock);
     ck_assert_int_eq(li_durable_start(w.engine, "caller", LI_Z, "0", LI_Z, &o, arns[7], &err), LI_OK);
-    do {                                 /* what is on disk before each step of the engine */
+    do { /* what is on disk before each step of the engine */
         n_plain_then[n_moments] = n_plain;
         freeze(0, 100 + n_moments++);
         ck_assert_int_eq(li_engine_step(w.engine, NULL), LI_OK);

@@ -140,12 +140,14 @@ static int count_rows(const char *table)
 
 START_TEST(test_dur_111_a_damaged_row_sets_its_execution_aside_and_no_other)
 {
-    const li_slice values[] = { { "", 0 }, { "rubbish", 7 }, { "\x0A\x01\x01\x01\x01\x01\x01\x01\x01\xFF\xFF\x7F", 12 }, { NULL, 0 } };
+    const li_slice values[] = {
+        { "", 0 }, { "rubbish", 7 }, { "\x0A\x01\x01\x01\x01\x01\x01\x01\x01\xFF\xFF\x7F", 12 }, { NULL, 0 }
+    };
     char damaged[LI_DURABLE_ARN_SIZE], whole[LI_DURABLE_ARN_SIZE], input[600];
     int32_t status = 0;
 
     snprintf(input, sizeof input, "\"%0500d\"", 7);
-    start_with(_i < 4 ? input : "1", damaged);   /* a long first event has a row of its own */
+    start_with(_i < 4 ? input : "1", damaged); /* a long first event has a row of its own */
     start(whole);
     if (_i < 4)
         damage(damaged, values[_i]);
@@ -158,7 +160,7 @@ START_TEST(test_dur_111_a_damaged_row_sets_its_execution_aside_and_no_other)
     ck_assert_int_eq(li_durable_get(engine, whole, LI_Z, note_status, &status, &err), LI_OK);
     ck_assert_int_eq(status, LI_DURABLE_SUCCEEDED);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
-    open_life();                                 /* the next life is not kept from its start either */
+    open_life(); /* the next life is not kept from its start either */
     start(whole);
     li_clock_advance(virtual_clock, 10 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(li_durable_get(engine, whole, LI_Z, note_status, &status, &err), LI_OK);
@@ -197,7 +199,7 @@ START_TEST(test_dur_111_an_execution_whose_events_stand_beside_its_head_goes_on)
     ck_assert_int_eq(li_id_parse(strrchr(arn, '/') + 1, LI_Z, &id), LI_OK);
     key = (li_slice){ (const char *)id.bytes, sizeof id.bytes };
     ck_assert_int_eq(lii_store_get(engine, (li_slice){ "durable", 7 }, key, take_apart, &s), LI_OK);
-    damage_head(arn, (li_slice){ s.head.data, s.head.len });           /* as builds before 0.2 had them */
+    damage_head(arn, (li_slice){ s.head.data, s.head.len }); /* as builds before 0.2 had them */
     damage(arn, (li_slice){ s.events.data, s.events.len });
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     open_life();
@@ -215,7 +217,7 @@ START_TEST(test_dur_96_an_execution_is_removed_when_its_event_has_left_the_queue
     li_durable_metrics m = LI_DURABLE_METRICS_INIT;
     char arn[LI_DURABLE_ARN_SIZE];
 
-    if (_i)                                      /* as if many events had come since */
+    if (_i) /* as if many events had come since */
         ck_assert_int_eq(li_config_set(engine, "outcomes.events", 0, &err), LI_OK);
     start(arn);
     ck_assert_int_eq(li_durable_stop(engine, arn, LI_Z, li_z(NULL), &err), LI_OK);
@@ -226,7 +228,7 @@ START_TEST(test_dur_96_an_execution_is_removed_when_its_event_has_left_the_queue
     }
     li_clock_advance(virtual_clock, 10 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(li_durable_metrics_get(engine, &m), LI_OK);
-    ck_assert_uint_eq(m.started, 1);             /* and it did not begin again */
+    ck_assert_uint_eq(m.started, 1); /* and it did not begin again */
     ck_assert_uint_eq(m.running, 0);
     check_conservation(engine);
 }
@@ -241,7 +243,7 @@ START_TEST(test_dur_96_an_execution_that_was_stopped_in_a_pause_of_its_function_
     ck_assert_int_eq(li_function_pause(engine, "f", LI_Z, &err), LI_OK);
     ck_assert_int_eq(li_durable_stop(engine, arn, LI_Z, li_z(NULL), &err), LI_OK);
     li_clock_advance(virtual_clock, 30 * 86400 * LI_SECOND_NS, NULL);
-    start(next);                                 /* those whose retention is over are forgotten now */
+    start(next); /* those whose retention is over are forgotten now */
     ck_assert_int_eq(li_function_resume(engine, "f", LI_Z, &err), LI_OK);
     li_clock_advance(virtual_clock, 10 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(li_durable_metrics_get(engine, &m), LI_OK);
@@ -249,7 +251,7 @@ START_TEST(test_dur_96_an_execution_that_was_stopped_in_a_pause_of_its_function_
     ck_assert_uint_eq(m.running, 0);
     li_clock_advance(virtual_clock, 86400 * LI_SECOND_NS, NULL);
     start(next);
-    ck_assert_int_eq(count_rows("durable"), 2);  /* of the last two */
+    ck_assert_int_eq(count_rows("durable"), 2); /* of the last two */
     check_conservation(engine);
 }
 END_TEST
@@ -275,7 +277,7 @@ START_TEST(test_dur_96_who_looks_at_one_waits_for_no_other_to_be_forgotten)
     ck_assert_int_eq(li_durable_each(engine, NULL, 0, 0, count_told, &n, &err), LI_OK);
     ck_assert_int_eq(n, 1);
     ck_assert_int_eq(count_rows("durable"), 2);
-    start(over);                                 /* the first is forgotten now */
+    start(over); /* the first is forgotten now */
     ck_assert_int_eq(count_rows("durable"), 2);
 }
 END_TEST
@@ -298,7 +300,9 @@ static void write_ended(size_t n)
     start(arn);
     li_clock_advance(virtual_clock, 10 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(li_id_parse(strrchr(arn, '/') + 1, LI_Z, &ids[0]), LI_OK);
-    ck_assert_int_eq(lii_store_get(engine, (li_slice){ "durable", 7 }, (li_slice){ (const char *)ids[0].bytes, sizeof ids[0] }, keep_row, &row), LI_OK);
+    ck_assert_int_eq(lii_store_get(engine, (li_slice){ "durable", 7 },
+                                   (li_slice){ (const char *)ids[0].bytes, sizeof ids[0] }, keep_row, &row),
+                     LI_OK);
     memset(changes, 0, sizeof changes);
     for (i = 0; i < n; i++) {
         ids[i] = ids[0];
@@ -348,7 +352,7 @@ START_TEST(test_dur_96_many_executions_of_a_paused_function_hold_up_no_other)
         ck_assert_int_eq(li_durable_start(engine, "other", LI_Z, "1", 1, NULL, NULL, &err), LI_OK);
         li_clock_advance(virtual_clock, 10 * LI_SECOND_NS, NULL);
     }
-    ck_assert_int_eq(count_rows("durable"), 113);        /* those of f, and the last three */
+    ck_assert_int_eq(count_rows("durable"), 113); /* those of f, and the last three */
     ck_assert_int_eq(li_function_resume(engine, "f", LI_Z, &err), LI_OK);
 }
 END_TEST
@@ -361,7 +365,8 @@ static void note_arn(void *user, const li_durable_info *info)
 static li_queue file_queue;
 
 /* Somebody else stops the execution, and would remove it, before its event is in the queue. */
-static li_status put_late(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user, li_error *why)
+static li_status put_late(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
+                          li_error *why)
 {
     char arn[LI_DURABLE_ARN_SIZE];
 
@@ -409,7 +414,8 @@ START_TEST(test_dur_81_an_execution_that_is_looked_for_while_it_begins_is_one)
     /* somebody has its ARN from the history of whoever invokes it, and has not found it */
     looks = lii_live_new(r, &id, &head);
     pthread_mutex_unlock(&looks->lock);
-    ck_assert_msg(lii_durable_begin(r, &id, "", lii_slice("f", 1), lii_slice("1", 1), &o, NULL, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(lii_durable_begin(r, &id, "", lii_slice("f", 1), lii_slice("1", 1), &o, NULL, &err) == LI_OK, "%s",
+                  err.text);
     first = lii_live_open(r, &id, &status);
     pthread_mutex_unlock(&first->lock);
     lii_live_release(looks);
@@ -459,13 +465,13 @@ END_TEST
 /* ---- a disk that refuses the event of a new execution, and then what takes its row back */
 
 static li_store disk;
-static int n_refused;                    /* writes that are refused, after the next that is not */
-static int keeps_rows;                   /* refuses to remove any */
+static int n_refused;  /* writes that are refused, after the next that is not */
+static int keeps_rows; /* refuses to remove any */
 
 static li_status refusing_write(void *self, const li_store_change *changes, size_t n, li_error *why)
 {
-    if (n_refused > 0 && changes[0].table.len == 7 && memcmp(changes[0].table.ptr, "durable", 7) == 0 && changes[0].value.len > 0 &&
-        changes[0].value.ptr[0] != LI_DURABLE_RUNNING && n_refused--)
+    if (n_refused > 0 && changes[0].table.len == 7 && memcmp(changes[0].table.ptr, "durable", 7) == 0 &&
+        changes[0].value.len > 0 && changes[0].value.ptr[0] != LI_DURABLE_RUNNING && n_refused--)
         return LI_E_NOSPC;
     return keeps_rows && changes[0].is_removal ? LI_E_NOSPC : disk.ops->write(self, changes, n, why);
 }
@@ -502,7 +508,7 @@ START_TEST(test_dur_112_an_execution_whose_event_is_refused_is_taken_back_when_t
     char arn[LI_DURABLE_ARN_SIZE];
 
     named.name = li_z("order-17");
-    n_refused = 3;                               /* at once, when the name is asked for, and by time */
+    n_refused = 3; /* at once, when the name is asked for, and by time */
     ck_assert_int_eq(li_durable_start(engine, "f", LI_Z, "1", 1, &named, NULL, &err), LI_E_NOSPC);
     ck_assert_int_eq(n_refused, 2);
     ck_assert_int_eq(li_durable_start(engine, "f", LI_Z, "1", 1, &named, NULL, &err), LI_E_NOSPC);
@@ -527,7 +533,7 @@ START_TEST(test_dur_6_an_execution_that_was_refused_before_a_crash_leaves_its_na
     char arn[LI_DURABLE_ARN_SIZE];
 
     named.name = li_z("order-17");
-    keeps_rows = 1;                              /* until the end of this life */
+    keeps_rows = 1; /* until the end of this life */
     ck_assert_int_eq(li_durable_start(engine, "f", LI_Z, "1", 1, &named, NULL, &err), LI_E_NOSPC);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     li_faulty_free(faulty);
@@ -554,7 +560,7 @@ START_TEST(test_dur_6_who_asks_for_an_execution_that_began_after_all_is_told_its
     rule.status = LI_E_UNKNOWN;
     ck_assert_int_eq(li_faulty_add(faulty, &rule), LI_OK);
     named.name = li_z("order-17");
-    n_refused = 1;                               /* it is to be taken back a second later */
+    n_refused = 1; /* it is to be taken back a second later */
     ck_assert_int_eq(li_durable_start(engine, "f", LI_Z, "1", 1, &named, NULL, &err), LI_E_UNKNOWN);
     ck_assert_int_eq(n_refused, 0);
     ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
@@ -601,7 +607,7 @@ START_TEST(test_dur_84_a_durable_function_that_was_refused_before_a_crash_is_inv
     rule.method = li_z("put");
     rule.status = LI_E_NOSPC;
     ck_assert_int_eq(li_faulty_add(faulty, &rule), LI_OK);
-    keeps_rows = 1;                              /* until the end of this life */
+    keeps_rows = 1; /* until the end of this life */
     ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
     ck_assert_uint_eq(li_faulty_fired(faulty, "put"), 1);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
@@ -680,7 +686,7 @@ START_TEST(test_dur_111_an_execution_whose_turn_timed_out_rests_in_its_store)
     ck_assert_int_eq(li_function_create(engine, &spec, NULL, &err), LI_OK);
     ck_assert_int_eq(li_durable_start(engine, "late", LI_Z, "1", 1, NULL, arn, &err), LI_OK);
     li_clock_advance(virtual_clock, 1500 * LI_MS_NS, NULL);
-    damage(arn, (li_slice){ "rubbish", 7 });                      /* read there, and not in memory */
+    damage(arn, (li_slice){ "rubbish", 7 }); /* read there, and not in memory */
     ck_assert_int_eq(li_durable_get(engine, arn, LI_Z, note_status, &status, &err), LI_E_CORRUPT);
 }
 END_TEST
@@ -705,7 +711,7 @@ START_TEST(test_dur_114_an_execution_whose_function_cannot_be_loaded_rests_in_it
     ck_assert_int_eq(li_function_register(engine, &spec, NULL, &err), LI_OK);
     ck_assert_int_eq(li_durable_start(engine, "lost", LI_Z, "1", 1, NULL, arn, &err), LI_OK);
     ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
-    damage(arn, (li_slice){ "rubbish", 7 });                      /* read there, and not in memory */
+    damage(arn, (li_slice){ "rubbish", 7 }); /* read there, and not in memory */
     ck_assert_int_eq(li_durable_get(engine, arn, LI_Z, note_status, &status, &err), LI_E_CORRUPT);
 }
 END_TEST
@@ -744,7 +750,7 @@ START_TEST(test_dur_111_an_event_that_was_taken_away_between_two_lives_is_put_ag
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     ck_assert_int_eq(open_file(here.n, &o.queue, &o.store, &err), LI_OK);
     o.clock = virtual_clock;
-    ck_assert_int_eq(li_engine_new(&engine, &o, &err), LI_OK);               /* which knows nothing of executions */
+    ck_assert_int_eq(li_engine_new(&engine, &o, &err), LI_OK); /* which knows nothing of executions */
     ck_assert_msg(li_event_cancel(engine, &id, &err) == LI_OK, "%s", err.text);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     open_life();
@@ -763,12 +769,12 @@ START_TEST(test_dur_60_dur_64_a_clock_that_is_set_back_a_day_ends_no_wait_early)
     start(second);
     li_clock_advance(virtual_clock, 4 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(status_of(first), LI_DURABLE_RUNNING);
-    li_clock_advance(virtual_clock, LI_SECOND_NS, NULL);         /* an engine measures time, and does not ask what day it is */
+    li_clock_advance(virtual_clock, LI_SECOND_NS, NULL); /* an engine measures time, and does not ask what day it is */
     ck_assert_int_eq(status_of(first), LI_DURABLE_SUCCEEDED);
     ck_assert_int_eq(status_of(second), LI_DURABLE_SUCCEEDED);
     start(first);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
-    open_life();                                                 /* its clock is a day behind the one of the life before */
+    open_life(); /* its clock is a day behind the one of the life before */
     start(second);
     li_clock_advance(virtual_clock, 5 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(status_of(first), LI_DURABLE_RUNNING);
@@ -793,7 +799,8 @@ static int32_t takes_a_while(li_invocation *invocation, void *environment, void 
 static int32_t calls_two(li_invocation *invocation, void *environment, void *user)
 {
     li_durable *d = li_durable_of(invocation);
-    int32_t first = li_durable_invoke(d, "first", "soon", li_z("1"), NULL), second = li_durable_invoke(d, "second", "late", li_z("1"), NULL);
+    int32_t first = li_durable_invoke(d, "first", "soon", li_z("1"), NULL),
+            second = li_durable_invoke(d, "second", "late", li_z("1"), NULL);
 
     (void)environment, (void)user;
     return first == LI_DONE ? second : first;
@@ -828,19 +835,21 @@ END_TEST
 
 enum { GET, EACH, WRITE, TAKE, METHODS };
 static int moody_method;
-static long n_before;                    /* calls until it fails; -1: none does, or one has */
+static long n_before; /* calls until it fails; -1: none does, or one has */
 
 static int fails_now(int method)
 {
     return method == moody_method && n_before >= 0 && n_before-- == 0;
 }
 
-static li_status moody_get(void *self, li_slice table, li_slice key, void (*value)(void *user, const char *data, size_t len), void *user)
+static li_status moody_get(void *self, li_slice table, li_slice key,
+                           void (*value)(void *user, const char *data, size_t len), void *user)
 {
     return fails_now(GET) ? LI_E_IO : disk.ops->get(self, table, key, value, user);
 }
 
-static li_status moody_each(void *self, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value), void *user)
+static li_status moody_each(void *self, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value),
+                            void *user)
 {
     return fails_now(EACH) ? LI_E_IO : disk.ops->each(self, table, each, user);
 }
@@ -876,7 +885,8 @@ static int runs_with_failing_call(long k)
     is_over = n_before >= 0;
     n_before = -1;
     li_clock_advance(virtual_clock, 60 * LI_SECOND_NS, NULL);
-    ck_assert_msg(status_of(arn) == LI_DURABLE_SUCCEEDED, "method %d, call %ld: %s", moody_method, k, li_durable_status_name(status_of(arn)));
+    ck_assert_msg(status_of(arn) == LI_DURABLE_SUCCEEDED, "method %d, call %ld: %s", moody_method, k,
+                  li_durable_status_name(status_of(arn)));
     return is_over;
 }
 
@@ -935,7 +945,8 @@ static int32_t fills_the_disk(li_invocation *invocation, void *environment, void
 static int32_t calls_three(li_invocation *invocation, void *environment, void *user)
 {
     li_durable *d = li_durable_of(invocation);
-    int32_t first = li_durable_invoke(d, "first", "plain", li_z("1"), NULL), second = li_durable_invoke(d, "second", "f", li_z("1"), NULL),
+    int32_t first = li_durable_invoke(d, "first", "plain", li_z("1"), NULL),
+            second = li_durable_invoke(d, "second", "f", li_z("1"), NULL),
             third = li_durable_invoke(d, "third", "f", li_z("1"), NULL);
 
     (void)environment, (void)user;
@@ -967,7 +978,7 @@ START_TEST(test_dur_84_a_function_whose_answer_cannot_be_written_for_a_while_run
     li_clock_advance(virtual_clock, 8 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(status_of(arn), LI_DURABLE_RUNNING);
     ck_assert_int_gt(n_refused_writes, 0);
-    ck_assert_int_lt(n_refused_writes, 100);     /* one a second for each of the three, and no more with time */
+    ck_assert_int_lt(n_refused_writes, 100); /* one a second for each of the three, and no more with time */
     is_down = 0;
     li_clock_advance(virtual_clock, 20 * LI_SECOND_NS, NULL);
     ck_assert_int_eq(status_of(arn), LI_DURABLE_SUCCEEDED);
@@ -978,7 +989,7 @@ END_TEST
 /* ---- heartbeats, which put off when an execution is looked at, beside what it has to run for */
 
 static char asked[2][200];
-static int is_answered_first;            /* the next event that is taken by its id finds that somebody has answered */
+static int is_answered_first; /* the next event that is taken by its id finds that somebody has answered */
 
 static void keep_callback(void *user, const char *id)
 {
@@ -1008,7 +1019,8 @@ static int32_t ask_two(li_invocation *invocation, void *environment, void *user)
 
 static void answer(int i, int32_t what)
 {
-    ck_assert_msg(li_durable_answer(engine, asked[i], LI_Z, what, what == LI_DURABLE_SUCCEED ? "1" : NULL, what == LI_DURABLE_SUCCEED, &err) == LI_OK,
+    ck_assert_msg(li_durable_answer(engine, asked[i], LI_Z, what, what == LI_DURABLE_SUCCEED ? "1" : NULL,
+                                    what == LI_DURABLE_SUCCEED, &err) == LI_OK,
                   "%s", err.text);
 }
 
@@ -1065,7 +1077,7 @@ START_TEST(test_dur_29_a_heartbeat_does_not_put_off_a_turn_whose_end_could_not_b
     char arn[LI_DURABLE_ARN_SIZE];
     int n_ended = 0;
 
-    o.ended = count_told;                        /* it stays in memory for them */
+    o.ended = count_told; /* it stays in memory for them */
     o.user = &n_ended;
     start_asking(&o, arn);
     answer(0, LI_DURABLE_SUCCEED);
@@ -1091,7 +1103,8 @@ static int runs_without_memory(long k)
     is_over = memory.left >= 0;
     memory.left = -1;
     li_clock_advance(virtual_clock, 60 * LI_SECOND_NS, NULL);
-    ck_assert_msg(status_of(arn) == LI_DURABLE_SUCCEEDED, "allocation %ld: %s", k, li_durable_status_name(status_of(arn)));
+    ck_assert_msg(status_of(arn) == LI_DURABLE_SUCCEEDED, "allocation %ld: %s", k,
+                  li_durable_status_name(status_of(arn)));
     return is_over;
 }
 

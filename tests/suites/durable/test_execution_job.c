@@ -163,7 +163,7 @@ START_TEST(test_dur_97_a_job_is_remembered_for_90_days)
     ASK("GET", FUNCTION "f/durable-execution-jobs", NULL, 200, "\"Jobs\":[");
     ck_assert_ptr_eq(strstr(strstr(strstr(got.body, "JobId") + 1, "JobId") + 1, "JobId"), NULL);
     advance_s(&w, 90 * 86400);
-    ASK("GET", FUNCTION "f/durable-execution-jobs", NULL, 200, "\"Jobs\":[]");     /* though none began since */
+    ASK("GET", FUNCTION "f/durable-execution-jobs", NULL, 200, "\"Jobs\":[]"); /* though none began since */
 }
 END_TEST
 
@@ -180,16 +180,22 @@ START_TEST(test_dur_97_what_a_job_cannot_be_is_refused)
     ck_assert_int_eq(li_alias_create(w.engine, "f", LI_Z, &alias, NULL, &err), LI_OK);
     ASK("POST", FUNCTION "f/durable-executions/stop", "{}", 400, "ExecutionStatuses");
     ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[]}", 400, "ExecutionStatuses");
-    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"PAUSING\"]}", 400, "ExecutionStatuses");
-    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\",\"RUNNING\"]}", 400, "without duplicates");
-    ASK("POST", FUNCTION "f/durable-executions/stop?Qualifier=live", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 400, "live is an alias");
-    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"],\"StartedBefore\":99999999999}", 400, "15 minutes");
-    ASK("POST", FUNCTION "plain/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 400, "not a durable function");
+    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"PAUSING\"]}", 400,
+        "ExecutionStatuses");
+    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\",\"RUNNING\"]}", 400,
+        "without duplicates");
+    ASK("POST", FUNCTION "f/durable-executions/stop?Qualifier=live", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 400,
+        "live is an alias");
+    ASK("POST", FUNCTION "f/durable-executions/stop",
+        "{\"ExecutionStatuses\":[\"RUNNING\"],\"StartedBefore\":99999999999}", 400, "15 minutes");
+    ASK("POST", FUNCTION "plain/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 400,
+        "not a durable function");
     ASK("POST", FUNCTION "none/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 404, "none");
     ASK("GET", FUNCTION "f/durable-execution-jobs/job", NULL, 400, "jobId");
     ASK("GET", FUNCTION "f/durable-execution-jobs/job?JobId=x", NULL, 404, "f has no job x");
     ASK("POST", FUNCTION "f/durable-execution-jobs/cancel?JobId=x", "", 404, "f has no job x");
-    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 200, "\"JobStatus\":\"IN_PROGRESS\"");
+    ASK("POST", FUNCTION "f/durable-executions/stop", "{\"ExecutionStatuses\":[\"RUNNING\"]}", 200,
+        "\"JobStatus\":\"IN_PROGRESS\"");
 }
 END_TEST
 
@@ -200,7 +206,9 @@ static void open_life(li_clock *clock)
 
     file.path = li_z(file_of(here.n, ""));
     o.clock = clock;
-    ck_assert_msg(li_sqlite_open(&file, &o.queue, &o.store, &err) == LI_OK && li_engine_new(&w.engine, &o, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_sqlite_open(&file, &o.queue, &o.store, &err) == LI_OK &&
+                      li_engine_new(&w.engine, &o, &err) == LI_OK,
+                  "%s", err.text);
     ck_assert_int_eq(li_durable_add(w.engine, &err), LI_OK);
     add_durable("f");
 }
@@ -245,11 +253,12 @@ END_TEST
 Suite *suite_execution_job(void);
 Suite *suite_execution_job(void)
 {
-    const TTest *const tests[] = {
-        test_dur_97_a_job_stops_the_executions_that_it_names_and_no_other, test_dur_97_a_function_has_one_job_at_a_time_which_can_be_cancelled,
-        test_dur_97_a_job_is_remembered_for_90_days, test_dur_97_what_a_job_cannot_be_is_refused,
-        test_dur_97_a_job_goes_on_after_a_restart, test_durable_functions_of_one_engine_do_not_enable_those_of_another
-    };
+    const TTest *const tests[] = { test_dur_97_a_job_stops_the_executions_that_it_names_and_no_other,
+                                   test_dur_97_a_function_has_one_job_at_a_time_which_can_be_cancelled,
+                                   test_dur_97_a_job_is_remembered_for_90_days,
+                                   test_dur_97_what_a_job_cannot_be_is_refused,
+                                   test_dur_97_a_job_goes_on_after_a_restart,
+                                   test_durable_functions_of_one_engine_do_not_enable_those_of_another };
 
     return suite_of("execution job", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);
 }

@@ -16,7 +16,8 @@ static void note(void *self, const li_measure *m)
 
     (void)self;
     if (strncmp(m->metric, "DurableExecution", 16) == 0 && !strstr(m->metric, "Bytes"))
-        snprintf(samples + len, sizeof samples - len, "%s %s %llu %s\n", m->metric + 16, m->resource, (unsigned long long)m->value, m->unit);
+        snprintf(samples + len, sizeof samples - len, "%s %s %llu %s\n", m->metric + 16, m->resource,
+                 (unsigned long long)m->value, m->unit);
     if (strstr(m->metric, "Bytes"))
         ck_assert_str_eq(m->unit, "Bytes");
 }
@@ -37,7 +38,8 @@ static int32_t wait_twice(li_invocation *invocation, void *environment, void *us
 
     (void)environment;
     (void)user;
-    if ((r = li_durable_wait(d, "a", 5 * LI_SECOND_NS)) != LI_DONE || (r = li_durable_wait(d, "b", 5 * LI_SECOND_NS)) != LI_DONE)
+    if ((r = li_durable_wait(d, "a", 5 * LI_SECOND_NS)) != LI_DONE ||
+        (r = li_durable_wait(d, "b", 5 * LI_SECOND_NS)) != LI_DONE)
         return r;
     li_invocation_respond(invocation, "1", 1);
     return LI_DONE;
@@ -142,7 +144,7 @@ START_TEST(test_dur_112_dur_115_each_execution_is_in_one_state_also_after_a_rest
     ck_assert_uint_eq(read_all().paused, 3);
     li_clock_advance(virtual_clock, 400 * 86400 * LI_SECOND_NS, NULL);
     ck_assert_uint_eq(read_all().running, 0);
-    ck_assert_uint_eq(read_all().paused, 0);     /* 366 days after its start one is over, paused or not */
+    ck_assert_uint_eq(read_all().paused, 0); /* 366 days after its start one is over, paused or not */
     ck_assert_uint_eq(read_all().succeeded, 6);
     ck_assert_uint_eq(read_all().timed_out, 3);
 }

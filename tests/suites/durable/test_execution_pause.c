@@ -37,8 +37,10 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
     (void)environment;
     n_turns++;
     o.created = note_callback;
-    if ((r = li_durable_step(d, "first", work, user, NULL)) != LI_DONE || (r = li_durable_step(d, "second", work, user, NULL)) != LI_DONE ||
-        (r = li_durable_wait(d, "cool-off", 10 * LI_SECOND_NS)) != LI_DONE || (r = li_durable_callback(d, "signed", &o, &answer)) != LI_DONE)
+    if ((r = li_durable_step(d, "first", work, user, NULL)) != LI_DONE ||
+        (r = li_durable_step(d, "second", work, user, NULL)) != LI_DONE ||
+        (r = li_durable_wait(d, "cool-off", 10 * LI_SECOND_NS)) != LI_DONE ||
+        (r = li_durable_callback(d, "signed", &o, &answer)) != LI_DONE)
         return r;
     li_invocation_respond(invocation, answer.ptr, answer.len);
     return LI_DONE;
@@ -129,7 +131,7 @@ START_TEST(test_dur_95_a_paused_execution_has_no_turn_while_its_wait_goes_on)
     advance_s(&w, 5);
     ck_assert_int_eq(resume_with(NULL), LI_OK);
     li_engine_run_until_idle(w.engine, NULL);
-    ck_assert_int_eq(n_turns, 1);                /* nothing has changed: it goes on waiting */
+    ck_assert_int_eq(n_turns, 1); /* nothing has changed: it goes on waiting */
     ck_assert_int_eq(pause_with(NULL, 0), LI_OK);
     advance_s(&w, 100);
     ck_assert_int_eq(n_turns, 1);
@@ -144,9 +146,11 @@ START_TEST(test_dur_95_a_paused_execution_has_no_turn_while_its_wait_goes_on)
     ck_assert_int_eq(resume_with(NULL), LI_OK);
     li_engine_run_until_idle(w.engine, NULL);
     ck_assert_str_eq(status(), "SUCCEEDED");
-    ck_assert_str_eq(read_history(), "ExecutionStarted StepStarted StepSucceeded StepStarted StepSucceeded WaitStarted InvocationCompleted "
-                                     "ExecutionPaused ExecutionResumed ExecutionPaused WaitSucceeded ExecutionResumed CallbackStarted InvocationCompleted "
-                                     "ExecutionPaused CallbackSucceeded ExecutionResumed InvocationCompleted ExecutionSucceeded ");
+    ck_assert_str_eq(
+        read_history(),
+        "ExecutionStarted StepStarted StepSucceeded StepStarted StepSucceeded WaitStarted InvocationCompleted "
+        "ExecutionPaused ExecutionResumed ExecutionPaused WaitSucceeded ExecutionResumed CallbackStarted InvocationCompleted "
+        "ExecutionPaused CallbackSucceeded ExecutionResumed InvocationCompleted ExecutionSucceeded ");
     check_conservation(w.engine);
 }
 END_TEST
@@ -214,7 +218,7 @@ START_TEST(test_dur_95_a_turn_that_runs_ends_with_its_next_checkpoint_which_is_k
     ck_assert_int_eq(resume_with(NULL), LI_OK);
     li_engine_run_until_idle(w.engine, NULL);
     ck_assert_int_eq(n_turns, 2);
-    ck_assert_int_eq(n_steps, 2);                /* the first is not done again */
+    ck_assert_int_eq(n_steps, 2); /* the first is not done again */
     ck_assert_str_eq(status(), "RUNNING");
 }
 END_TEST
@@ -250,7 +254,7 @@ START_TEST(test_dur_95_a_client_token_is_good_for_one_pause_in_15_minutes)
     ck_assert_int_eq(pause_with("a", 0), LI_OK);
     ck_assert_int_eq(pause_with("b", 0), LI_E_STATE);
     ck_assert_int_eq(resume_with("c"), LI_OK);
-    ck_assert_int_eq(pause_with("a", 0), LI_OK);         /* its answer was lost: it has been resumed since */
+    ck_assert_int_eq(pause_with("a", 0), LI_OK); /* its answer was lost: it has been resumed since */
     ck_assert_str_eq(status(), "RUNNING");
     ck_assert_int_eq(resume_with("c"), LI_OK);
     advance_s(&w, 900);
@@ -272,7 +276,9 @@ static void open_life(li_clock *clock)
 
     file.path = li_z(file_of(here.n, ""));
     o.clock = clock;
-    ck_assert_msg(li_sqlite_open(&file, &o.queue, &o.store, &err) == LI_OK && li_engine_new(&w.engine, &o, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_sqlite_open(&file, &o.queue, &o.store, &err) == LI_OK &&
+                      li_engine_new(&w.engine, &o, &err) == LI_OK,
+                  "%s", err.text);
     ck_assert_int_eq(li_durable_add(w.engine, &err), LI_OK);
     add_order(NULL);
 }
@@ -291,7 +297,7 @@ START_TEST(test_dur_95_dur_111_a_pause_outlives_the_process)
     li_clock_advance(clock, 100 * LI_SECOND_NS, NULL);
     ck_assert_str_eq(status(), "PAUSED");
     ck_assert_int_eq(n_turns, 1);
-    ck_assert_int_eq(resume_with(NULL), LI_OK);          /* the turn that was cut off is still owed */
+    ck_assert_int_eq(resume_with(NULL), LI_OK); /* the turn that was cut off is still owed */
     li_engine_run_until_idle(w.engine, NULL);
     ck_assert_int_eq(n_turns, 2);
     ck_assert_int_eq(n_steps, 2);
@@ -305,12 +311,12 @@ END_TEST
 Suite *suite_execution_pause(void);
 Suite *suite_execution_pause(void)
 {
-    const TTest *const tests[] = {
-        test_dur_95_a_timer_of_a_paused_execution_is_no_end_for_who_waits_for_it,
-        test_dur_95_a_paused_execution_has_no_turn_while_its_wait_goes_on, test_dur_95_a_turn_that_runs_ends_with_its_next_checkpoint_which_is_kept,
-        test_dur_95_a_pause_moves_the_time_out_unless_it_shall_not, test_dur_95_a_client_token_is_good_for_one_pause_in_15_minutes,
-        test_dur_95_dur_111_a_pause_outlives_the_process
-    };
+    const TTest *const tests[] = { test_dur_95_a_timer_of_a_paused_execution_is_no_end_for_who_waits_for_it,
+                                   test_dur_95_a_paused_execution_has_no_turn_while_its_wait_goes_on,
+                                   test_dur_95_a_turn_that_runs_ends_with_its_next_checkpoint_which_is_kept,
+                                   test_dur_95_a_pause_moves_the_time_out_unless_it_shall_not,
+                                   test_dur_95_a_client_token_is_good_for_one_pause_in_15_minutes,
+                                   test_dur_95_dur_111_a_pause_outlives_the_process };
 
     return suite_of("execution pause", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);
 }

@@ -94,7 +94,9 @@ static void run_timers(void)
 /* Bring an operation of the type into a state; 0: it cannot have it. */
 static int bring(int8_t type, int state, const char *id)
 {
-    int8_t closes = state == LII_IS_FAILED ? LII_ACT_FAIL : state == LII_IS_CANCELLED ? LII_ACT_CANCEL : LII_ACT_SUCCEED;
+    int8_t closes = state == LII_IS_FAILED      ? LII_ACT_FAIL
+                    : state == LII_IS_CANCELLED ? LII_ACT_CANCEL
+                                                : LII_ACT_SUCCEED;
 
     if (state == LII_IS_NEW)
         return 1;
@@ -115,7 +117,8 @@ static int bring(int8_t type, int state, const char *id)
         }
         return 1;
     }
-    return state > LII_IS_READY && !send_one(type, closes, id)[0] && lii_operation_find(&x, lii_slice(id, LI_Z))->state == state;
+    return state > LII_IS_READY && !send_one(type, closes, id)[0] &&
+           lii_operation_find(&x, lii_slice(id, LI_Z))->state == state;
 }
 
 /* The table of DUR-47: each action from each state that an operation can have. */
@@ -123,7 +126,7 @@ START_TEST(test_dur_47_an_action_is_taken_from_the_states_that_the_table_names)
 {
     static const struct {
         int8_t type, action, to;
-        const char *from;                /* states, a letter each: New Started Pending Ready sUcceeded Failed Cancelled */
+        const char *from; /* states, a letter each: New Started Pending Ready sUcceeded Failed Cancelled */
         const char *otherwise;
     } rows[] = {
         { LII_TYPE_STEP, LII_ACT_START, LII_IS_STARTED, "NR", "Invalid current STEP state to start." },
@@ -131,9 +134,11 @@ START_TEST(test_dur_47_an_action_is_taken_from_the_states_that_the_table_names)
         { LII_TYPE_STEP, LII_ACT_FAIL, LII_IS_FAILED, "NSR", "Invalid current STEP state to close." },
         { LII_TYPE_STEP, LII_ACT_RETRY, LII_IS_PENDING, "NSR", "Invalid current STEP state to re-attempt." },
         { LII_TYPE_WAIT, LII_ACT_START, LII_IS_STARTED, "N", "Cannot start a WAIT that already exist." },
-        { LII_TYPE_WAIT, LII_ACT_CANCEL, LII_IS_CANCELLED, "S", "Cannot cancel a WAIT that does not exist or has already completed." },
+        { LII_TYPE_WAIT, LII_ACT_CANCEL, LII_IS_CANCELLED, "S",
+          "Cannot cancel a WAIT that does not exist or has already completed." },
         { LII_TYPE_CALLBACK, LII_ACT_START, LII_IS_STARTED, "N", "Cannot start a CALLBACK that already exist." },
-        { LII_TYPE_CHAINED_INVOKE, LII_ACT_START, LII_IS_STARTED, "N", "Cannot start a CHAINED_INVOKE that already exist." },
+        { LII_TYPE_CHAINED_INVOKE, LII_ACT_START, LII_IS_STARTED, "N",
+          "Cannot start a CHAINED_INVOKE that already exist." },
         { LII_TYPE_CONTEXT, LII_ACT_START, LII_IS_STARTED, "N", "Cannot start a CONTEXT that already exist." },
         { LII_TYPE_CONTEXT, LII_ACT_SUCCEED, LII_IS_SUCCEEDED, "S", "Invalid current CONTEXT state to close." },
         { LII_TYPE_CONTEXT, LII_ACT_FAIL, LII_IS_FAILED, "S", "Invalid current CONTEXT state to close." }
@@ -151,8 +156,8 @@ START_TEST(test_dur_47_an_action_is_taken_from_the_states_that_the_table_names)
             if (!bring(rows[i].type, state, id))
                 continue;
             said = send_one(rows[i].type, rows[i].action, id);
-            ck_assert_msg(strcmp(said, strchr(rows[i].from, letters[state]) ? "" : rows[i].otherwise) == 0, "row %zu from %c: \"%s\"", i,
-                          letters[state], said);
+            ck_assert_msg(strcmp(said, strchr(rows[i].from, letters[state]) ? "" : rows[i].otherwise) == 0,
+                          "row %zu from %c: \"%s\"", i, letters[state], said);
             if (!said[0])
                 ck_assert_int_eq(lii_operation_find(&x, lii_slice(id, LI_Z))->state, rows[i].to);
             n++;
@@ -185,7 +190,7 @@ START_TEST(test_dur_48_an_id_occurs_once_in_a_batch_or_starts_and_ends)
     u[1] = update(LII_TYPE_STEP, LII_ACT_SUCCEED, "a");
     u[2] = update(LII_TYPE_STEP, LII_ACT_SUCCEED, "a");
     ck_assert_str_eq(send(u, 3), "Cannot update the same operation twice in a single request.");
-    ck_assert_uint_eq(x.n, 0);           /* none of it happened (DUR-41) */
+    ck_assert_uint_eq(x.n, 0); /* none of it happened (DUR-41) */
     ck_assert_str_eq(send(u, 2), "");
     ck_assert_int_eq(lii_operation_find(&x, LII_S("a"))->state, LII_IS_SUCCEEDED);
     u[0] = update(LII_TYPE_WAIT, LII_ACT_START, "w");
@@ -197,15 +202,16 @@ END_TEST
 /* The table of DUR-49. */
 START_TEST(test_dur_49_what_an_operation_is_never_changes)
 {
-    static const struct { int8_t type; const char *sub_type, *name, *parent, *said; } rows[] = {
-        { LII_TYPE_CONTEXT, "Step", "charge", "c", "Inconsistent operation type." },
-        { LII_TYPE_STEP, "Other", "charge", "c", "Inconsistent operation subtype." },
-        { LII_TYPE_STEP, "Step", "reserve", "c", "Inconsistent operation name." },
-        { LII_TYPE_STEP, "Step", "charge", "d", "Inconsistent parent operation id." },
-        { LII_TYPE_STEP, "Step", "charge", "s", "Invalid parent operation id." },
-        { LII_TYPE_STEP, "Step", "charge", "none", "Invalid parent operation id." },
-        { LII_TYPE_STEP, "Step", "charge", "c", "" }
-    };
+    static const struct {
+        int8_t type;
+        const char *sub_type, *name, *parent, *said;
+    } rows[] = { { LII_TYPE_CONTEXT, "Step", "charge", "c", "Inconsistent operation type." },
+                 { LII_TYPE_STEP, "Other", "charge", "c", "Inconsistent operation subtype." },
+                 { LII_TYPE_STEP, "Step", "reserve", "c", "Inconsistent operation name." },
+                 { LII_TYPE_STEP, "Step", "charge", "d", "Inconsistent parent operation id." },
+                 { LII_TYPE_STEP, "Step", "charge", "s", "Invalid parent operation id." },
+                 { LII_TYPE_STEP, "Step", "charge", "none", "Invalid parent operation id." },
+                 { LII_TYPE_STEP, "Step", "charge", "c", "" } };
     lii_update u;
     size_t i;
 
@@ -247,7 +253,7 @@ START_TEST(test_dur_51_each_end_of_an_attempt_counts_it)
     lii_update u = update(LII_TYPE_STEP, LII_ACT_RETRY, "a");
     const lii_operation *o;
 
-    u.payload = LII_S("7");              /* the state of a condition that is polled */
+    u.payload = LII_S("7"); /* the state of a condition that is polled */
     ck_assert_str_eq(send(&u, 1), "");
     o = lii_operation_find(&x, LII_S("a"));
     ck_assert_uint_eq(o->attempt, 1);
@@ -270,24 +276,25 @@ START_TEST(test_dur_52_ids_names_and_sub_types_have_their_lengths_and_signs)
     static const char sub_type[] = "SubType must have 1 to 32 characters of [a-zA-Z0-9-_].";
     static const char tenant[] = "TenantId must be 1 to 256 characters matching [a-zA-Z0-9._:/=+-@ ].";
     static char long_text[258];
-    const struct { size_t member, len; const char *text, *said; } rows[] = {
-        { offsetof(lii_update, id), 0, NULL, id },
-        { offsetof(lii_update, id), 0, "", id },
-        { offsetof(lii_update, id), 65, long_text, id },
-        { offsetof(lii_update, id), LI_Z, "a b", id },
-        { offsetof(lii_update, id), LI_Z, "a.b", id },
-        { offsetof(lii_update, name), 0, "", name },
-        { offsetof(lii_update, name), 257, long_text, name },
-        { offsetof(lii_update, sub_type), 33, long_text, sub_type },
-        { offsetof(lii_update, sub_type), LI_Z, "a b", sub_type },
-        { offsetof(lii_update, tenant), 257, long_text, tenant },
-        { offsetof(lii_update, tenant), LI_Z, "a*b", tenant },
-        { offsetof(lii_update, id), 64, long_text, "" },
-        { offsetof(lii_update, name), 256, long_text, "" },
-        { offsetof(lii_update, name), LI_Z, "\xC3\xA9", "" },       /* of a handler in C */
-        { offsetof(lii_update, sub_type), 32, long_text, "" },
-        { offsetof(lii_update, tenant), LI_Z, "a._:/=+-@ 9", "" }
-    };
+    const struct {
+        size_t member, len;
+        const char *text, *said;
+    } rows[] = { { offsetof(lii_update, id), 0, NULL, id },
+                 { offsetof(lii_update, id), 0, "", id },
+                 { offsetof(lii_update, id), 65, long_text, id },
+                 { offsetof(lii_update, id), LI_Z, "a b", id },
+                 { offsetof(lii_update, id), LI_Z, "a.b", id },
+                 { offsetof(lii_update, name), 0, "", name },
+                 { offsetof(lii_update, name), 257, long_text, name },
+                 { offsetof(lii_update, sub_type), 33, long_text, sub_type },
+                 { offsetof(lii_update, sub_type), LI_Z, "a b", sub_type },
+                 { offsetof(lii_update, tenant), 257, long_text, tenant },
+                 { offsetof(lii_update, tenant), LI_Z, "a*b", tenant },
+                 { offsetof(lii_update, id), 64, long_text, "" },
+                 { offsetof(lii_update, name), 256, long_text, "" },
+                 { offsetof(lii_update, name), LI_Z, "\xC3\xA9", "" }, /* of a handler in C */
+                 { offsetof(lii_update, sub_type), 32, long_text, "" },
+                 { offsetof(lii_update, tenant), LI_Z, "a._:/=+-@ 9", "" } };
     lii_update u;
     char each[16];
     size_t i;
@@ -313,7 +320,8 @@ START_TEST(test_dur_53_an_execution_has_at_most_3000_operations)
         snprintf(id, sizeof id, "%d", i);
         ck_assert_str_eq(send_one(LII_TYPE_STEP, LII_ACT_SUCCEED, id), "");
     }
-    ck_assert_str_eq(send_one(LII_TYPE_STEP, LII_ACT_SUCCEED, "one-more"), "An execution can have at most 3000 operations.");
+    ck_assert_str_eq(send_one(LII_TYPE_STEP, LII_ACT_SUCCEED, "one-more"),
+                     "An execution can have at most 3000 operations.");
     ck_assert_uint_eq(x.n, 3000);
 }
 END_TEST
@@ -377,11 +385,13 @@ END_TEST
 START_TEST(test_dur_110_rows_of_older_builds_are_read)
 {
     /* seven numbers, and always ten texts */
-    static const char old[] = "\x0A\x05\0\x07\0\0\0\0\x02" "1\0\0\0\0\0\0\0\0";
+    static const char old[] = "\x0A\x05\0\x07\0\0\0\0\x02"
+                              "1\0\0\0\0\0\0\0\0";
 
     ck_assert_int_eq(lii_row_read(&x, lii_slice(old, sizeof old)), LI_OK);
     ck_assert_uint_eq(x.n, 1);
-    ck_assert(x.operations[0]->type == LII_TYPE_WAIT && x.operations[0]->due_ms == 7005 && lii_slice_is(x.operations[0]->id, "1"));
+    ck_assert(x.operations[0]->type == LII_TYPE_WAIT && x.operations[0]->due_ms == 7005 &&
+              lii_slice_is(x.operations[0]->id, "1"));
 }
 END_TEST
 
@@ -413,7 +423,7 @@ START_TEST(test_dur_110_events_join_the_last_row_while_it_is_short)
         lii_buf_clear(&out);
         row = lii_row_write(&x, &events, 1, &out);
         lii_events_fini(&events);
-        if (row.number == 1)             /* as the next life reads it */
+        if (row.number == 1) /* as the next life reads it */
             begin_stored();
         for (len = 0; n == 0 && len < out.len; len++)
             ck_assert_int_eq(lii_row_read(&x, lii_slice(out.data, len)), LI_E_CORRUPT);
@@ -453,7 +463,7 @@ START_TEST(test_dur_110_an_event_that_was_given_is_taken_in_as_it_will_be_read)
         ck_assert_int_eq(lii_events_add(&events, &e), LI_OK);
         ck_assert_int_eq(lii_execution_take(&x, &events), LI_OK);
         lii_events_fini(&events);
-        memset(text, 'b', 70000);        /* the caller's */
+        memset(text, 'b', 70000); /* the caller's */
         o = lii_operation_find(&x, lii_slice("123456789" + i, 1));
         ck_assert(o && lii_slice_is(o->id, (char[]){ (char)('1' + i), '\0' }));
         ck_assert(o->name.ptr && !o->sub_type.ptr && !o->parent_id.ptr && !o->error.ptr);
@@ -469,15 +479,20 @@ END_TEST
 Suite *suite_execution_rules(void);
 Suite *suite_execution_rules(void)
 {
-    const TTest *const tests[] = {
-        test_dur_47_an_action_is_taken_from_the_states_that_the_table_names, test_dur_47_options_that_an_action_needs_are_asked_for,
-        test_dur_48_an_id_occurs_once_in_a_batch_or_starts_and_ends, test_dur_49_what_an_operation_is_never_changes,
-        test_dur_50_a_failure_has_no_payload_and_a_success_no_error, test_dur_51_each_end_of_an_attempt_counts_it,
-        test_dur_52_ids_names_and_sub_types_have_their_lengths_and_signs, test_dur_53_an_execution_has_at_most_3000_operations, test_dur_60_dur_61_timers_end_in_their_order_and_not_before,
-        test_dur_30_the_whole_has_a_time_out_of_its_own, test_rows_of_events_give_back_what_was_written_and_refuse_any_other,
-        test_dur_110_rows_of_older_builds_are_read, test_dur_110_events_join_the_last_row_while_it_is_short,
-        test_dur_110_an_event_that_was_given_is_taken_in_as_it_will_be_read
-    };
+    const TTest *const tests[] = { test_dur_47_an_action_is_taken_from_the_states_that_the_table_names,
+                                   test_dur_47_options_that_an_action_needs_are_asked_for,
+                                   test_dur_48_an_id_occurs_once_in_a_batch_or_starts_and_ends,
+                                   test_dur_49_what_an_operation_is_never_changes,
+                                   test_dur_50_a_failure_has_no_payload_and_a_success_no_error,
+                                   test_dur_51_each_end_of_an_attempt_counts_it,
+                                   test_dur_52_ids_names_and_sub_types_have_their_lengths_and_signs,
+                                   test_dur_53_an_execution_has_at_most_3000_operations,
+                                   test_dur_60_dur_61_timers_end_in_their_order_and_not_before,
+                                   test_dur_30_the_whole_has_a_time_out_of_its_own,
+                                   test_rows_of_events_give_back_what_was_written_and_refuse_any_other,
+                                   test_dur_110_rows_of_older_builds_are_read,
+                                   test_dur_110_events_join_the_last_row_while_it_is_short,
+                                   test_dur_110_an_event_that_was_given_is_taken_in_as_it_will_be_read };
 
     return suite_of("execution_rules", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);
 }

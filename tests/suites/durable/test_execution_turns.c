@@ -49,7 +49,8 @@ static void open_life(li_handler handler)
 
     o.clock = virtual_clock;
     o.allocator = &wiping;
-    ck_assert_msg(open_file(here.n, &o.queue, &o.store, &err) == LI_OK && li_engine_new(&engine, &o, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(open_file(here.n, &o.queue, &o.store, &err) == LI_OK && li_engine_new(&engine, &o, &err) == LI_OK,
+                  "%s", err.text);
     ck_assert_int_eq(li_durable_add(engine, &err), LI_OK);
     spec.name = li_z("f");
     spec.handler = handler;
@@ -257,12 +258,10 @@ END_TEST
 Suite *suite_execution_turns(void);
 Suite *suite_execution_turns(void)
 {
-    const TTest *const tests[] = {
-        test_dur_75_an_answer_that_came_during_a_turn_begins_the_next,
-        test_dur_111_a_turn_that_was_cut_off_is_begun_again_though_nobody_has_answered,
-        test_dur_29_a_program_that_overran_keeps_what_it_was_given,
-        test_dur_101_a_handler_in_c_has_the_request_id_of_its_event_in_each_turn
-    };
+    const TTest *const tests[] = { test_dur_75_an_answer_that_came_during_a_turn_begins_the_next,
+                                   test_dur_111_a_turn_that_was_cut_off_is_begun_again_though_nobody_has_answered,
+                                   test_dur_29_a_program_that_overran_keeps_what_it_was_given,
+                                   test_dur_101_a_handler_in_c_has_the_request_id_of_its_event_in_each_turn };
 
     return suite_of("execution_turns", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);
 }

@@ -18,7 +18,8 @@ static int32_t wait_twice(li_invocation *invocation, void *environment, void *us
     (void)environment;
     (void)user;
     snprintf(turns + strlen(turns), sizeof turns - strlen(turns), "%s ", li_invocation_get_version(invocation));
-    if ((r = li_durable_wait(d, "a", 5 * LI_SECOND_NS)) != LI_DONE || (r = li_durable_wait(d, "b", 5 * LI_SECOND_NS)) != LI_DONE)
+    if ((r = li_durable_wait(d, "a", 5 * LI_SECOND_NS)) != LI_DONE ||
+        (r = li_durable_wait(d, "b", 5 * LI_SECOND_NS)) != LI_DONE)
         return r;
     li_invocation_respond(invocation, "1", 1);
     return LI_DONE;
@@ -133,7 +134,8 @@ Suite *suite_execution_versions(void);
 Suite *suite_execution_versions(void)
 {
     const TTest *const tests[] = { test_dur_4_an_event_sent_to_an_alias_stays_on_the_version_of_its_first_turn,
-                                   test_dur_4_the_version_is_found_in_the_store, test_dur_4_dur_98_an_execution_whose_version_is_removed_is_stopped };
+                                   test_dur_4_the_version_is_found_in_the_store,
+                                   test_dur_4_dur_98_an_execution_whose_version_is_removed_is_stopped };
 
     return suite_of("execution versions", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);
 }

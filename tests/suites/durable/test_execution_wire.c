@@ -97,7 +97,8 @@ static void end_turn(const char *answer)
 
 static li_status send(const char *with, const char *client_token, const char *updates)
 {
-    li_status status = li_durable_checkpoint(w.engine, arn, LI_Z, li_z(with), li_z(client_token), li_z(updates), keep, NULL, &err);
+    li_status status =
+        li_durable_checkpoint(w.engine, arn, LI_Z, li_z(with), li_z(client_token), li_z(updates), keep, NULL, &err);
 
     if (status == LI_OK)
         snprintf(token, sizeof token, "%s", text_of("CheckpointToken"));
@@ -110,16 +111,16 @@ START_TEST(test_dur_20_dur_21_dur_23_dur_107_a_turn_gets_its_execution_with_time
 {
     start("{\"n\":1.0}");
     ck_assert_str_eq(text_of("DurableExecutionArn"), arn);
-    check_contains(json, "\"ExecutionDetails\":{\"InputPayload\":\"{\\\"n\\\":1.0}\"}");   /* its bytes (DUR-107) */
+    check_contains(json, "\"ExecutionDetails\":{\"InputPayload\":\"{\\\"n\\\":1.0}\"}"); /* its bytes (DUR-107) */
     check_contains(json, "\"NextMarker\":\"\"");
     ck_assert_int_eq(send(token, NULL, WAIT_5), LI_OK);
     check_contains(json, "\"ScheduledEndTimestamp\":");
     check_contains(json, "\"Status\":\"STARTED\"");
-    ck_assert_ptr_nonnull(strchr(strstr(json, "ScheduledEndTimestamp"), '.'));               /* seconds here */
+    ck_assert_ptr_nonnull(strchr(strstr(json, "ScheduledEndTimestamp"), '.')); /* seconds here */
     end_turn("{\"Status\":\"PENDING\"}");
     advance_s(&w, 5);
     begin_turn();
-    check_contains(json, "\"UpdatedOperationIds\":[\"w\"]");                                 /* DUR-23 */
+    check_contains(json, "\"UpdatedOperationIds\":[\"w\"]"); /* DUR-23 */
     ck_assert_ptr_null(strchr(strstr(json, "ScheduledEndTimestamp"), '.'));
     end_turn("{\"Status\":\"SUCCEEDED\",\"Result\":\"\\\"done\\\"\"}");
     ck_assert_str_eq(last_said, "\"done\"");
@@ -171,17 +172,25 @@ END_TEST
 /* The table of DUR-26, and the three answers of DUR-25. */
 START_TEST(test_dur_25_dur_26_an_answer_that_breaks_the_rules_fails_the_execution)
 {
-    static const struct { const char *answer; int status; const char *said; } rows[] = {
+    static const struct {
+        const char *answer;
+        int status;
+        const char *said;
+    } rows[] = {
         { "{\"Status\":\"SUCCEEDED\",\"Result\":\"1\"}", LI_DURABLE_SUCCEEDED, "1" },
         { "{\"Status\":\"FAILED\",\"Error\":{\"ErrorType\":\"E\"}}", LI_DURABLE_FAILED, "{\"ErrorType\":\"E\"}" },
         { "[1]", LI_DURABLE_FAILED, "Invalid Status in invocation output." },
         { "{}", LI_DURABLE_FAILED, "Invalid Status in invocation output." },
         { "{\"Status\":\"DONE\"}", LI_DURABLE_FAILED, "Invalid Status in invocation output." },
-        { "{\"Status\":\"SUCCEEDED\",\"Error\":{}}", LI_DURABLE_FAILED, "Cannot provide an Error for SUCCEEDED status." },
+        { "{\"Status\":\"SUCCEEDED\",\"Error\":{}}", LI_DURABLE_FAILED,
+          "Cannot provide an Error for SUCCEEDED status." },
         { "{\"Status\":\"FAILED\",\"Result\":\"1\"}", LI_DURABLE_FAILED, "Cannot provide a Result for FAILED status." },
-        { "{\"Status\":\"SUCCEEDED\",\"Result\":{\"n\":1}}", LI_DURABLE_FAILED, "The Result in invocation output must be a string." },
-        { "{\"Status\":\"FAILED\",\"Error\":\"no\"}", LI_DURABLE_FAILED, "The Error in invocation output must be an object" },
-        { "{\"Status\":\"FAILED\",\"Error\":{\"StackTrace\":[1]}}", LI_DURABLE_FAILED, "The Error in invocation output must be an object" },
+        { "{\"Status\":\"SUCCEEDED\",\"Result\":{\"n\":1}}", LI_DURABLE_FAILED,
+          "The Result in invocation output must be a string." },
+        { "{\"Status\":\"FAILED\",\"Error\":\"no\"}", LI_DURABLE_FAILED,
+          "The Error in invocation output must be an object" },
+        { "{\"Status\":\"FAILED\",\"Error\":{\"StackTrace\":[1]}}", LI_DURABLE_FAILED,
+          "The Error in invocation output must be an object" },
         { "{\"Status\":\"FAILED\",\"Error\":null,\"Result\":null}", LI_DURABLE_FAILED, "" }
     };
     size_t i;
@@ -189,7 +198,8 @@ START_TEST(test_dur_25_dur_26_an_answer_that_breaks_the_rules_fails_the_executio
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         start("1");
         end_turn(rows[i].answer);
-        ck_assert_msg(last_status == rows[i].status && strstr(last_said, rows[i].said), "%s: %s", rows[i].answer, last_said);
+        ck_assert_msg(last_status == rows[i].status && strstr(last_said, rows[i].said), "%s: %s", rows[i].answer,
+                      last_said);
     }
 }
 END_TEST
@@ -207,7 +217,7 @@ START_TEST(test_dur_26_only_the_third_pending_in_a_row_with_nothing_pending_fail
 {
     start("1");
     return_pending_with_nothing_pending(2);
-    li_respond_error(turn, "Runtime.ExitError", "gone");     /* any other outcome ends the row */
+    li_respond_error(turn, "Runtime.ExitError", "gone"); /* any other outcome ends the row */
     advance_s(&w, 1);
     begin_turn();
     return_pending_with_nothing_pending(2);
@@ -253,12 +263,12 @@ START_TEST(test_dur_40_dur_42_a_token_is_good_for_one_checkpoint_of_one_turn)
     ck_assert_str_eq(err.text, "Checkpoint token is not valid for the durable execution ARN");
     snprintf(first, sizeof first, "%s", token);
     end_turn("{\"Status\":\"PENDING\"}");
-    ck_assert_int_eq(send(first, NULL, NULL), LI_E_INVALID);      /* of an earlier turn */
+    ck_assert_int_eq(send(first, NULL, NULL), LI_E_INVALID); /* of an earlier turn */
     advance_s(&w, 5);
     begin_turn();
     ck_assert_int_eq(send(first, NULL, NULL), LI_E_INVALID);
     end_turn("{\"Status\":\"SUCCEEDED\"}");
-    ck_assert_int_eq(send(token, NULL, NULL), LI_E_INVALID);      /* of a closed execution */
+    ck_assert_int_eq(send(token, NULL, NULL), LI_E_INVALID); /* of a closed execution */
 }
 END_TEST
 
@@ -279,7 +289,9 @@ END_TEST
 /* A member of another type is not left out: what the function wanted to keep would be lost, and nobody would know. */
 START_TEST(test_dur_41_a_member_of_another_type_is_refused)
 {
-    static const struct { const char *updates, *said; } rows[] = {
+    static const struct {
+        const char *updates, *said;
+    } rows[] = {
         { A_STEP("\"Payload\":5"), "Payload of an update must be a string." },
         { A_STEP("\"Name\":{}"), "Name of an update must be a string." },
         { A_STEP("\"Name\":\"\\u00e9\""), "Name of an update must be printable ASCII characters." },
@@ -287,32 +299,46 @@ START_TEST(test_dur_41_a_member_of_another_type_is_refused)
         { A_STEP("\"Error\":\"no\""), "Error of an update must be an object." },
         { A_STEP("\"Error\":{\"ErrorType\":5}"), "Error of an update must be an object whose ErrorType" },
         { A_STEP("\"StepOptions\":[]"), "StepOptions of an update must be an object." },
-        { "[{\"Id\":\"w\",\"Type\":\"WAIT\",\"Action\":\"START\",\"WaitOptions\":{\"WaitSeconds\":1.5}}]", "WaitSeconds of an update must be a non-negative whole number" },
-        { "[{\"Id\":\"w\",\"Type\":\"CALLBACK\",\"Action\":\"START\",\"CallbackOptions\":{\"TimeoutSeconds\":-1}}]", "TimeoutSeconds of an update" },
-        { "[{\"Id\":\"w\",\"Type\":\"CALLBACK\",\"Action\":\"START\",\"CallbackOptions\":{\"TimeoutSeconds\":100000000}}]", "between 0 and 99999999" },
+        { "[{\"Id\":\"w\",\"Type\":\"WAIT\",\"Action\":\"START\",\"WaitOptions\":{\"WaitSeconds\":1.5}}]",
+          "WaitSeconds of an update must be a non-negative whole number" },
+        { "[{\"Id\":\"w\",\"Type\":\"CALLBACK\",\"Action\":\"START\",\"CallbackOptions\":{\"TimeoutSeconds\":-1}}]",
+          "TimeoutSeconds of an update" },
+        { "[{\"Id\":\"w\",\"Type\":\"CALLBACK\",\"Action\":\"START\",\"CallbackOptions\":{\"TimeoutSeconds\":100000000}}]",
+          "between 0 and 99999999" },
         { AN_INVOKE("\"FunctionName\":\"a b\""), "Invalid function ARN 'a b'" },
-        { AN_INVOKE("\"FunctionName\":\"arn:aws:lambda:us-east-1:123456789012:function:g\""), "Cannot start a CHAINED_INVOKE on a function in another account." },
-        { AN_INVOKE("\"FunctionName\":\"arn:aws:lambda:eu-west-1:000000000000:function:g\""), "Cannot start a CHAINED_INVOKE on a function in another region." },
-        { AN_INVOKE("\"FunctionName\":\"g\",\"ClientContext\":\"%%\""), "ClientContext must be a valid Base64-encoded JSON object" }
+        { AN_INVOKE("\"FunctionName\":\"arn:aws:lambda:us-east-1:123456789012:function:g\""),
+          "Cannot start a CHAINED_INVOKE on a function in another account." },
+        { AN_INVOKE("\"FunctionName\":\"arn:aws:lambda:eu-west-1:000000000000:function:g\""),
+          "Cannot start a CHAINED_INVOKE on a function in another region." },
+        { AN_INVOKE("\"FunctionName\":\"g\",\"ClientContext\":\"%%\""),
+          "ClientContext must be a valid Base64-encoded JSON object" }
     };
     size_t i;
 
     start("1");
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++)
-        ck_assert_msg(send(token, NULL, rows[i].updates) == LI_E_INVALID && strstr(err.text, rows[i].said), "%s: %s", rows[i].updates, err.text);
-    ck_assert_int_eq(send(token, NULL, "[{\"Id\":\"a\",\"Type\":\"STEP\",\"Action\":\"START\",\"Name\":null,\"StepOptions\":null}]"), LI_OK);
+        ck_assert_msg(send(token, NULL, rows[i].updates) == LI_E_INVALID && strstr(err.text, rows[i].said), "%s: %s",
+                      rows[i].updates, err.text);
+    ck_assert_int_eq(
+        send(token, NULL, "[{\"Id\":\"a\",\"Type\":\"STEP\",\"Action\":\"START\",\"Name\":null,\"StepOptions\":null}]"),
+        LI_OK);
     end_turn("{\"Status\":\"SUCCEEDED\"}");
 }
 END_TEST
 
 START_TEST(test_dur_81_dur_82_a_target_that_cannot_be_invoked_fails_its_operation_alone)
 {
-    static const struct { const char *target, *payload, *said; } rows[] = {
-        { "f", "1", "{\"ErrorType\":\"InvalidParameterValueException\",\"ErrorMessage\":\"You cannot invoke a durable function using an unqualified ARN.\"}" },
+    static const struct {
+        const char *target, *payload, *said;
+    } rows[] = {
+        { "f", "1",
+          "{\"ErrorType\":\"InvalidParameterValueException\",\"ErrorMessage\":\"You cannot invoke a durable function using an unqualified ARN.\"}" },
         { "function:f", "1", "You cannot invoke a durable function using an unqualified ARN." },
         { "000000000000:f", "1", "You cannot invoke a durable function using an unqualified ARN." },
-        { "none", "1", "\"ErrorMessage\":\"Function not found: arn:aws:lambda:us-east-1:000000000000:function:none:$LATEST\"" },
-        { "none:live", "1", "\"ErrorMessage\":\"Function not found: arn:aws:lambda:us-east-1:000000000000:function:none:live\"" },
+        { "none", "1",
+          "\"ErrorMessage\":\"Function not found: arn:aws:lambda:us-east-1:000000000000:function:none:$LATEST\"" },
+        { "none:live", "1",
+          "\"ErrorMessage\":\"Function not found: arn:aws:lambda:us-east-1:000000000000:function:none:live\"" },
         { "plain", "{", "InvalidRequestContentException" }
     };
     char updates[300];
@@ -321,8 +347,10 @@ START_TEST(test_dur_81_dur_82_a_target_that_cannot_be_invoked_fails_its_operatio
     add_function(w.engine, "plain", echo, NULL);
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         start("1");
-        snprintf(updates, sizeof updates, "[{\"Id\":\"a\",\"Type\":\"CHAINED_INVOKE\",\"Action\":\"START\",\"Payload\":\"%s\",\"ChainedInvokeOptions\":{\"FunctionName\":\"%s\"}}]",
-                 rows[i].payload, rows[i].target);
+        snprintf(
+            updates, sizeof updates,
+            "[{\"Id\":\"a\",\"Type\":\"CHAINED_INVOKE\",\"Action\":\"START\",\"Payload\":\"%s\",\"ChainedInvokeOptions\":{\"FunctionName\":\"%s\"}}]",
+            rows[i].payload, rows[i].target);
         ck_assert_msg(send(token, NULL, updates) == LI_OK, "%s", err.text);
         end_turn("{\"Status\":\"PENDING\"}");
         begin_turn();
@@ -354,10 +382,13 @@ END_TEST
 START_TEST(test_dur_41_of_updates_one_of_which_is_wrong_none_happens)
 {
     start("1");
-    ck_assert_int_eq(send(token, NULL, "[{\"Id\":\"a\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\"},{\"Id\":\"b\",\"Type\":\"WAIT\",\"Action\":\"CANCEL\"}]"),
-                     LI_E_INVALID);
+    ck_assert_int_eq(
+        send(
+            token, NULL,
+            "[{\"Id\":\"a\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\"},{\"Id\":\"b\",\"Type\":\"WAIT\",\"Action\":\"CANCEL\"}]"),
+        LI_E_INVALID);
     check_contains(err.text, "Cannot cancel a WAIT");
-    ck_assert_int_eq(send(token, NULL, NULL), LI_OK);             /* the token was not used */
+    ck_assert_int_eq(send(token, NULL, NULL), LI_OK); /* the token was not used */
     check_contains(json, "\"Operations\":[]");
     end_turn("{\"Status\":\"SUCCEEDED\"}");
 }
@@ -395,7 +426,8 @@ END_TEST
 START_TEST(test_dur_27_dur_46_an_update_of_the_execution_ends_it)
 {
     start("1");
-    ck_assert_int_eq(send(token, NULL, "[{\"Id\":\"e\",\"Type\":\"EXECUTION\",\"Action\":\"SUCCEED\",\"Payload\":\"7\"}]"), LI_OK);
+    ck_assert_int_eq(
+        send(token, NULL, "[{\"Id\":\"e\",\"Type\":\"EXECUTION\",\"Action\":\"SUCCEED\",\"Payload\":\"7\"}]"), LI_OK);
     check_lacks(json, "CheckpointToken");
     ck_assert_str_eq(last_said, "7");
     end_turn("{\"Status\":\"SUCCEEDED\",\"Result\":\"\"}");
@@ -406,8 +438,12 @@ END_TEST
 START_TEST(test_dur_24_dur_93_the_state_comes_in_pages_without_children_of_what_has_ended)
 {
     start("1");
-    ck_assert_int_eq(send(token, NULL, "[{\"Id\":\"c\",\"Type\":\"CONTEXT\",\"Action\":\"START\"},{\"Id\":\"i\",\"ParentId\":\"c\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\"},"
-                                       "{\"Id\":\"c\",\"Type\":\"CONTEXT\",\"Action\":\"SUCCEED\"},{\"Id\":\"s\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\"}]"), LI_OK);
+    ck_assert_int_eq(
+        send(
+            token, NULL,
+            "[{\"Id\":\"c\",\"Type\":\"CONTEXT\",\"Action\":\"START\"},{\"Id\":\"i\",\"ParentId\":\"c\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\"},"
+            "{\"Id\":\"c\",\"Type\":\"CONTEXT\",\"Action\":\"SUCCEED\"},{\"Id\":\"s\",\"Type\":\"STEP\",\"Action\":\"SUCCEED\"}]"),
+        LI_OK);
     ck_assert_int_eq(li_durable_state(w.engine, arn, LI_Z, li_z(token), li_z(NULL), 1, keep, NULL, &err), LI_OK);
     check_contains(json, "\"Id\":\"c\"");
     ck_assert_str_eq(text_of("NextMarker"), "1");
@@ -481,14 +517,16 @@ START_TEST(test_dur_80_a_durable_function_that_is_invoked_with_nothing_gets_no_i
     spec.flags = LI_FUNCTION_DURABLE;
     ck_assert_int_eq(li_function_register(w.engine, &spec, NULL, &err), LI_OK);
     start("1");
-    ck_assert_int_eq(send(token, NULL, "[{\"Id\":\"i\",\"Type\":\"CHAINED_INVOKE\",\"Action\":\"START\","
-                                       "\"ChainedInvokeOptions\":{\"FunctionName\":\"invoked:$LATEST\"}}]"), LI_OK);
+    ck_assert_int_eq(send(token, NULL,
+                          "[{\"Id\":\"i\",\"Type\":\"CHAINED_INVOKE\",\"Action\":\"START\","
+                          "\"ChainedInvokeOptions\":{\"FunctionName\":\"invoked:$LATEST\"}}]"),
+                     LI_OK);
     end_turn("{\"Status\":\"PENDING\"}");
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     ck_assert_int_eq(li_next(w.engine, "invoked", LI_Z, 0, &turn), LI_OK);
     payload = li_invocation_get_payload(turn, &len);
     keep(NULL, payload, len);
-    check_contains(json, "\"ExecutionDetails\":{}");        /* AWS's SDK for Java makes null of it, and an object of {} */
+    check_contains(json, "\"ExecutionDetails\":{}"); /* AWS's SDK for Java makes null of it, and an object of {} */
     end_turn("{\"Status\":\"SUCCEEDED\"}");
     begin_turn();
     end_turn("{\"Status\":\"SUCCEEDED\"}");
@@ -511,15 +549,23 @@ Suite *suite_execution_wire(void)
 {
     const TTest *const tests[] = {
         test_dur_20_dur_21_dur_23_dur_107_a_turn_gets_its_execution_with_times_in_milliseconds,
-        test_dur_25_dur_26_an_answer_that_breaks_the_rules_fails_the_execution, test_dur_29_a_turn_that_fails_is_repeated_four_times,
+        test_dur_25_dur_26_an_answer_that_breaks_the_rules_fails_the_execution,
+        test_dur_29_a_turn_that_fails_is_repeated_four_times,
         test_dur_26_only_the_third_pending_in_a_row_with_nothing_pending_fails_the_execution,
-        test_dur_40_dur_42_a_token_is_good_for_one_checkpoint_of_one_turn, test_dur_41_of_updates_one_of_which_is_wrong_none_happens,
-        test_dur_43_a_lost_answer_is_given_again_and_nothing_is_done_twice, test_dur_44_dur_45_an_empty_checkpoint_asks_for_what_is_new,
-        test_dur_27_dur_46_an_update_of_the_execution_ends_it, test_dur_24_dur_93_the_state_comes_in_pages_without_children_of_what_has_ended,
-        test_dur_63_times_for_functions_are_on_the_clock_of_their_machine, test_dur_83_a_function_that_is_invoked_learns_whose_work_it_is_and_what_its_client_says,
-        test_dur_42_a_token_has_the_signs_that_the_model_lets_it_have, test_dur_41_a_member_of_another_type_is_refused,
-        test_dur_81_dur_82_a_target_that_cannot_be_invoked_fails_its_operation_alone, test_dur_10_the_result_of_an_execution_that_nobody_waits_for_has_a_megabyte,
-        test_dur_80_a_durable_function_that_is_invoked_with_nothing_gets_no_input, test_dur_20_an_execution_with_a_name_is_found_by_the_end_of_its_arn,
+        test_dur_40_dur_42_a_token_is_good_for_one_checkpoint_of_one_turn,
+        test_dur_41_of_updates_one_of_which_is_wrong_none_happens,
+        test_dur_43_a_lost_answer_is_given_again_and_nothing_is_done_twice,
+        test_dur_44_dur_45_an_empty_checkpoint_asks_for_what_is_new,
+        test_dur_27_dur_46_an_update_of_the_execution_ends_it,
+        test_dur_24_dur_93_the_state_comes_in_pages_without_children_of_what_has_ended,
+        test_dur_63_times_for_functions_are_on_the_clock_of_their_machine,
+        test_dur_83_a_function_that_is_invoked_learns_whose_work_it_is_and_what_its_client_says,
+        test_dur_42_a_token_has_the_signs_that_the_model_lets_it_have,
+        test_dur_41_a_member_of_another_type_is_refused,
+        test_dur_81_dur_82_a_target_that_cannot_be_invoked_fails_its_operation_alone,
+        test_dur_10_the_result_of_an_execution_that_nobody_waits_for_has_a_megabyte,
+        test_dur_80_a_durable_function_that_is_invoked_with_nothing_gets_no_input,
+        test_dur_20_an_execution_with_a_name_is_found_by_the_end_of_its_arn,
         test_dur_101_each_turn_has_a_request_id_of_its_own
     };
 

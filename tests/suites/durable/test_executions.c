@@ -88,8 +88,9 @@ static int32_t write_event(void *user, const li_durable_event *e)
         snprintf(more + strlen(more), sizeof more - strlen(more), " = %.*s", (int)e->payload.len, e->payload.ptr);
     if (e->error.ptr)
         snprintf(more + strlen(more), sizeof more - strlen(more), " ! %.*s", (int)e->error.len, e->error.ptr);
-    snprintf(history + len, sizeof history - len, "%u %s%s%.*s%s\n", (unsigned)((e->time_ms - first_ms) / 1000), li_durable_event_name(e->kind),
-             e->name.ptr ? " " : "", (int)e->name.len, e->name.ptr ? e->name.ptr : "", more);
+    snprintf(history + len, sizeof history - len, "%u %s%s%.*s%s\n", (unsigned)((e->time_ms - first_ms) / 1000),
+             li_durable_event_name(e->kind), e->name.ptr ? " " : "", (int)e->name.len, e->name.ptr ? e->name.ptr : "",
+             more);
     return 0;
 }
 
@@ -117,7 +118,8 @@ static int32_t compute_and_wait(li_invocation *invocation, void *environment, vo
 
     (void)environment;
     n_turns++;
-    if ((r = li_durable_step(d, "compute", charge, user, &result)) != LI_DONE || (r = li_durable_wait(d, "pause", 2 * LI_SECOND_NS)) != LI_DONE)
+    if ((r = li_durable_step(d, "compute", charge, user, &result)) != LI_DONE ||
+        (r = li_durable_wait(d, "pause", 2 * LI_SECOND_NS)) != LI_DONE)
         return r;
     li_invocation_respond(invocation, result.ptr, result.len);
     return LI_DONE;
@@ -200,14 +202,15 @@ START_TEST(test_dur_102_a_step_is_tried_again_as_the_policy_says)
     add_durable(w.engine, "f", try_again, NULL);
     start("f", "1");
     advance_s(&w, 60);
-    ck_assert_str_eq(read_history(), "0 ExecutionStarted = 1\n"
-                                     "0 StepStarted call\n"
-                                     "0 StepFailed call attempt 1 60s ! {\"ErrorType\":\"Boom\",\"ErrorMessage\":\"as told\"}\n"
-                                     "0 InvocationCompleted\n"
-                                     "60 StepStarted call\n"
-                                     "60 StepSucceeded call attempt 2 = \"at last\"\n"
-                                     "60 InvocationCompleted\n"
-                                     "60 ExecutionSucceeded = \"at last\"\n");
+    ck_assert_str_eq(read_history(),
+                     "0 ExecutionStarted = 1\n"
+                     "0 StepStarted call\n"
+                     "0 StepFailed call attempt 1 60s ! {\"ErrorType\":\"Boom\",\"ErrorMessage\":\"as told\"}\n"
+                     "0 InvocationCompleted\n"
+                     "60 StepStarted call\n"
+                     "60 StepSucceeded call attempt 2 = \"at last\"\n"
+                     "60 InvocationCompleted\n"
+                     "60 ExecutionSucceeded = \"at last\"\n");
 }
 END_TEST
 
@@ -251,7 +254,8 @@ START_TEST(test_dur_71_dur_72_a_callback_is_answered_by_its_id_alone)
     start("f", "1");
     ck_assert_int_eq(n_waiting, 1);
     advance_s(&w, 5);
-    ck_assert_int_eq(li_durable_answer(w.engine, waits_for[0], LI_Z, LI_DURABLE_SUCCEED, "as it is", LI_Z, &err), LI_OK);
+    ck_assert_int_eq(li_durable_answer(w.engine, waits_for[0], LI_Z, LI_DURABLE_SUCCEED, "as it is", LI_Z, &err),
+                     LI_OK);
     li_engine_run_until_idle(w.engine, NULL);
     ck_assert_str_eq(last_result, "as it is");
     ck_assert_int_eq(li_durable_answer(w.engine, waits_for[0], LI_Z, LI_DURABLE_SUCCEED, "1", LI_Z, &err), LI_E_STATE);
@@ -273,7 +277,7 @@ START_TEST(test_dur_73_heartbeats_keep_a_callback_alive_until_its_time_out)
     }
     advance_s(&w, 14);
     ck_assert_int_eq(n_ended, 0);
-    ck_assert_int_eq(n_waiting, 1);      /* a heartbeat is no reason to run */
+    ck_assert_int_eq(n_waiting, 1); /* a heartbeat is no reason to run */
     advance_s(&w, 1);
     ck_assert_int_eq(last_status, LI_DURABLE_FAILED);
     check_contains(last_result, "Callback.Timeout");
@@ -425,7 +429,9 @@ START_TEST(test_branches_wait_at_the_same_time)
     advance_s(&w, 20);
     ck_assert_str_eq(last_result, "\"both\"");
     ck_assert_int_eq(n_charged, 2);
-    check_contains(read_history(), "10 ContextSucceeded a = \"done\"\n10 InvocationCompleted\n20 WaitSucceeded then 20s\n20 ContextSucceeded b");
+    check_contains(
+        read_history(),
+        "10 ContextSucceeded a = \"done\"\n10 InvocationCompleted\n20 WaitSucceeded then 20s\n20 ContextSucceeded b");
 }
 END_TEST
 
@@ -446,7 +452,7 @@ START_TEST(test_dur_3_dur_6_dur_7_a_name_starts_one_execution)
     advance_s(&w, 2);
     ck_assert_int_eq(n_ended, 2);
     ck_assert_int_eq(start_by("f", "1", "order-1"), LI_OK);
-    ck_assert_int_eq(n_ended, 3);        /* its result at once */
+    ck_assert_int_eq(n_ended, 3); /* its result at once */
     ck_assert_int_eq(start_by("f", "2", "order-1"), LI_E_CONFLICT);
     ck_assert_int_eq(start_by("f", "1", "a/b"), LI_E_VALIDATION);
     ck_assert_int_eq(start_by("echo", "1", NULL), LI_E_INVALID);
@@ -489,11 +495,13 @@ START_TEST(test_dur_30_an_execution_has_a_time_out_that_ends_what_it_waits_for)
     ck_assert_int_eq(last_status, LI_DURABLE_TIMED_OUT);
     check_contains(read_history(), "10 ExecutionTimedOut");
     ck_assert_str_eq(last_result, "{\"ErrorMessage\":\"Execution timed out after 10 seconds.\"}");
-    add_chain("parent", "f");            /* DUR-81 */
+    add_chain("parent", "f"); /* DUR-81 */
     start("parent", "1");
     advance_s(&w, 10);
     ck_assert_int_eq(last_status, LI_DURABLE_FAILED);
-    ck_assert_str_eq(last_result, "{\"ErrorType\":\"ChainedInvoke.Timeout\",\"ErrorMessage\":\"CHAINED_INVOKE timed out after 10 seconds.\"}");
+    ck_assert_str_eq(
+        last_result,
+        "{\"ErrorType\":\"ChainedInvoke.Timeout\",\"ErrorMessage\":\"CHAINED_INVOKE timed out after 10 seconds.\"}");
 }
 END_TEST
 
@@ -539,7 +547,7 @@ START_TEST(test_dur_96_ended_executions_are_forgotten_after_their_retention_or_b
     ck_assert_int_eq(start_by("f", "1", "one"), LI_OK);
     ck_assert_str_eq(arn, first);
     advance_s(&w, 2 * 86400);
-    ck_assert_int_eq(start_by("f", "2", "one"), LI_OK);          /* its name is free again */
+    ck_assert_int_eq(start_by("f", "2", "one"), LI_OK); /* its name is free again */
     ck_assert_str_ne(arn, first);
     ck_assert_int_eq(li_durable_history(w.engine, first, LI_Z, write_event, NULL, &err), LI_E_NOT_FOUND);
     advance_s(&w, 2);
@@ -579,7 +587,7 @@ START_TEST(test_dur_98_a_deleted_function_stops_its_executions)
     ck_assert_int_eq(li_function_remove(w.engine, "f", LI_Z, &err), LI_OK);
     ck_assert_int_eq(last_status, LI_DURABLE_STOPPED);
     check_contains(last_result, "function-deleted");
-    add_durable(w.engine, "f", compute_and_wait, NULL);          /* another of the name: it gets no turns of the one before */
+    add_durable(w.engine, "f", compute_and_wait, NULL); /* another of the name: it gets no turns of the one before */
     advance_s(&w, 1000);
     ck_assert_int_eq(n_turns, 0);
 }
@@ -594,7 +602,9 @@ static void open_life(li_clock *clock)
 
     file.path = li_z(file_of(here.n, ""));
     o.clock = clock;
-    ck_assert_msg(li_sqlite_open(&file, &o.queue, &o.store, &err) == LI_OK && li_engine_new(&w.engine, &o, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_sqlite_open(&file, &o.queue, &o.store, &err) == LI_OK &&
+                      li_engine_new(&w.engine, &o, &err) == LI_OK,
+                  "%s", err.text);
     ck_assert_int_eq(li_durable_add(w.engine, &err), LI_OK);
     add_durable(w.engine, "f", compute_and_wait, NULL);
 }
@@ -653,11 +663,13 @@ START_TEST(test_dur_110_dur_111_what_was_written_goes_on_after_a_crash_at_any_wr
 }
 END_TEST
 
-static li_status (*put_at_once)(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user, li_error *error);
+static li_status (*put_at_once)(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
+                                li_error *error);
 static int n_put;
 
 /* Other threads have come that far while this one was about to put its first event. */
-static li_status put_late(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user, li_error *error)
+static li_status put_late(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
+                          li_error *error)
 {
     if (n_put++ == 0)
         ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
@@ -766,7 +778,8 @@ static int32_t answer_and_stop(li_invocation *invocation, void *environment, voi
 static int32_t invoke_two(li_invocation *invocation, void *environment, void *user)
 {
     li_durable *d = li_durable_of(invocation);
-    int32_t first = li_durable_invoke(d, "first", "stops", li_z("1"), NULL), second = li_durable_invoke(d, "second", "answers", li_z("1"), NULL);
+    int32_t first = li_durable_invoke(d, "first", "stops", li_z("1"), NULL),
+            second = li_durable_invoke(d, "second", "answers", li_z("1"), NULL);
 
     (void)environment, (void)user;
     return first == LI_DONE ? second : first;
@@ -866,20 +879,32 @@ Suite *suite_executions(void);
 Suite *suite_executions(void)
 {
     const TTest *const tests[] = {
-        test_dur_100_dur_101_a_step_and_a_wait_have_the_history_of_the_service, test_dur_102_a_step_is_tried_again_as_the_policy_says,
-        test_dur_102_a_step_whose_attempts_are_over_fails_the_execution, test_dur_47_a_handler_may_go_on_after_a_call_that_was_refused,
+        test_dur_100_dur_101_a_step_and_a_wait_have_the_history_of_the_service,
+        test_dur_102_a_step_is_tried_again_as_the_policy_says,
+        test_dur_102_a_step_whose_attempts_are_over_fails_the_execution,
+        test_dur_47_a_handler_may_go_on_after_a_call_that_was_refused,
         test_dur_71_dur_72_a_callback_is_answered_by_its_id_alone,
-        test_dur_28_what_wakes_an_execution_in_its_turn_starts_the_next, test_dur_12_age_and_retries_of_events_are_not_for_turns,
-        test_dur_73_heartbeats_keep_a_callback_alive_until_its_time_out, test_dur_80_dur_81_dur_82_functions_are_invoked_while_the_execution_sleeps,
-        test_dur_83_a_chain_that_calls_itself_is_stopped, test_branches_wait_at_the_same_time, test_dur_3_dur_6_dur_7_a_name_starts_one_execution,
+        test_dur_28_what_wakes_an_execution_in_its_turn_starts_the_next,
+        test_dur_12_age_and_retries_of_events_are_not_for_turns,
+        test_dur_73_heartbeats_keep_a_callback_alive_until_its_time_out,
+        test_dur_80_dur_81_dur_82_functions_are_invoked_while_the_execution_sleeps,
+        test_dur_83_a_chain_that_calls_itself_is_stopped,
+        test_branches_wait_at_the_same_time,
+        test_dur_3_dur_6_dur_7_a_name_starts_one_execution,
         test_dur_6_a_start_that_the_queue_refuses_leaves_its_name_free,
-        test_dur_2_any_invocation_of_a_durable_function_is_an_execution, test_dur_30_an_execution_has_a_time_out_that_ends_what_it_waits_for,
-        test_dur_94_a_stopped_execution_ends_at_once_and_once, test_dur_11_a_failed_execution_goes_to_the_destination_once,
-        test_dur_96_ended_executions_are_forgotten_after_their_retention_or_by_request, test_dur_96_who_looks_finds_none_whose_retention_is_over,
+        test_dur_2_any_invocation_of_a_durable_function_is_an_execution,
+        test_dur_30_an_execution_has_a_time_out_that_ends_what_it_waits_for,
+        test_dur_94_a_stopped_execution_ends_at_once_and_once,
+        test_dur_11_a_failed_execution_goes_to_the_destination_once,
+        test_dur_96_ended_executions_are_forgotten_after_their_retention_or_by_request,
+        test_dur_96_who_looks_finds_none_whose_retention_is_over,
         test_dur_98_a_deleted_function_stops_its_executions,
-        test_dur_111_an_execution_goes_on_in_the_next_process, test_dur_110_dur_111_what_was_written_goes_on_after_a_crash_at_any_write,
-        test_dur_28_an_execution_that_begins_with_the_engine_has_one_event, test_dur_113_the_same_seed_gives_the_same_history,
-        test_dur_29_a_turn_that_timed_out_adds_nothing_to_its_execution, test_dur_29_a_function_that_cannot_be_loaded_fails_its_turns,
+        test_dur_111_an_execution_goes_on_in_the_next_process,
+        test_dur_110_dur_111_what_was_written_goes_on_after_a_crash_at_any_write,
+        test_dur_28_an_execution_that_begins_with_the_engine_has_one_event,
+        test_dur_113_the_same_seed_gives_the_same_history,
+        test_dur_29_a_turn_that_timed_out_adds_nothing_to_its_execution,
+        test_dur_29_a_function_that_cannot_be_loaded_fails_its_turns,
         test_dur_84_a_function_that_was_not_invoked_as_the_engine_stopped_is_when_it_runs_again,
         test_dur_9_an_engine_ends_while_somebody_waits_for_an_execution
     };

@@ -42,12 +42,18 @@ static int32_t call(li_durable *d, char kind, char *name, const char **at)
 
     o.created = note_callback;
     switch (kind) {
-    case 's': return li_durable_step(d, name, work, name, NULL);
-    case 'w': return li_durable_wait(d, name, 3600 * LI_SECOND_NS);
-    case 'c': return li_durable_callback(d, name, &o, NULL);
-    case 'i': return li_durable_invoke(d, name, "shipping", li_z("1"), NULL);
-    case 't': return li_engine_now_ms(w.engine) / 43200000 % 2 ? li_durable_step(d, "evening", work, "", NULL) : li_durable_step(d, "morning", work, "", NULL);
-    default:                             /* a child that is known need not run: its calls are stepped over */
+    case 's':
+        return li_durable_step(d, name, work, name, NULL);
+    case 'w':
+        return li_durable_wait(d, name, 3600 * LI_SECOND_NS);
+    case 'c':
+        return li_durable_callback(d, name, &o, NULL);
+    case 'i':
+        return li_durable_invoke(d, name, "shipping", li_z("1"), NULL);
+    case 't':
+        return li_engine_now_ms(w.engine) / 43200000 % 2 ? li_durable_step(d, "evening", work, "", NULL)
+                                                         : li_durable_step(d, "morning", work, "", NULL);
+    default: /* a child that is known need not run: its calls are stepped over */
         r = li_durable_child(d, name, follow, at, NULL);
         *at = strchr(strstr(plan, name), '}') + 1;
         return r;
@@ -109,7 +115,8 @@ static void record(const char *what, unsigned hours, const char *query)
     li_error err = LI_ERROR_INIT;
 
     plan = what;
-    ck_assert_msg(li_durable_start(w.engine, "f", LI_Z, "{\"order\":1}", LI_Z, NULL, arn, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_durable_start(w.engine, "f", LI_Z, "{\"order\":1}", LI_Z, NULL, arn, &err) == LI_OK, "%s",
+                  err.text);
     li_engine_run_until_idle(w.engine, NULL);
     advance_s(&w, hours * 3600 + 1);
     out += sprintf(out, "/2025-12-01/durable-executions/");
@@ -136,13 +143,17 @@ static const struct difference {
     unsigned hours;
 } differences[] = {
     { "s:charge w:cool-off s:ship", "s:charge w:cool-off s:ship", "", 1 },
-    { "s:charge w:cool-off s:ship", "s:bill w:cool-off s:ship", "event 2: StepStarted \"charge\" expected, got \"bill\"", 1 },
-    { "s:charge s:reserve w:cool-off", "s:reserve s:charge w:cool-off", "event 2: StepStarted \"charge\" expected, got \"reserve\"", 1 },
-    { "s:charge s:reserve w:cool-off", "s:charge w:cool-off", "event 4: StepStarted \"reserve\" expected, got WaitStarted \"cool-off\"", 1 },
+    { "s:charge w:cool-off s:ship", "s:bill w:cool-off s:ship",
+      "event 2: StepStarted \"charge\" expected, got \"bill\"", 1 },
+    { "s:charge s:reserve w:cool-off", "s:reserve s:charge w:cool-off",
+      "event 2: StepStarted \"charge\" expected, got \"reserve\"", 1 },
+    { "s:charge s:reserve w:cool-off", "s:charge w:cool-off",
+      "event 4: StepStarted \"reserve\" expected, got WaitStarted \"cool-off\"", 1 },
     { "s:charge s:reserve", "s:charge", "event 4: StepStarted \"reserve\" expected, got ExecutionSucceeded", 1 },
     { "s:charge", "s:charge s:reserve", "event 5: ExecutionSucceeded expected, got StepStarted \"reserve\"", 1 },
-    { "s:charge w:cool-off", "s:charge w:cool-off s:reserve", "", 0 },         /* it sleeps: what comes then is free */
-    { "s:charge w:cool-off", "s:charge s:reserve w:cool-off", "event 4: WaitStarted \"cool-off\" expected, got StepStarted \"reserve\"", 0 },
+    { "s:charge w:cool-off", "s:charge w:cool-off s:reserve", "", 0 }, /* it sleeps: what comes then is free */
+    { "s:charge w:cool-off", "s:charge s:reserve w:cool-off",
+      "event 4: WaitStarted \"cool-off\" expected, got StepStarted \"reserve\"", 0 },
     { "s:charge w:cool-off", "s:charge", "event 4: WaitStarted \"cool-off\" expected, got ExecutionSucceeded", 0 },
     { "c:signed s:ship", "c:signed s:post", "", 0 },
     { "c:signed s:ship", "c:agreed s:ship", "event 2: CallbackStarted \"signed\" expected, got \"agreed\"", 0 },
@@ -151,10 +162,14 @@ static const struct difference {
     { "i:ship s:end", "i:ship s:end", "", 1 },
     { "i:ship s:end", "i:post s:end", "event 2: ChainedInvokeStarted \"ship\" expected, got \"post\"", 1 },
     { "{pack s:box s:label } s:end", "{pack s:box s:label } s:end", "", 1 },
-    { "{pack s:box s:label } s:end", "{pack s:bag s:label } s:end", "event 3: StepStarted \"box\" expected, got \"bag\"", 1 },
-    { "{pack s:box s:label } s:end", "{pack s:box } s:end", "event 5: StepStarted \"label\" expected, got ExecutionSucceeded", 1 },
-    { "{pack s:box } w:cool-off", "{pack s:box s:tape } w:cool-off", "event 5: ContextSucceeded \"pack\" expected, got StepStarted \"tape\"", 0 },
-    { "{pack s:box }", "{pack s:box s:tape }", "event 5: ContextSucceeded \"pack\" expected, got StepStarted \"tape\"", 1 },
+    { "{pack s:box s:label } s:end", "{pack s:bag s:label } s:end",
+      "event 3: StepStarted \"box\" expected, got \"bag\"", 1 },
+    { "{pack s:box s:label } s:end", "{pack s:box } s:end",
+      "event 5: StepStarted \"label\" expected, got ExecutionSucceeded", 1 },
+    { "{pack s:box } w:cool-off", "{pack s:box s:tape } w:cool-off",
+      "event 5: ContextSucceeded \"pack\" expected, got StepStarted \"tape\"", 0 },
+    { "{pack s:box }", "{pack s:box s:tape }", "event 5: ContextSucceeded \"pack\" expected, got StepStarted \"tape\"",
+      1 },
     { "s:a\tb", "s:charge", "event 2: StepStarted \"a?b\" expected, got \"charge\"", 0 }
 };
 
@@ -206,17 +221,23 @@ END_TEST
     "\"ExecutionStartedDetails\":{\"Input\":{\"Payload\":\"1\"}}},{\"EventType\":\"ContextStarted\",\"EventId\":2,\"Id\":\"c0ffee\",\"Name\":\"pack\"}," \
     "{\"EventType\":\"StepStarted\",\"EventId\":3,\"Id\":\"beef\",\"ParentId\":\"c0ffee\",\"Name\":\"" charge "\"}]}"
 
-static const struct { const char *history, *said; } documents[] = {
+static const struct {
+    const char *history, *said;
+} documents[] = {
     { AWS("box"), "" },
     { AWS("bag"), "event 3: StepStarted \"bag\" expected, got \"box\"" },
     { "{", "" /* any words */ },
     { "[]", "it is no history: expected a GetDurableExecutionHistory response, {\"Events\": [...]}" },
     { "{\"Events\":[]}", "it is no history: expected a GetDurableExecutionHistory response, {\"Events\": [...]}" },
     { "{\"Events\":[7]}", "event 1 expected, got 0: the history must be complete, with the oldest event first" },
-    { "{\"Events\":[{\"EventId\":4,\"EventType\":\"StepStarted\"}]}", "event 1 expected, got 4: the history must be complete, with the oldest event first" },
-    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"StepStarted\"}]}", "event 1: ExecutionStarted must be the first event of a history, and must occur only once" },
-    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"},{\"EventId\":2,\"EventType\":\"StepStarted\"}]}", "event 2: StepStarted does not belong to any operation of the history" },
-    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"}],\"NextMarker\":\"2\"}", "the history goes on after event 1: all of its pages are needed" }
+    { "{\"Events\":[{\"EventId\":4,\"EventType\":\"StepStarted\"}]}",
+      "event 1 expected, got 4: the history must be complete, with the oldest event first" },
+    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"StepStarted\"}]}",
+      "event 1: ExecutionStarted must be the first event of a history, and must occur only once" },
+    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"},{\"EventId\":2,\"EventType\":\"StepStarted\"}]}",
+      "event 2: StepStarted does not belong to any operation of the history" },
+    { "{\"Events\":[{\"EventId\":1,\"EventType\":\"ExecutionStarted\"}],\"NextMarker\":\"2\"}",
+      "the history goes on after event 1: all of its pages are needed" }
 };
 
 START_TEST(test_replay_reads_histories_of_aws_and_says_what_is_wrong_with_others)
@@ -242,7 +263,8 @@ START_TEST(test_replay_of_an_execution_that_aws_s_emulator_has_exported)
     history[fread(history, 1, sizeof history - 1, file)] = '\0';
     fclose(file);
     ck_assert_str_eq(replay("s:charge {pack s:box s:label } w:cool-off s:ship"), "");
-    ck_assert_str_eq(replay("s:charge {pack s:label s:box } w:cool-off s:ship"), "event 8: StepStarted \"box\" expected, got \"label\"");
+    ck_assert_str_eq(replay("s:charge {pack s:label s:box } w:cool-off s:ship"),
+                     "event 8: StepStarted \"box\" expected, got \"label\"");
     ck_assert_int_eq(n_worked, 0);
 }
 END_TEST
@@ -259,21 +281,32 @@ END_TEST
 #define ALL "[\"c0\",\"CONTEXT\",\"all\"]"
 #define CHARGE "[\"beef\",\"STEP\",\"charge\"]"
 
-static const struct { const char *summary, *end, *answer, *said; } programs[] = {
+static const struct {
+    const char *summary, *end, *answer, *said;
+} programs[] = {
     { "", "", "{\"Calls\":[" ALL "," CHARGE "],\"Status\":\"PENDING\"}", "" },
     { "", "", "{\"Calls\":[" ALL "," CHARGE ",[\"new\",\"WAIT\",null]],\"Status\":\"PENDING\"}", "" },
-    { "", "", "{\"Calls\":[" ALL "],\"Status\":\"PENDING\"}", "event 6: StepStarted \"charge\" expected, got a function that waits" },
-    { "", "", "{\"Calls\":[" ALL ",[\"beef\",\"STEP\",\"b\\u0069ll\"],[\"c0\",\"STEP\",null]],\"Status\":\"FAILED\"}", "event 6: StepStarted \"charge\" expected, got \"bill\"" },
-    { SUMMARY, "", "{\"Calls\":[" ALL "," CHARGE "],\"Status\":\"PENDING\"}", "event 3: StepStarted expected, got a function that waits" },
+    { "", "", "{\"Calls\":[" ALL "],\"Status\":\"PENDING\"}",
+      "event 6: StepStarted \"charge\" expected, got a function that waits" },
+    { "", "", "{\"Calls\":[" ALL ",[\"beef\",\"STEP\",\"b\\u0069ll\"],[\"c0\",\"STEP\",null]],\"Status\":\"FAILED\"}",
+      "event 6: StepStarted \"charge\" expected, got \"bill\"" },
+    { SUMMARY, "", "{\"Calls\":[" ALL "," CHARGE "],\"Status\":\"PENDING\"}",
+      "event 3: StepStarted expected, got a function that waits" },
     { SUMMARY, "", "{\"Calls\":[" ALL ",[\"c0-1\",\"STEP\",null]," CHARGE "],\"Status\":\"PENDING\"}", "" },
     { "", ENDED, "{\"Calls\":[" ALL "," CHARGE "],\"Status\":\"SUCCEEDED\"}", "" },
-    { "", ENDED, "{\"Calls\":[" ALL "," CHARGE "],\"Status\":\"FAILED\"}", "event 7: ExecutionSucceeded expected, got ExecutionFailed" },
-    { "", ENDED, "{\"Calls\":[" ALL "," CHARGE ",[\"new\",\"WAIT\",null]],\"Status\":\"PENDING\"}", "event 7: ExecutionSucceeded expected, got WaitStarted" },
-    { SUMMARY, "", "{\"Calls\":[" ALL ",[\"c0-1\",\"STEP\",null,\"c0\"],[\"c0-2\",\"STEP\",\"two\",\"c0\"]," CHARGE "],\"Status\":\"PENDING\"}",
+    { "", ENDED, "{\"Calls\":[" ALL "," CHARGE "],\"Status\":\"FAILED\"}",
+      "event 7: ExecutionSucceeded expected, got ExecutionFailed" },
+    { "", ENDED, "{\"Calls\":[" ALL "," CHARGE ",[\"new\",\"WAIT\",null]],\"Status\":\"PENDING\"}",
+      "event 7: ExecutionSucceeded expected, got WaitStarted" },
+    { SUMMARY, "",
+      "{\"Calls\":[" ALL ",[\"c0-1\",\"STEP\",null,\"c0\"],[\"c0-2\",\"STEP\",\"two\",\"c0\"]," CHARGE
+      "],\"Status\":\"PENDING\"}",
       "event 5: ContextSucceeded \"all\" expected, got StepStarted \"two\"" },
-    { "", "", "{\"Calls\":[[\"c0\",\"CONTEXT\",\"all\",null,\"Parallel\"]," CHARGE "],\"Status\":\"PENDING\"}", "event 2: a Map expected, got a Parallel of that name" },
+    { "", "", "{\"Calls\":[[\"c0\",\"CONTEXT\",\"all\",null,\"Parallel\"]," CHARGE "],\"Status\":\"PENDING\"}",
+      "event 2: a Map expected, got a Parallel of that name" },
     { "", "", "{\"Calls\":[[\"c0\",\"CONTEXT\",\"all\",null,\"Map\"]," CHARGE "],\"Status\":\"PENDING\"}", "" },
-    { "", "", "{\"Calls\":[[\"beef\",\"SLEEP\"]],\"Status\":\"PENDING\"}", "the function's process did not report which operations it called" },
+    { "", "", "{\"Calls\":[[\"beef\",\"SLEEP\"]],\"Status\":\"PENDING\"}",
+      "the function's process did not report which operations it called" },
     { "", "", "Killed", "the function's process did not report which operations it called" }
 };
 
@@ -283,7 +316,9 @@ static li_status run_program(void *user, li_slice event, li_slice *answer, li_er
 
     (void)err;
     /* it may not run */
-    check_contains(event.ptr, "\"Name\":\"charge\",\"Type\":\"STEP\",\"Status\":\"PENDING\",\"StepDetails\":{\"Attempt\":0,\"NextAttemptTimestamp\":");
+    check_contains(
+        event.ptr,
+        "\"Name\":\"charge\",\"Type\":\"STEP\",\"Status\":\"PENDING\",\"StepDetails\":{\"Attempt\":0,\"NextAttemptTimestamp\":");
     *answer = li_z(text);
     return LI_OK;
 }
@@ -293,7 +328,8 @@ START_TEST(test_replay_compares_what_a_program_says_that_it_has_called)
     li_error err = LI_ERROR_INIT;
 
     snprintf(history, sizeof history, PROGRAM, programs[_i].summary, programs[_i].end);
-    li_durable_replay_program(w.engine, "f", LI_Z, history, LI_Z, run_program, (void *)(uintptr_t)programs[_i].answer, &err);
+    li_durable_replay_program(w.engine, "f", LI_Z, history, LI_Z, run_program, (void *)(uintptr_t)programs[_i].answer,
+                              &err);
     ck_assert_str_eq(err.text, programs[_i].said);
 }
 END_TEST
@@ -302,13 +338,20 @@ END_TEST
  * and one more if all had ended: a branch that is new is met so. */
 #define TAGGED(reason) "\\\"t\\\":\\\"br\\\",\\\"v\\\":{\\\"all\\\":{\\\"t\\\":\\\"l\\\",\\\"v\\\":[{\\\"t\\\":\\\"m\\\",\\\"v\\\":{\\\"status\\\":{\\\"t\\\":\\\"s\\\",\\\"v\\\":\\\"FAILED\\\"}}}]}," \
     "\\\"completionReason\\\":{\\\"t\\\":\\\"s\\\",\\\"v\\\":\\\"" reason "\\\"}}"
-static const struct { const char *result, *record; } maps[] = {
-    { TAGGED("FAILURE_TOLERANCE_EXCEEDED"), ",\\\"itemStatuses\\\":\\\"F\\\",\\\"startedIndexes\\\":[],\\\"completionReason\\\":\\\"FAILURE_TOLERANCE_EXCEEDED\\\",\\\"totalCount\\\":1}" },
-    { TAGGED("ALL_COMPLETED"), ",\\\"itemStatuses\\\":\\\"FS\\\",\\\"startedIndexes\\\":[],\\\"completionReason\\\":\\\"ALL_COMPLETED\\\",\\\"totalCount\\\":2}" },
-    { "\\\"all\\\":[{\\\"status\\\":\\\"SUCCEEDED\\\"},{\\\"status\\\":\\\"STARTED\\\"}]", ",\\\"itemStatuses\\\":\\\"S-\\\",\\\"startedIndexes\\\":[1],\\\"totalCount\\\":2}" },
-    { "\\\"totalCount\\\":3,\\\"itemStatuses\\\":\\\"SSF\\\",\\\"completionReason\\\":\\\"ALL_COMPLETED\\\"", "\\\"itemStatuses\\\":\\\"SSFS\\\",\\\"completionReason\\\":\\\"ALL_COMPLETED\\\",\\\"totalCount\\\":4}" },
+static const struct {
+    const char *result, *record;
+} maps[] = {
+    { TAGGED("FAILURE_TOLERANCE_EXCEEDED"),
+      ",\\\"itemStatuses\\\":\\\"F\\\",\\\"startedIndexes\\\":[],\\\"completionReason\\\":\\\"FAILURE_TOLERANCE_EXCEEDED\\\",\\\"totalCount\\\":1}" },
+    { TAGGED("ALL_COMPLETED"),
+      ",\\\"itemStatuses\\\":\\\"FS\\\",\\\"startedIndexes\\\":[],\\\"completionReason\\\":\\\"ALL_COMPLETED\\\",\\\"totalCount\\\":2}" },
+    { "\\\"all\\\":[{\\\"status\\\":\\\"SUCCEEDED\\\"},{\\\"status\\\":\\\"STARTED\\\"}]",
+      ",\\\"itemStatuses\\\":\\\"S-\\\",\\\"startedIndexes\\\":[1],\\\"totalCount\\\":2}" },
+    { "\\\"totalCount\\\":3,\\\"itemStatuses\\\":\\\"SSF\\\",\\\"completionReason\\\":\\\"ALL_COMPLETED\\\"",
+      "\\\"itemStatuses\\\":\\\"SSFS\\\",\\\"completionReason\\\":\\\"ALL_COMPLETED\\\",\\\"totalCount\\\":4}" },
     { "\\\"totalCount\\\":3", "{\\\"totalCount\\\":3}" },
-    { "\\\"totalCount\\\":9223372036854775807,\\\"completionReason\\\":\\\"ALL_COMPLETED\\\"", "{\\\"totalCount\\\":9223372036854775807,\\\"completionReason\\\":\\\"ALL_COMPLETED\\\"}" },
+    { "\\\"totalCount\\\":9223372036854775807,\\\"completionReason\\\":\\\"ALL_COMPLETED\\\"",
+      "{\\\"totalCount\\\":9223372036854775807,\\\"completionReason\\\":\\\"ALL_COMPLETED\\\"}" },
     { "\\\"mine\\\":3", "{\\\"mine\\\":3}" }
 };
 
@@ -323,7 +366,8 @@ static li_status look_for_record(void *user, li_slice event, li_slice *answer, l
 START_TEST(test_replay_gives_a_map_its_record_whatever_form_its_result_has)
 {
     snprintf(history, sizeof history, PROGRAM, maps[_i].result, "");
-    li_durable_replay_program(w.engine, "f", LI_Z, history, LI_Z, look_for_record, (void *)(uintptr_t)maps[_i].record, NULL);
+    li_durable_replay_program(w.engine, "f", LI_Z, history, LI_Z, look_for_record, (void *)(uintptr_t)maps[_i].record,
+                              NULL);
 }
 END_TEST
 
@@ -369,7 +413,9 @@ END_TEST
 START_TEST(test_replay_of_a_history_without_its_data_says_so)
 {
     record("s:charge", 0, "?IncludeExecutionData=false");
-    ck_assert_str_eq(replay(plan), "event 1: ExecutionStarted has no data; export the history with --include-execution-data to replay it");
+    ck_assert_str_eq(
+        replay(plan),
+        "event 1: ExecutionStarted has no data; export the history with --include-execution-data to replay it");
 }
 END_TEST
 
@@ -391,10 +437,14 @@ Suite *suite_replay(void)
     TCase *c = tcase_create("replay");
 
     tcase_add_checked_fixture(c, set_up, tear_down);
-    tcase_add_loop_test(c, test_replay_names_the_first_difference_and_runs_nothing, 0, sizeof differences / sizeof differences[0]);
-    tcase_add_loop_test(c, test_replay_reads_histories_of_aws_and_says_what_is_wrong_with_others, 0, sizeof documents / sizeof documents[0]);
-    tcase_add_loop_test(c, test_replay_compares_what_a_program_says_that_it_has_called, 0, sizeof programs / sizeof programs[0]);
-    tcase_add_loop_test(c, test_replay_gives_a_map_its_record_whatever_form_its_result_has, 0, sizeof maps / sizeof maps[0]);
+    tcase_add_loop_test(c, test_replay_names_the_first_difference_and_runs_nothing, 0,
+                        sizeof differences / sizeof differences[0]);
+    tcase_add_loop_test(c, test_replay_reads_histories_of_aws_and_says_what_is_wrong_with_others, 0,
+                        sizeof documents / sizeof documents[0]);
+    tcase_add_loop_test(c, test_replay_compares_what_a_program_says_that_it_has_called, 0,
+                        sizeof programs / sizeof programs[0]);
+    tcase_add_loop_test(c, test_replay_gives_a_map_its_record_whatever_form_its_result_has, 0,
+                        sizeof maps / sizeof maps[0]);
     tcase_add_test(c, test_replay_finds_a_branch_on_the_time_of_day);
     tcase_add_test(c, test_replay_leaves_nothing_behind);
     tcase_add_test(c, test_replay_of_an_execution_that_aws_s_emulator_has_exported);

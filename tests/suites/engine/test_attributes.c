@@ -132,7 +132,10 @@ END_TEST
 static const struct {
     const char *json;
     li_status status;
-} wrong[] = { { "[]", LI_E_VALIDATION }, { "{", LI_E_VALIDATION }, { "{} {}", LI_E_VALIDATION }, { "{\"a\":\"\xff\"}", LI_E_VALIDATION } };
+} wrong[] = { { "[]", LI_E_VALIDATION },
+              { "{", LI_E_VALIDATION },
+              { "{} {}", LI_E_VALIDATION },
+              { "{\"a\":\"\xff\"}", LI_E_VALIDATION } };
 
 START_TEST(test_attributes_are_an_object_of_bounded_size)
 {

@@ -5,7 +5,20 @@
 
 #include <lambdainvoke/sources.h>
 
-enum { FAILS, OVERRUNS, THROTTLED, CLOSED, GONE, TOO_LARGE, BY_CALL = 0, BY_EVENT, BY_QUEUE, BY_FIFO, BY_STREAM, BY_LOG };
+enum {
+    FAILS,
+    OVERRUNS,
+    THROTTLED,
+    CLOSED,
+    GONE,
+    TOO_LARGE,
+    BY_CALL = 0,
+    BY_EVENT,
+    BY_QUEUE,
+    BY_FIFO,
+    BY_STREAM,
+    BY_LOG
+};
 enum { LARGE = 8 << 20 };
 
 static world w;
@@ -99,23 +112,49 @@ static const struct {
     int failure, kind, runs, n_dead;
     li_status sent;
 } table[] = {
-    { FAILS, BY_CALL, 1, 0, LI_OK },     { OVERRUNS, BY_CALL, 1, 0, LI_OK },     { THROTTLED, BY_CALL, 0, 0, LI_E_THROTTLED },
-    { FAILS, BY_EVENT, 3, 1, LI_OK },    { OVERRUNS, BY_EVENT, 3, 1, LI_OK },    { THROTTLED, BY_EVENT, 0, 1, LI_OK },
-    { FAILS, BY_QUEUE, 3, 1, LI_OK },    { OVERRUNS, BY_QUEUE, 3, 1, LI_OK },    { THROTTLED, BY_QUEUE, 0, 1, LI_OK },
-    { FAILS, BY_FIFO, 3, 1, LI_OK },     { OVERRUNS, BY_FIFO, 3, 1, LI_OK },     { THROTTLED, BY_FIFO, 0, 1, LI_OK },
-    { FAILS, BY_STREAM, 4, 1, LI_OK },   { OVERRUNS, BY_STREAM, 4, 1, LI_OK },   { THROTTLED, BY_STREAM, 0, 0, LI_OK },
-    { FAILS, BY_LOG, 4, 1, LI_OK },      { OVERRUNS, BY_LOG, 4, 1, LI_OK },      { THROTTLED, BY_LOG, 0, 0, LI_OK },
-    { CLOSED, BY_CALL, 0, 0, LI_E_THROTTLED }, { GONE, BY_CALL, 0, 0, LI_E_NOT_FOUND }, { TOO_LARGE, BY_CALL, 0, 0, LI_E_TOO_LARGE },
-    { CLOSED, BY_EVENT, 0, 1, LI_OK },   { GONE, BY_EVENT, 0, 1, LI_OK },        { TOO_LARGE, BY_EVENT, 0, 0, LI_E_TOO_LARGE },
-    { CLOSED, BY_QUEUE, 0, 1, LI_OK },   { GONE, BY_QUEUE, 0, 0, LI_OK },        { TOO_LARGE, BY_QUEUE, 0, 1, LI_OK },
-    { CLOSED, BY_FIFO, 0, 1, LI_OK },    { GONE, BY_FIFO, 0, 0, LI_OK },          { TOO_LARGE, BY_FIFO, 0, 1, LI_OK },
-    { CLOSED, BY_STREAM, 0, 0, LI_OK },  { GONE, BY_STREAM, 0, 0, LI_OK },       { TOO_LARGE, BY_STREAM, 0, 1, LI_OK },
-    { CLOSED, BY_LOG, 0, 0, LI_OK },     { GONE, BY_LOG, 0, 0, LI_OK },          { TOO_LARGE, BY_LOG, 0, 1, LI_OK },
+    { FAILS, BY_CALL, 1, 0, LI_OK },
+    { OVERRUNS, BY_CALL, 1, 0, LI_OK },
+    { THROTTLED, BY_CALL, 0, 0, LI_E_THROTTLED },
+    { FAILS, BY_EVENT, 3, 1, LI_OK },
+    { OVERRUNS, BY_EVENT, 3, 1, LI_OK },
+    { THROTTLED, BY_EVENT, 0, 1, LI_OK },
+    { FAILS, BY_QUEUE, 3, 1, LI_OK },
+    { OVERRUNS, BY_QUEUE, 3, 1, LI_OK },
+    { THROTTLED, BY_QUEUE, 0, 1, LI_OK },
+    { FAILS, BY_FIFO, 3, 1, LI_OK },
+    { OVERRUNS, BY_FIFO, 3, 1, LI_OK },
+    { THROTTLED, BY_FIFO, 0, 1, LI_OK },
+    { FAILS, BY_STREAM, 4, 1, LI_OK },
+    { OVERRUNS, BY_STREAM, 4, 1, LI_OK },
+    { THROTTLED, BY_STREAM, 0, 0, LI_OK },
+    { FAILS, BY_LOG, 4, 1, LI_OK },
+    { OVERRUNS, BY_LOG, 4, 1, LI_OK },
+    { THROTTLED, BY_LOG, 0, 0, LI_OK },
+    { CLOSED, BY_CALL, 0, 0, LI_E_THROTTLED },
+    { GONE, BY_CALL, 0, 0, LI_E_NOT_FOUND },
+    { TOO_LARGE, BY_CALL, 0, 0, LI_E_TOO_LARGE },
+    { CLOSED, BY_EVENT, 0, 1, LI_OK },
+    { GONE, BY_EVENT, 0, 1, LI_OK },
+    { TOO_LARGE, BY_EVENT, 0, 0, LI_E_TOO_LARGE },
+    { CLOSED, BY_QUEUE, 0, 1, LI_OK },
+    { GONE, BY_QUEUE, 0, 0, LI_OK },
+    { TOO_LARGE, BY_QUEUE, 0, 1, LI_OK },
+    { CLOSED, BY_FIFO, 0, 1, LI_OK },
+    { GONE, BY_FIFO, 0, 0, LI_OK },
+    { TOO_LARGE, BY_FIFO, 0, 1, LI_OK },
+    { CLOSED, BY_STREAM, 0, 0, LI_OK },
+    { GONE, BY_STREAM, 0, 0, LI_OK },
+    { TOO_LARGE, BY_STREAM, 0, 1, LI_OK },
+    { CLOSED, BY_LOG, 0, 0, LI_OK },
+    { GONE, BY_LOG, 0, 0, LI_OK },
+    { TOO_LARGE, BY_LOG, 0, 1, LI_OK },
 };
 
 static const char *source_of(int kind)
 {
-    return kind == BY_QUEUE ? QUEUE "in" : kind == BY_FIFO ? QUEUE "in.fifo" : li_local_stream_get_arn(kind == BY_STREAM ? stream : records);
+    return kind == BY_QUEUE  ? QUEUE "in"
+           : kind == BY_FIFO ? QUEUE "in.fifo"
+                             : li_local_stream_get_arn(kind == BY_STREAM ? stream : records);
 }
 
 START_TEST(test_esm_170_inv_203_each_failure_ends_where_the_manual_says)
@@ -140,7 +179,7 @@ START_TEST(test_esm_170_inv_203_each_failure_ends_where_the_manual_says)
     if (failure == GONE && kind != BY_EVENT)
         ck_assert_int_eq(li_function_remove(w.engine, "f", LI_Z, NULL), LI_OK);
     ck_assert_int_eq(send(kind), table[_i].sent);
-    if (failure == GONE && kind == BY_EVENT)   /* it was accepted before */
+    if (failure == GONE && kind == BY_EVENT) /* it was accepted before */
         ck_assert_int_eq(li_function_remove(w.engine, "f", LI_Z, NULL), LI_OK);
     advance_s(&w, 23 * 3600);
     ck_assert_int_eq(runs, table[_i].runs);
@@ -155,7 +194,8 @@ Suite *suite_errors(void)
     TCase *t = tcase_create("failures");
 
     tcase_add_checked_fixture(t, set_up, tear_down);
-    tcase_add_loop_test(t, test_esm_170_inv_203_each_failure_ends_where_the_manual_says, 0, sizeof table / sizeof table[0]);
+    tcase_add_loop_test(t, test_esm_170_inv_203_each_failure_ends_where_the_manual_says, 0,
+                        sizeof table / sizeof table[0]);
     suite_add_tcase(s, t);
     return s;
 }

@@ -9,9 +9,9 @@ static world w;
 /* An executor whose environments become ready when the test says so. */
 static struct remote {
     pthread_mutex_t lock;
-    li_init *init;               /* pending */
+    li_init *init; /* pending */
     int n_inits, n_cancelled, n_retired, n_runs;
-    int answers;                 /* an init is answered from inside of itself */
+    int answers; /* an init is answered from inside of itself */
     uint64_t memory;
     char attributes[200];
     char version[16];
@@ -55,12 +55,13 @@ static void remote_cancel_init(void *self, li_init *init, void *environment)
 {
     (void)self;
     ck_assert_ptr_eq(environment, &r.n_inits);
-    ck_assert_int_eq(li_init_complete(init, LI_DONE), 0);        /* too late */
+    ck_assert_int_eq(li_init_complete(init, LI_DONE), 0); /* too late */
     r.init = NULL;
     r.n_cancelled++;
 }
 
-static const li_executor_ops ops = { sizeof ops, 1, 0, "remote", remote_init, remote_run, NULL, remote_retire, remote_cancel_init, NULL };
+static const li_executor_ops ops = { sizeof ops,         1,   0, "remote", remote_init, remote_run, NULL, remote_retire,
+                                     remote_cancel_init, NULL };
 static const li_executor remote = { &ops, &r };
 
 static char got[400];
@@ -134,7 +135,7 @@ START_TEST(test_a_pending_init_is_waited_for_and_then_the_invocation_runs)
     ck_assert_int_eq(li_init_complete(r.init, LI_DONE), 1);
     idle();
     ck_assert_str_eq(got, "\"ran\"");
-    begin("f");                  /* the environment is warm */
+    begin("f"); /* the environment is warm */
     ck_assert_int_eq(n_got, 2);
     ck_assert_int_eq(r.n_inits, 1);
 }
@@ -159,18 +160,19 @@ START_TEST(test_inv_330_a_pending_init_is_ended_at_its_limit_and_tried_again_und
     ck_assert_int_eq(r.n_cancelled, 2);
     ck_assert_int_eq(n_got, 1);
     ck_assert_ptr_nonnull(strstr(got, "Task timed out after 3.00 seconds"));
-    ck_assert_int_eq(r.n_retired, 0);    /* they were ended by cancel_init */
+    ck_assert_int_eq(r.n_retired, 0); /* they were ended by cancel_init */
     ck_assert_int_eq(r.n_runs, 0);
 }
 END_TEST
 
 START_TEST(test_inv_147_the_documents_of_a_runtime_go_to_the_caller_unchanged)
 {
-    static const char document[] = "{\"errorMessage\":\"No module named 'x'\",\"errorType\":\"Runtime.ImportModuleError\",\"requestId\":\"\"}";
+    static const char document[] =
+        "{\"errorMessage\":\"No module named 'x'\",\"errorType\":\"Runtime.ImportModuleError\",\"requestId\":\"\"}";
     int i;
 
     begin("f");
-    for (i = 0; i < 2; i++) {    /* INV-331: it is tried twice */
+    for (i = 0; i < 2; i++) { /* INV-331: it is tried twice */
         ck_assert_int_eq(li_init_fail_document(r.init, "{\"a\":", LI_Z), LI_E_JSON);
         ck_assert_int_eq(li_init_fail_document(r.init, document, LI_Z), LI_OK);
         ck_assert_int_eq(li_init_complete(r.init, LI_FAILED), 1);
@@ -215,7 +217,7 @@ START_TEST(test_environments_that_are_made_ahead_are_initialised_at_once_and_tog
     ck_assert_str_eq(r.version, "1");
     begin("f:1");
     ck_assert_int_eq(n_got, 1);
-    ck_assert_int_eq(li_clock_advance(w.clock, 10 * LI_SECOND_NS, NULL), LI_OK);        /* the other never gets ready */
+    ck_assert_int_eq(li_clock_advance(w.clock, 10 * LI_SECOND_NS, NULL), LI_OK); /* the other never gets ready */
     ck_assert_int_eq(r.n_cancelled, 1);
     ck_assert_int_eq(li_provisioned_get(w.engine, "f", LI_Z, "1", LI_Z, &info, NULL), LI_OK);
     ck_assert_int_eq(info.status, LI_PROVISIONED_FAILED);
@@ -278,7 +280,10 @@ static void far_cancel_init(void *self, li_init *init, void *environment)
 /* With _i 1 the thread that answers tells the caller. */
 START_TEST(test_callers_on_threads_wait_for_inits_and_answers_of_others)
 {
-    li_executor_ops far_ops = { sizeof far_ops, 1, _i ? LI_EXECUTOR_TELLS : 0u, "far", far_init, far_run, NULL, far_retire, far_cancel_init, NULL };
+    li_executor_ops far_ops = {
+        sizeof far_ops,  1,   _i ? LI_EXECUTOR_TELLS : 0u, "far", far_init, far_run, NULL, far_retire,
+        far_cancel_init, NULL
+    };
     li_executor far = { &far_ops, NULL };
     li_invoke_result result = LI_INVOKE_RESULT_INIT;
     li_engine *engine;
@@ -323,7 +328,9 @@ START_TEST(test_a_scheme_has_one_executor_and_a_binding_needs_it)
     spec.name = li_z("g");
     spec.binding = li_z("wasm:g");
     ck_assert_int_eq(li_function_create(w.engine, &spec, NULL, &err), LI_E_INVALID);
-    ck_assert_str_eq(err.text, "binding must be \"c:SYMBOL\", \"poll:\" or use the scheme of a registered executor, but is \"wasm:g\"");
+    ck_assert_str_eq(
+        err.text,
+        "binding must be \"c:SYMBOL\", \"poll:\" or use the scheme of a registered executor, but is \"wasm:g\"");
 }
 END_TEST
 
@@ -339,7 +346,7 @@ START_TEST(test_functions_of_a_store_run_again_when_their_scheme_has_its_executo
     r.answers = 1;
     ck_assert_int_eq(li_event_submit(w.engine, "g", LI_Z, "{}", LI_Z, NULL, NULL, NULL, NULL), LI_OK);
     idle();
-    ck_assert_int_eq(r.n_inits, 0);      /* the event waits */
+    ck_assert_int_eq(r.n_inits, 0); /* the event waits */
     ck_assert_int_eq(li_executor_register(w.engine, "proc", LI_Z, &remote, NULL), LI_OK);
     idle();
     ck_assert_int_eq(r.n_runs, 1);
@@ -391,7 +398,7 @@ START_TEST(test_inv_402_who_asks_for_work_is_called_when_there_is_some)
     ck_assert_int_eq(n_taken, 1);
     begin("p");
     ck_assert_int_eq(n_taken, 1);
-    ck_assert_int_eq(li_next_begin(w.engine, "p", LI_Z, take, &me), LI_OK);      /* one waits already */
+    ck_assert_int_eq(li_next_begin(w.engine, "p", LI_Z, take, &me), LI_OK); /* one waits already */
     ck_assert_int_eq(n_taken, 2);
     ck_assert_int_eq(li_respond(taken[0], "1", LI_Z), LI_OK);
     ck_assert_int_eq(li_respond(taken[1], "2", LI_Z), LI_OK);
@@ -400,7 +407,7 @@ START_TEST(test_inv_402_who_asks_for_work_is_called_when_there_is_some)
     ck_assert_int_eq(li_next_begin(w.engine, "p", LI_Z, take, &me), LI_OK);
     world_free(&w);
     ck_assert_int_eq(n_taken, 3);
-    ck_assert_ptr_null(taken[2]);                /* the engine has gone */
+    ck_assert_ptr_null(taken[2]); /* the engine has gone */
     open_world();
 }
 END_TEST

@@ -11,7 +11,7 @@ static world w;
 /* The user data of a function. Nothing uses it after its release. */
 typedef struct closure {
     int released, inits, finis;
-    li_invocation *held;         /* of a handler that answers later */
+    li_invocation *held; /* of a handler that answers later */
 } closure;
 static closure a, b;
 
@@ -176,7 +176,8 @@ static void executor_retire(void *self, void *environment, int32_t reason)
 
 START_TEST(test_user_of_an_executor_or_of_poll_mode_is_released_with_its_function)
 {
-    static const li_executor_ops ops = { sizeof ops, 1, 0, "test", executor_init, executor_run, NULL, executor_retire, NULL, NULL };
+    static const li_executor_ops ops = { sizeof ops,      1,    0,   "test", executor_init, executor_run, NULL,
+                                         executor_retire, NULL, NULL };
     li_executor executor = { &ops, &a };
     li_function_spec spec = spec_of("f", NULL, &a);
 
@@ -292,13 +293,13 @@ START_TEST(test_rel_40_a_registration_that_the_store_refuses_leaves_no_handler)
     spec.timeout_ms = 5000;
     ck_assert_int_eq(li_function_register(kept.engine, &spec, NULL, NULL), LI_E_IO);
     ck_assert_int_eq(b.released, 1);
-    ck_assert_int_eq(li_invoke(kept.engine, "f", LI_Z, "{}", 2, NULL, NULL, NULL), LI_OK);     /* by a */
+    ck_assert_int_eq(li_invoke(kept.engine, "f", LI_Z, "{}", 2, NULL, NULL, NULL), LI_OK); /* by a */
     spec.name = li_z("g");
     ck_assert_int_eq(li_function_register(kept.engine, &spec, NULL, NULL), LI_E_IO);
     ck_assert_int_eq(b.released, 2);
     stored_now.writes_left = -1;
     spec.handler = NULL;
-    ck_assert_int_eq(li_function_register(kept.engine, &spec, NULL, NULL), LI_E_INVALID);      /* no handler "g" */
+    ck_assert_int_eq(li_function_register(kept.engine, &spec, NULL, NULL), LI_E_INVALID); /* no handler "g" */
     world_free(&kept);
     stored_end();
     ck_assert_int_eq(a.released, 1);

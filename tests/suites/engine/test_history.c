@@ -32,8 +32,9 @@ static int32_t describe(void *user, const li_history_entry *e)
     while (word < len && !strchr(" \n", e->text.ptr[word]))
         word++;
     if (*(const int32_t *)user & 1 << e->kind)
-        snprintf(seen + at, sizeof seen - at, "%s%s%.*s%s|", e->kind == LI_HISTORY_INVOKE ? e->function : e->what, e->kind == LI_HISTORY_LOG ? "" : " ",
-                 (int)(e->kind == LI_HISTORY_LOG ? word : len), e->text.ptr, e->resource);
+        snprintf(seen + at, sizeof seen - at, "%s%s%.*s%s|", e->kind == LI_HISTORY_INVOKE ? e->function : e->what,
+                 e->kind == LI_HISTORY_LOG ? "" : " ", (int)(e->kind == LI_HISTORY_LOG ? word : len), e->text.ptr,
+                 e->resource);
     return 0;
 }
 
@@ -72,7 +73,9 @@ START_TEST(test_an_invocation_has_its_event_its_log_and_its_response_and_init_ou
     add_chatty();
     call("chatty", "1");
     call("chatty", "2");
-    ck_assert_str_eq(entries(~0), "chatty 1|loading|START|one|two|END|REPORT|success 1|chatty 2|START|one|two|END|REPORT|success 2|");
+    ck_assert_str_eq(
+        entries(~0),
+        "chatty 1|loading|START|one|two|END|REPORT|success 1|chatty 2|START|one|two|END|REPORT|success 2|");
 }
 END_TEST
 
@@ -122,7 +125,8 @@ START_TEST(test_an_event_has_its_retries_and_its_delivery)
     send_event(&w, "scripted", "7");
     advance_s(&w, 600);
     ck_assert_str_eq(entries(1 << LI_HISTORY_INVOKE | 1 << LI_HISTORY_STEP),
-                     "accepted |scripted 7|retry function-error|scripted 7|delivering destination" QUEUE "failed|delivered RetriesExhausted|");
+                     "accepted |scripted 7|retry function-error|scripted 7|delivering destination" QUEUE
+                     "failed|delivered RetriesExhausted|");
 }
 END_TEST
 
@@ -136,7 +140,7 @@ END_TEST
 
 typedef struct run {
     uint64_t first, last, n_gaps;
-    int calls_to_make;           /* from inside the first callback */
+    int calls_to_make; /* from inside the first callback */
 } run;
 
 static int32_t follow(void *user, const li_history_entry *e)
@@ -195,7 +199,8 @@ static void *write_many(void *user)
     int i;
 
     for (i = 0; i < 2000; i++)
-        li_history_add(user, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_SEND, .function = "echo" });
+        li_history_add(
+            user, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_SEND, .function = "echo" });
     return NULL;
 }
 
@@ -211,7 +216,9 @@ START_TEST(test_a_reader_sees_ascending_entries_while_threads_write)
         li_history_each(w.engine, r.last, follow, &r);
     for (i = 0; i < 2; i++)
         pthread_join(threads[i], NULL);
-    ck_assert_int_eq(li_history_add(w.engine, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_LOG }), LI_E_INVALID);
+    ck_assert_int_eq(
+        li_history_add(w.engine, &(li_history_entry){ .size = sizeof(li_history_entry), .kind = LI_HISTORY_LOG }),
+        LI_E_INVALID);
 }
 END_TEST
 

@@ -5,7 +5,7 @@ static world w;
 static li_invoke_result result;
 static li_error err;
 static int n_created, n_retired, fails;
-static char runs[1024];          /* "TENANT@ENVIRONMENT " for each invocation */
+static char runs[1024]; /* "TENANT@ENVIRONMENT " for each invocation */
 
 static int32_t create(li_init *init, void *user, void **environment)
 {
@@ -24,7 +24,8 @@ static int32_t note(li_invocation *invocation, void *environment, void *user)
 {
     const char *tenant = li_invocation_get_tenant(invocation);
 
-    snprintf(runs + strlen(runs), sizeof runs - strlen(runs), "%s@%d ", tenant ? tenant : "", (int)(uintptr_t)environment);
+    snprintf(runs + strlen(runs), sizeof runs - strlen(runs), "%s@%d ", tenant ? tenant : "",
+             (int)(uintptr_t)environment);
     return fails ? LI_FAILED : li_invocation_respond(invocation, user, LI_Z) == LI_OK ? LI_DONE : LI_FAILED;
 }
 
@@ -79,7 +80,7 @@ static void invoke_each(int32_t type, const char *tenants)
 START_TEST(test_each_tenant_has_environments_of_its_own)
 {
     ck_assert_int_eq(add(LI_FUNCTION_PER_TENANT, "1"), LI_OK);
-    if (_i & 2)                  /* the one unit of concurrency goes from tenant to tenant */
+    if (_i & 2) /* the one unit of concurrency goes from tenant to tenant */
         ck_assert_int_eq(li_function_set_concurrency(w.engine, "f", LI_Z, 1, &err), LI_OK);
     invoke_each(_i & 1 ? LI_EVENT : LI_REQUEST_RESPONSE, "abacb");
     ck_assert_str_eq(runs, "a@1 b@2 a@1 c@3 b@2 ");
@@ -157,7 +158,7 @@ static void check_runs(const char *name, const char *version, const char *respon
 {
     int i;
 
-    for (i = 0; i < 2; i++) {    /* the second one may take the fast path */
+    for (i = 0; i < 2; i++) { /* the second one may take the fast path */
         ck_assert_int_eq(li_invoke(w.engine, name, LI_Z, "{}", 2, NULL, &result, &err), LI_OK);
         ck_assert_str_eq(result.executed_version, version);
         check_text(result.payload, result.payload_len, response);
@@ -213,8 +214,10 @@ static void complete_now(void *self, li_invocation *invocation, void *environmen
 
 START_TEST(test_only_a_managed_environment_outlives_a_timeout)
 {
-    li_executor_ops ops = { sizeof ops, 1, _i & 1 ? LI_EXECUTOR_MANAGED : 0, "slow", executor_init, never_respond, complete_now,
-                            retire, NULL, NULL };
+    li_executor_ops ops = {
+        sizeof ops, 1,   _i & 1 ? LI_EXECUTOR_MANAGED : 0, "slow", executor_init, never_respond, complete_now, retire,
+        NULL,       NULL
+    };
     li_executor executor = { &ops, NULL };
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     int i;

@@ -62,7 +62,7 @@ static int free_lost_blocks(void)
 /* ---- callbacks of every kind */
 
 static jmp_buf failed;
-static _Thread_local int countdown;      /* of callbacks until the jump; 0: none */
+static _Thread_local int countdown; /* of callbacks until the jump; 0: none */
 static const char *jumped_from;
 static li_clock *test_clock;
 static li_engine *engine;
@@ -106,7 +106,8 @@ static int32_t handler(li_invocation *invocation, void *environment, void *user)
         li_invoke(engine, "plain", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
     if (strcmp(user, "slow") == 0)
         li_invocation_simulate(invocation, LI_MINUTE_NS);
-    if (strcmp(user, "durable") == 0 && (verdict = li_durable_step(li_durable_of(invocation), "step", on_step, NULL, NULL)) == LI_DONE)
+    if (strcmp(user, "durable") == 0 &&
+        (verdict = li_durable_step(li_durable_of(invocation), "step", on_step, NULL, NULL)) == LI_DONE)
         verdict = li_durable_wait(li_durable_of(invocation), "wait", LI_SECOND_NS);
     maybe_jump("handler");
     return strcmp(user, "failing") == 0 ? LI_FAILED : verdict;
@@ -161,8 +162,12 @@ static void on_answer(void *user, const li_trigger_answer *answer)
 
 static void set_up_engine(int is_virtual)
 {
-    static const li_allocator_ops allocator_ops = { .size = sizeof allocator_ops, .version = 1, .name = "blocks", .alloc = block_alloc,
-                                                    .realloc = block_realloc, .free = block_free };
+    static const li_allocator_ops allocator_ops = { .size = sizeof allocator_ops,
+                                                    .version = 1,
+                                                    .name = "blocks",
+                                                    .alloc = block_alloc,
+                                                    .realloc = block_realloc,
+                                                    .free = block_free };
     static const li_logger_ops logger_ops = { sizeof logger_ops, 1, LI_LOGGER_FAILURES, "jumping", on_log };
     static const li_allocator allocator = { &allocator_ops, NULL };
     static const li_logger logger = { &logger_ops, NULL };
@@ -302,7 +307,8 @@ static void discard(li_status expected)
 
 START_TEST(test_any_callback_may_jump)
 {
-    static const char *const kinds[] = { "init", "fini", "step", "handler", "done", "destination", "logger", "peek", "each", "trigger" };
+    static const char *const kinds[] = { "init",        "fini",   "step", "handler", "done",
+                                         "destination", "logger", "peek", "each",    "trigger" };
     unsigned seen = 0, i;
     int n;
 
@@ -325,7 +331,7 @@ START_TEST(test_a_jump_out_of_a_nested_call_loses_no_memory)
     if (!_i)
         OK(li_engine_start(engine, 2, NULL));
     call_outer();
-    ck_assert(jumps(3, call_outer));     /* after the log lines of both handlers */
+    ck_assert(jumps(3, call_outer)); /* after the log lines of both handlers */
     ck_assert_str_eq(jumped_from, "handler");
     ck_assert_int_eq(li_engine_free(engine), LI_E_BUSY);
     discard(LI_OK);
@@ -368,7 +374,8 @@ START_TEST(test_another_thread_may_discard)
     pthread_t thread;
 
     set_up_engine(1);
-    ck_assert(jumps(1, send_events) && pthread_create(&thread, NULL, discard_elsewhere, &status) == 0 && pthread_join(thread, NULL) == 0);
+    ck_assert(jumps(1, send_events) && pthread_create(&thread, NULL, discard_elsewhere, &status) == 0 &&
+              pthread_join(thread, NULL) == 0);
     OK(status);
     OK(li_clock_free(test_clock));
     check_a_later_engine();
@@ -378,7 +385,7 @@ END_TEST
 
 START_TEST(test_an_engine_that_cannot_be_freed_safely_only_lets_go_of_its_clock)
 {
-    static block *volatile kept[2];      /* LeakSanitizer finds the engine here */
+    static block *volatile kept[2]; /* LeakSanitizer finds the engine here */
 
     set_up_engine(1);
     if (_i)
@@ -415,7 +422,7 @@ START_TEST(test_an_engine_finds_its_caller_through_another_engine)
         add_function(ring[i].engine, "next", call_next_engine, ring);
     }
     OK(li_config_set(ring[0].engine, "limits.depth", 1, NULL));
-    for (i = 0; i < 2; i++)              /* cold, and on the fast path */
+    for (i = 0; i < 2; i++) /* cold, and on the fast path */
         OK(li_invoke(ring[0].engine, "next", LI_Z, "{}", LI_Z, NULL, NULL, NULL));
     ck_assert_int_eq(ring[1].script.runs, 2);
     world_free(&ring[0]);

@@ -172,17 +172,24 @@ static li_status invoke_handle(void *out)
 /* Errors that say more than a status: the place in a text, or what an inner one said. */
 static li_status fail_name(void *out)
 {
-    return li_function_describe(w.engine, "?", 1, "?", 1, &(li_function_info){ .size = sizeof(li_function_info) }, out) < 0 ? LI_OK : 1;
+    return li_function_describe(w.engine, "?", 1, "?", 1, &(li_function_info){ .size = sizeof(li_function_info) },
+                                out) < 0
+               ? LI_OK
+               : 1;
 }
 
 static li_status fail_payload(void *out)
 {
-    return li_invoke(w.engine, "echo", LI_Z, "{", 1, NULL, &(li_invoke_result)LI_INVOKE_RESULT_INIT, out) < 0 ? LI_OK : 1;
+    return li_invoke(w.engine, "echo", LI_Z, "{", 1, NULL, &(li_invoke_result)LI_INVOKE_RESULT_INIT, out) < 0 ? LI_OK
+                                                                                                              : 1;
 }
 
 static li_status fail_config(void *out)
 {
-    return li_event_config_get(w.engine, "nobody", LI_Z, NULL, 0, &(li_event_config_info){ .size = sizeof(li_event_config_info) }, out) < 0 ? LI_OK : 1;
+    return li_event_config_get(w.engine, "nobody", LI_Z, NULL, 0,
+                               &(li_event_config_info){ .size = sizeof(li_event_config_info) }, out) < 0
+               ? LI_OK
+               : 1;
 }
 
 static li_status fail_options(void *out)
@@ -265,43 +272,44 @@ static const struct {
     const char *name;
     size_t least, size;
     li_status (*fill)(void *out);
-} rows[] = {
-    { "li_function_describe", 8, sizeof(li_function_info), describe_function },
-    { "li_version_publish", 8, sizeof(li_function_info), publish_version },
-    { "li_alias_create", 8, sizeof(li_alias_info), create_alias },
-    { "li_alias_update", 8, sizeof(li_alias_info), update_alias },
-    { "li_alias_get", 8, sizeof(li_alias_info), get_alias },
-    { "li_provisioned_put", 8, sizeof(li_provisioned_info), put_provisioned },
-    { "li_provisioned_get", 8, sizeof(li_provisioned_info), get_provisioned },
-    { "li_event_config_put", 8, sizeof(li_event_config_info), put_event_config },
-    { "li_event_config_update", 8, sizeof(li_event_config_info), update_event_config },
-    { "li_event_config_get", 8, sizeof(li_event_config_info), get_event_config },
-    { "li_event_get", 8, sizeof(li_event_info), get_event },
-    { "li_event_outcome", 256, sizeof(li_outcome), get_outcome },
-    { "li_event_count", 8, sizeof(li_event_counts), count_events },
-    { "li_metrics_get", 8, sizeof(li_metrics), get_metrics },
-    { "li_mapping_describe", 8, sizeof(li_mapping_info), describe_mapping },
-    { "li_local_queue_peek", 8, sizeof(li_local_message), peek_message },
-    { "li_local_queue_receive", offsetof(li_local_message, body), sizeof(li_local_message), receive_message },
-    { "li_invoke", 272, sizeof(li_invoke_result), invoke },
-    { "li_function_invoke", 272, sizeof(li_invoke_result), invoke_handle },
-    { "li_error of a name", 8, sizeof(li_error), fail_name },
-    { "li_error of a payload", 8, sizeof(li_error), fail_payload },
-    { "li_error of an event config", 8, sizeof(li_error), fail_config },
-    { "li_error of options", 8, sizeof(li_error), fail_options },
-    { "li_error of a schedule", 8, sizeof(li_error), fail_schedule },
-    { "li_error of an event", 8, sizeof(li_error), fail_event },
-    { "li_error of faults", 8, sizeof(li_error), fail_plan },
-    { "li_pattern_new", 8, sizeof(li_pattern_error), fail_pattern },
-    { "li_pattern_set_add", 8, sizeof(li_pattern_error), fail_pattern_of_set },
-    { "a queue's stats", 8, sizeof(li_queue_stats), count_queue },
-    INITS(INIT_ROW)
-};
+} rows[] = { { "li_function_describe", 8, sizeof(li_function_info), describe_function },
+             { "li_version_publish", 8, sizeof(li_function_info), publish_version },
+             { "li_alias_create", 8, sizeof(li_alias_info), create_alias },
+             { "li_alias_update", 8, sizeof(li_alias_info), update_alias },
+             { "li_alias_get", 8, sizeof(li_alias_info), get_alias },
+             { "li_provisioned_put", 8, sizeof(li_provisioned_info), put_provisioned },
+             { "li_provisioned_get", 8, sizeof(li_provisioned_info), get_provisioned },
+             { "li_event_config_put", 8, sizeof(li_event_config_info), put_event_config },
+             { "li_event_config_update", 8, sizeof(li_event_config_info), update_event_config },
+             { "li_event_config_get", 8, sizeof(li_event_config_info), get_event_config },
+             { "li_event_get", 8, sizeof(li_event_info), get_event },
+             { "li_event_outcome", 256, sizeof(li_outcome), get_outcome },
+             { "li_event_count", 8, sizeof(li_event_counts), count_events },
+             { "li_metrics_get", 8, sizeof(li_metrics), get_metrics },
+             { "li_mapping_describe", 8, sizeof(li_mapping_info), describe_mapping },
+             { "li_local_queue_peek", 8, sizeof(li_local_message), peek_message },
+             { "li_local_queue_receive", offsetof(li_local_message, body), sizeof(li_local_message), receive_message },
+             { "li_invoke", 272, sizeof(li_invoke_result), invoke },
+             { "li_function_invoke", 272, sizeof(li_invoke_result), invoke_handle },
+             { "li_error of a name", 8, sizeof(li_error), fail_name },
+             { "li_error of a payload", 8, sizeof(li_error), fail_payload },
+             { "li_error of an event config", 8, sizeof(li_error), fail_config },
+             { "li_error of options", 8, sizeof(li_error), fail_options },
+             { "li_error of a schedule", 8, sizeof(li_error), fail_schedule },
+             { "li_error of an event", 8, sizeof(li_error), fail_event },
+             { "li_error of faults", 8, sizeof(li_error), fail_plan },
+             { "li_pattern_new", 8, sizeof(li_pattern_error), fail_pattern },
+             { "li_pattern_set_add", 8, sizeof(li_pattern_error), fail_pattern_of_set },
+             { "a queue's stats", 8, sizeof(li_queue_stats), count_queue },
+             INITS(INIT_ROW) };
 enum { ROWS = sizeof rows / sizeof rows[0] };
 
 START_TEST(test_a_struct_is_filled_as_far_as_its_caller_knows_it)
 {
-    static union { size_t size; unsigned char bytes[ROOM]; } out;
+    static union {
+        size_t size;
+        unsigned char bytes[ROOM];
+    } out;
     size_t size, i;
 
     for (size = rows[_i].least; size <= rows[_i].size; size += 8) {

@@ -39,7 +39,8 @@ static uint64_t settle(void)
     advance_s(&w, 0);
     while (li_engine_pending(w.engine, NULL, NULL) > 0) {
         ck_assert_int_lt(n++, 1000);
-        ck_assert_int_eq(li_clock_advance(w.clock, li_engine_next_deadline(w.engine) - li_clock_now_ns(w.clock), NULL), LI_OK);
+        ck_assert_int_eq(li_clock_advance(w.clock, li_engine_next_deadline(w.engine) - li_clock_now_ns(w.clock), NULL),
+                         LI_OK);
     }
     return (li_clock_now_ns(w.clock) - start) / LI_SECOND_NS;
 }
@@ -147,7 +148,8 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
     (void)environment, (void)user;
     options.timeout_s = 3600;
     options.created = take_callback;
-    if ((r = li_durable_wait(d, "first", 100 * LI_SECOND_NS)) != LI_DONE || (r = li_durable_callback(d, "signed", &options, &signature)) != LI_DONE)
+    if ((r = li_durable_wait(d, "first", 100 * LI_SECOND_NS)) != LI_DONE ||
+        (r = li_durable_callback(d, "signed", &options, &signature)) != LI_DONE)
         return r;
     return li_durable_wait(d, "second", 7 * LI_SECOND_NS);
 }

@@ -19,8 +19,8 @@ static li_error err;
 static struct {
     int fails, purges, runs;
     uint64_t begin_ms;
-    int starts[SECONDS];         /* in each second since begin_ms */
-    char event[8192];            /* the newest */
+    int starts[SECONDS]; /* in each second since begin_ms */
+    char event[8192];    /* the newest */
 } watch;
 
 static int32_t watch_run(li_invocation *invocation, void *environment, void *user)
@@ -220,7 +220,7 @@ START_TEST(test_rel_41_without_a_logger_the_library_writes_nothing_and_goes_on)
     no_handler = li_function_register(engine, &spec, NULL, NULL);
     watch.fails = 1;
     fine = li_invoke_event(engine, "watch", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
-    li_clock_advance(clock_of, LI_HOUR_NS, NULL);        /* it fails three times and is dropped */
+    li_clock_advance(clock_of, LI_HOUR_NS, NULL); /* it fails three times and is dropped */
     fflush(stdout);
     dup2(out, STDOUT_FILENO);
     dup2(error, STDERR_FILENO);
@@ -252,11 +252,17 @@ static void check_frame(const char *occurrence, const char *const *parts)
 
 START_TEST(test_trg_103_a_websocket_event_names_its_route_its_type_and_its_connection)
 {
-    static const char *const connect[] = { "\"routeKey\":\"$connect\"", "\"eventType\":\"CONNECT\"", "\"connectionId\":\"c1\"",
-                                           "\"headers\":{\"Host\":\"h\"}", "\"isBase64Encoded\":false", NULL };
+    static const char *const connect[] = { "\"routeKey\":\"$connect\"", "\"eventType\":\"CONNECT\"",
+                                           "\"connectionId\":\"c1\"",   "\"headers\":{\"Host\":\"h\"}",
+                                           "\"isBase64Encoded\":false", NULL };
     /* no route is called say: it is the default one that is asked */
-    static const char *const message[] = { "\"routeKey\":\"$default\"", "\"eventType\":\"MESSAGE\"", "\"connectionId\":\"c1\"",
-                                           "\"messageId\":\"m1\"", "\"body\":\"hi\"", "\"messageDirection\":\"IN\"", NULL };
+    static const char *const message[] = { "\"routeKey\":\"$default\"",
+                                           "\"eventType\":\"MESSAGE\"",
+                                           "\"connectionId\":\"c1\"",
+                                           "\"messageId\":\"m1\"",
+                                           "\"body\":\"hi\"",
+                                           "\"messageDirection\":\"IN\"",
+                                           NULL };
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
 
     ck_assert_int_eq(li_services_add(engine, NULL), LI_OK);
@@ -267,9 +273,12 @@ START_TEST(test_trg_103_a_websocket_event_names_its_route_its_type_and_its_conne
     spec.options = li_z("{\"apiId\":\"api\"}");
     ck_assert_msg(li_trigger_add(engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
     check_frame("{\"apiId\":\"api\",\"routeKey\":\"$connect\",\"eventType\":\"CONNECT\",\"connectionId\":\"c1\","
-                "\"headers\":{\"Host\":\"h\"}}", connect);
-    check_frame("{\"apiId\":\"api\",\"routeKey\":\"say\",\"eventType\":\"MESSAGE\",\"connectionId\":\"c1\",\"messageId\":\"m1\","
-                "\"body\":\"hi\"}", message);
+                "\"headers\":{\"Host\":\"h\"}}",
+                connect);
+    check_frame(
+        "{\"apiId\":\"api\",\"routeKey\":\"say\",\"eventType\":\"MESSAGE\",\"connectionId\":\"c1\",\"messageId\":\"m1\","
+        "\"body\":\"hi\"}",
+        message);
 }
 END_TEST
 

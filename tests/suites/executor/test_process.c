@@ -31,8 +31,8 @@ static struct {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     char text[4096];
-    size_t n_text;               /* what is kept */
-    uint64_t n_bytes;            /* all that came */
+    size_t n_text;    /* what is kept */
+    uint64_t n_bytes; /* all that came */
     unsigned n_calls;
     int is_ended, status, is_out_of_memory;
 } heard = { .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER };
@@ -247,7 +247,7 @@ START_TEST(test_a_program_inherits_nothing)
     wait_for_end();
     close(inherited);
     ck_assert_uint_eq(strtoull(heard.text, &end, 16), 0);
-    ck_assert_uint_eq(strtoull(end, &end, 16) & 0x7fffffff, 0);          /* above are two of the C library's own */
+    ck_assert_uint_eq(strtoull(end, &end, 16) & 0x7fffffff, 0); /* above are two of the C library's own */
     ck_assert_str_eq(end, "\n");
 }
 END_TEST
@@ -295,7 +295,7 @@ START_TEST(test_nobody_is_called_after_free)
 
     wait_for_text("ready\n");
     li_process_free(process);
-    heard.n_calls = 0;           /* nobody else writes it any more */
+    heard.n_calls = 0; /* nobody else writes it any more */
     wait_for_silence();
     ck_assert_uint_eq(heard.n_calls, 0);
     ck_assert(!heard.is_ended);
@@ -313,7 +313,7 @@ START_TEST(test_a_program_may_print_a_gigabyte)
     getrusage(RUSAGE_SELF, &after);
     ck_assert_uint_eq(heard.n_bytes, 1000000006);
 #ifdef __SANITIZE_ADDRESS__
-    before.ru_maxrss += 32 << 10;        /* its quarantine holds on to freed lines: 16 MB and their shadow memory */
+    before.ru_maxrss += 32 << 10; /* its quarantine holds on to freed lines: 16 MB and their shadow memory */
 #endif
     ck_assert_int_lt(after.ru_maxrss - before.ru_maxrss, 16 << 10);
 }

@@ -22,13 +22,16 @@ static int32_t obey(li_invocation *invocation, void *environment, void *user)
     n_calls++;
     li_invocation_log(invocation, payload, len);
     if (memmem(payload, len, "crash", 5))
-        signal(SIGSEGV, SIG_DFL), raise(SIGSEGV);        /* sanitizers have a handler */
+        signal(SIGSEGV, SIG_DFL), raise(SIGSEGV); /* sanitizers have a handler */
     if (memmem(payload, len, "exit", 4))
         _exit(3);
     if (memmem(payload, len, "hang", 4))
         pause();
     if (memmem(payload, len, "pid", 3))
-        return li_invocation_respond(invocation, text, (size_t)snprintf(text, sizeof text, "%d", (int)getpid())) == LI_OK ? LI_DONE : LI_FAILED;
+        return li_invocation_respond(invocation, text, (size_t)snprintf(text, sizeof text, "%d", (int)getpid())) ==
+                       LI_OK
+                   ? LI_DONE
+                   : LI_FAILED;
     if (memmem(payload, len, "fail", 4)) {
         li_invocation_fail(invocation, "Own.Error", "as it was told");
         return LI_FAILED;
@@ -75,7 +78,7 @@ static void setup(void)
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
     spec.name = li_z("f");
     spec.executor = &executor;
-    spec.memory_mb = 1024;       /* sanitizers take some */
+    spec.memory_mb = 1024; /* sanitizers take some */
     spec.timeout_ms = 20000;
     ck_assert_int_eq(li_function_register(engine, &spec, NULL, NULL), LI_OK);
 }
@@ -109,7 +112,7 @@ START_TEST(test_a_handler_elsewhere_answers_as_one_here)
     li_id_format(&result.request_id, id);
     check_contains(call("{}"), "\"context\":\"there\"");
     check_contains(call("\"fail\""), "\"errorType\":\"Own.Error\"");
-    check_contains(call("{}"), "\"calls\":5");                           /* an error keeps the environment (INV-332) */
+    check_contains(call("{}"), "\"calls\":5"); /* an error keeps the environment (INV-332) */
 }
 END_TEST
 
@@ -183,7 +186,8 @@ START_TEST(test_inv_143_a_program_that_does_not_read_its_event_is_killed_at_its_
     spec.timeout_ms = 100;
     ck_assert_int_eq(li_function_register(engine, &spec, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_invoke(engine, "deaf", LI_Z, payload, LEN, NULL, &timed_out, NULL), LI_OK);
-    ck_assert_msg(memmem(timed_out.payload, timed_out.payload_len, "Sandbox.Timedout", 16) != NULL, "%.*s", (int)timed_out.payload_len, timed_out.payload);
+    ck_assert_msg(memmem(timed_out.payload, timed_out.payload_len, "Sandbox.Timedout", 16) != NULL, "%.*s",
+                  (int)timed_out.payload_len, timed_out.payload);
     li_invoke_result_fini(&timed_out);
     free(payload);
     ck_assert_int_eq(li_function_remove(engine, "deaf", LI_Z, NULL), LI_OK);

@@ -62,7 +62,8 @@ static void open_stream(int kind)
 
 static li_status put(int kind)
 {
-    return kind == TOPIC ? li_local_log_put(stream, 0, NULL, 0, "text", 4, NULL) : li_local_stream_put(stream, "key", 3, "text", 4, NULL);
+    return kind == TOPIC ? li_local_log_put(stream, 0, NULL, 0, "text", 4, NULL)
+                         : li_local_stream_put(stream, "key", 3, "text", 4, NULL);
 }
 
 static int fill(int kind)
@@ -136,7 +137,7 @@ START_TEST(test_a_stored_stream_delivers_each_record_once_over_restarts)
         n += fill(_i);
         restart();
         open_stream(_i);
-        ck_assert_uint_le(describe().n_bytes, 4000);     /* the rows of trimmed records are gone */
+        ck_assert_uint_le(describe().n_bytes, 4000); /* the rows of trimmed records are gone */
         advance_s(&w, 120);
         ck_assert_int_eq(n_succeeded, n);
         ck_assert_uint_eq(describe().n_unread, 0);
@@ -189,8 +190,12 @@ static li_local_fifo *fifo(const char *name)
 START_TEST(test_a_stored_fifo_queue_has_its_messages_after_a_restart)
 {
     const li_record_attribute attribute = { { "name", 4 }, { "String", 6 }, { "value", 5 } };
-    li_local_fifo_message m = { .size = sizeof m, .group = { "g", 1 }, .body = { "first", 5 }, .duplicate = { "d", 1 },
-                                .attributes = &attribute, .n_attributes = 1 };
+    li_local_fifo_message m = { .size = sizeof m,
+                                .group = { "g", 1 },
+                                .body = { "first", 5 },
+                                .duplicate = { "d", 1 },
+                                .attributes = &attribute,
+                                .n_attributes = 1 };
     li_id id;
 
     ck_assert_int_eq(li_local_fifo_put(open_fifo(), &m, &id), LI_OK);
@@ -198,7 +203,7 @@ START_TEST(test_a_stored_fifo_queue_has_its_messages_after_a_restart)
     ck_assert_int_eq(li_local_fifo_send(fifo("q.fifo"), "g", 1, NULL, 0, "refused", LI_Z), LI_E_IO);
     restart();
     stored_now.writes_left = -1;
-    ck_assert_int_eq(li_local_fifo_put(fifo("q.fifo"), &m, NULL), LI_OK);        /* a duplicate */
+    ck_assert_int_eq(li_local_fifo_put(fifo("q.fifo"), &m, NULL), LI_OK); /* a duplicate */
     ck_assert_int_eq(li_local_fifo_send(fifo("q.fifo"), "g", 1, NULL, 0, "second", LI_Z), LI_OK);
     restart();
     ck_assert_uint_eq(li_local_fifo_count(open_fifo()), 2);
@@ -273,7 +278,7 @@ START_TEST(test_filling_a_fifo_queue_is_not_quadratic)
 
     options.name = li_z("large.fifo");
     world_free(&w);
-    world_new(&w);               /* without the store */
+    world_new(&w); /* without the store */
     ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
     for (i = 0; i < 2 * options.max_messages; i++) {
         snprintf(id, sizeof id, "%llu", (unsigned long long)(i / 2));
@@ -292,7 +297,8 @@ Suite *suite_local_sources(void)
     TCase *tcase = tcase_create("local_sources");
 
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, test_rel_60_a_full_stream_refuses_records_until_all_mappings_have_finished_some, STREAM, TOPIC + 1);
+    tcase_add_loop_test(tcase, test_rel_60_a_full_stream_refuses_records_until_all_mappings_have_finished_some, STREAM,
+                        TOPIC + 1);
     tcase_add_loop_test(tcase, test_a_stored_stream_delivers_each_record_once_over_restarts, STREAM, TOPIC + 1);
     tcase_add_test(tcase, test_a_stream_does_not_change_when_the_store_fails);
     tcase_add_test(tcase, test_a_stored_fifo_queue_has_its_messages_after_a_restart);

@@ -10,13 +10,13 @@ enum { GROUPS = 20000 };
 
 static world w;
 static li_error err;
-static uint64_t n_deleted;             /* the sum of DeletedEventCount */
+static uint64_t n_deleted; /* the sum of DeletedEventCount */
 
 static struct {
     uint64_t takes_ms;
     int is_failing;
     int runs;
-    int next[GROUPS];                  /* the number of the message that each group must deliver next */
+    int next[GROUPS]; /* the number of the message that each group must deliver next */
     uint64_t busy_until_ms[GROUPS];
 } f;
 
@@ -90,7 +90,8 @@ static li_local_queue *fill(int is_fifo, int n_groups, int each, size_t size)
     for (i = 0; i < n_groups * each; i++) {
         snprintf(group, sizeof group, "%d", i % n_groups);
         snprintf(body, size + 32, "%s.%-*d", group, (int)size, i / n_groups);
-        if ((is_fifo ? li_local_fifo_send(fifo, group, LI_Z, NULL, 0, body, LI_Z) : li_local_queue_send(queue, body, LI_Z, NULL, 0, NULL)) != LI_OK)
+        if ((is_fifo ? li_local_fifo_send(fifo, group, LI_Z, NULL, 0, body, LI_Z)
+                     : li_local_queue_send(queue, body, LI_Z, NULL, 0, NULL)) != LI_OK)
             ck_abort_msg("message %d was refused", i);
     }
     free(body);
@@ -205,7 +206,7 @@ START_TEST(test_esm_77_esm_243_deleted_event_count_has_only_the_messages_that_we
     ck_assert_uint_eq(n_deleted, 1);
     advance_s(&w, 1);
     ck_assert_uint_eq(n_deleted, 6);
-    li_local_queue_purge(queue);       /* while the last three batches run */
+    li_local_queue_purge(queue); /* while the last three batches run */
     advance_s(&w, 1);
     ck_assert_int_eq(f.runs, 8);
     ck_assert_uint_eq(n_deleted, 6);
@@ -279,7 +280,8 @@ static li_status old_encode(void *self, const li_item *const *items, size_t n, c
     return out->write(out->self, "[]", 2);
 }
 
-static li_status old_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status old_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)delay_ms;
     ck_assert(how == LI_SETTLE_DONE && n <= 10);
@@ -303,9 +305,19 @@ static void old_close(void *self)
     (void)self;
 }
 
-static const li_source_ops old_ops = { .size = offsetof(li_source_ops, traits), .version = 1, .name = "old", .open = old_open, .lanes = old_lanes,
-                                       .start = old_start, .fetch = old_fetch, .encoded_size = old_size, .encode = old_encode,
-                                       .settle = old_settle, .release = old_release, .stop = old_stop, .close = old_close };
+static const li_source_ops old_ops = { .size = offsetof(li_source_ops, traits),
+                                       .version = 1,
+                                       .name = "old",
+                                       .open = old_open,
+                                       .lanes = old_lanes,
+                                       .start = old_start,
+                                       .fetch = old_fetch,
+                                       .encoded_size = old_size,
+                                       .encode = old_encode,
+                                       .settle = old_settle,
+                                       .release = old_release,
+                                       .stop = old_stop,
+                                       .close = old_close };
 
 START_TEST(test_esm_350_a_source_without_traits_keeps_the_contract_of_release_0_1)
 {
@@ -326,7 +338,7 @@ START_TEST(test_esm_350_a_source_without_traits_keeps_the_contract_of_release_0_
     ck_assert_int_eq(old.n_starts, 1);
     ck_assert_int_eq(f.runs, 1);
     ck_assert_int_eq(old.n_done, 25);
-    ck_assert_uint_eq(info_of(uuid).deleted, 20);          /* the third deletion failed */
+    ck_assert_uint_eq(info_of(uuid).deleted, 20); /* the third deletion failed */
 }
 END_TEST
 
@@ -339,7 +351,8 @@ static li_status find_old(void *user, li_engine *engine, const li_source_wanted 
     return source->ops ? LI_OK : LI_E_NOT_FOUND;
 }
 
-static li_status find_nothing(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *e)
+static li_status find_nothing(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source,
+                              li_error *e)
 {
     (void)user, (void)engine, (void)wanted, (void)source, (void)e;
     return LI_E_NOT_FOUND;
@@ -347,7 +360,8 @@ static li_status find_nothing(void *user, li_engine *engine, const li_source_wan
 
 START_TEST(test_a_call_on_one_engine_does_not_change_what_another_accepts)
 {
-    li_source_finder nothing = { .size = sizeof nothing, .find = find_nothing }, finder = { .size = sizeof finder, .find = find_old };
+    li_source_finder nothing = { .size = sizeof nothing, .find = find_nothing },
+                     finder = { .size = sizeof finder, .find = find_old };
     li_local_stream_options stream = LI_LOCAL_STREAM_OPTIONS_INIT;
     li_mapping_spec spec = spec_of("arn:own:old", 1);
     world other;
@@ -379,7 +393,9 @@ END_TEST
 
 static void put_row(const char *table, const char *key, const char *value)
 {
-    li_store_change change = { .table = { table, strlen(table) }, .key = { key, strlen(key) }, .value = { value, strlen(value) } };
+    li_store_change change = { .table = { table, strlen(table) },
+                               .key = { key, strlen(key) },
+                               .value = { value, strlen(value) } };
 
     ck_assert_int_eq(stored_now.store.ops->write(stored_now.store.self, &change, 1, NULL), LI_OK);
 }
@@ -419,8 +435,10 @@ static li_local_stream *open_stored(void)
 }
 
 /* The first row is of release 0.1, which had no changed_ms. The others are of 0.2. */
-static const char *const rows[] = { ROW(QUEUE "in", ""), ROW(QUEUE "in", METRICS ","), ROW(QUEUE "in.fifo", "\"kind\":\"sqs\"," MORE(0) "," METRICS "},"),
-                                    ROW(STREAM, "\"kind\":\"kinesis\"," MORE(2) ",\"on_failure\":\"" QUEUE "dead\"},") };
+static const char *const rows[] = { ROW(QUEUE "in", ""), ROW(QUEUE "in", METRICS ","),
+                                    ROW(QUEUE "in.fifo", "\"kind\":\"sqs\"," MORE(0) "," METRICS "},"),
+                                    ROW(STREAM,
+                                        "\"kind\":\"kinesis\"," MORE(2) ",\"on_failure\":\"" QUEUE "dead\"},") };
 
 START_TEST(test_rel_20_the_rows_of_all_releases_load_and_are_written_as_they_were)
 {
@@ -501,7 +519,7 @@ START_TEST(test_an_update_does_not_undo_a_concurrent_removal_or_disabling)
         ck_assert_str_eq(info_of(uuid).state, "Disabled");
     else
         ck_assert_int_eq(li_mapping_describe(w.engine, uuid, LI_Z, &info), LI_E_NOT_FOUND);
-    tear_down();                       /* while ops is alive */
+    tear_down(); /* while ops is alive */
     set_up();
 }
 END_TEST
@@ -521,7 +539,8 @@ Suite *suite_mapping_poller(void)
     tcase_add_loop_test(t, test_esm_51_esm_91_messages_that_do_not_fit_run_concurrently_unless_they_have_groups, 0, 2);
     tcase_add_test(t, test_esm_350_a_source_without_traits_keeps_the_contract_of_release_0_1);
     tcase_add_test(t, test_a_call_on_one_engine_does_not_change_what_another_accepts);
-    tcase_add_loop_test(t, test_rel_20_the_rows_of_all_releases_load_and_are_written_as_they_were, 0, (int)(sizeof rows / sizeof rows[0]));
+    tcase_add_loop_test(t, test_rel_20_the_rows_of_all_releases_load_and_are_written_as_they_were, 0,
+                        (int)(sizeof rows / sizeof rows[0]));
     tcase_add_test(t, test_esm_25_a_removed_mapping_leaves_no_checkpoint_and_takes_none_of_another);
     tcase_add_loop_test(t, test_an_update_does_not_undo_a_concurrent_removal_or_disabling, 0, 2);
     suite_add_tcase(suite, t);

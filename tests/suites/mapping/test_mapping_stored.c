@@ -127,7 +127,8 @@ START_TEST(test_rel_20_gs_27_a_mapping_of_a_queue_polls_again_though_nobody_asks
     ck_assert_str_eq(info_of(uuid).reason, "USER_INITIATED");
     ck_assert_str_eq(info_of(uuid).kind, "sqs");
     ck_assert_uint_eq(info_of(uuid).batch_size, 3);
-    ck_assert_int_eq(li_mapping_settings(w.engine, uuid, LI_Z, see_settings, "\"properties\":{\"KMSKeyArn\":\"key\"}"), LI_OK);
+    ck_assert_int_eq(li_mapping_settings(w.engine, uuid, LI_Z, see_settings, "\"properties\":{\"KMSKeyArn\":\"key\"}"),
+                     LI_OK);
 }
 END_TEST
 
@@ -139,7 +140,7 @@ START_TEST(test_rel_20_a_program_makes_its_mappings_again_in_each_life)
     make(&spec, first);
     live_again();
     if (_i == 1)
-        advance_s(&w, 1);                 /* it polls already */
+        advance_s(&w, 1); /* it polls already */
     spec.batch_size = 5;
     make(&spec, again);
     ck_assert_str_eq(first, again);
@@ -280,7 +281,7 @@ START_TEST(test_rel_20_a_stored_mapping_applies_its_filters_after_a_restart)
     make(&spec, uuid);
     live_again();
     ck_assert_int_eq(li_mapping_set_enabled(w.engine, uuid, LI_Z, 1, &err), LI_OK);
-    live_again();                         /* the rewritten row still has its filters */
+    live_again(); /* the rewritten row still has its filters */
     send();
     advance_s(&w, 60);
     ck_assert_int_eq(w.script.runs, 0);
@@ -318,7 +319,8 @@ END_TEST
 
 static int is_unreadable;
 
-static li_status each_that_may_fail(void *self, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value), void *user)
+static li_status each_that_may_fail(void *self, li_slice table,
+                                    int32_t (*each)(void *user, li_slice key, li_slice value), void *user)
 {
     if (is_unreadable && table.len == 7 && memcmp(table.ptr, "mapping", 7) == 0)
         return LI_E_IO;
@@ -401,7 +403,7 @@ static li_status numbers_start(void *self, const li_source_lane *lane, const li_
     if (from->kind == LI_POSITION_STORED) {
         s->n_stored++;
         ck_assert_uint_eq(from->stored.len, sizeof s->at);
-        memcpy(&s->at, from->stored.ptr, sizeof s->at);       /* any bytes */
+        memcpy(&s->at, from->stored.ptr, sizeof s->at); /* any bytes */
     }
     return LI_OK;
 }
@@ -411,7 +413,7 @@ static li_status numbers_fetch(void *self, const li_source_lane *lane, uint64_t 
     numbers *s = self;
 
     (void)lane, (void)wait_ms;
-    fetch->n = s->at % 3 < 2 ? 1 : 0;     /* two of three times */
+    fetch->n = s->at % 3 < 2 ? 1 : 0; /* two of three times */
     if (fetch->n > 0) {
         memset(&fetch->items[0], 0, sizeof fetch->items[0]);
         fetch->items[0].tag = (uint64_t)++s->at;
@@ -432,8 +434,8 @@ static li_status numbers_encode(void *self, const li_item *const *items, size_t 
     return out->write(out->self, "[1]", 3);
 }
 
-static li_status numbers_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
-                                uint64_t delay_ms)
+static li_status numbers_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
+                                int32_t how, uint64_t delay_ms)
 {
     const li_source_host *host = ((numbers *)self)->host;
     int last = (int)items[n - 1]->tag, kept = 0;
@@ -459,14 +461,35 @@ static void numbers_close(void *self)
     (void)self;
 }
 
-static const li_source_ops numbers_ops = { sizeof numbers_ops, 1, 0, "numbers", numbers_open, numbers_lanes, numbers_start,
-                                           numbers_fetch, numbers_size, numbers_encode, numbers_settle, NULL, NULL, numbers_release,
-                                           NULL, NULL, NULL, numbers_close, NULL, NULL, NULL, NULL, NULL, NULL };
+static const li_source_ops numbers_ops = { sizeof numbers_ops,
+                                           1,
+                                           0,
+                                           "numbers",
+                                           numbers_open,
+                                           numbers_lanes,
+                                           numbers_start,
+                                           numbers_fetch,
+                                           numbers_size,
+                                           numbers_encode,
+                                           numbers_settle,
+                                           NULL,
+                                           NULL,
+                                           numbers_release,
+                                           NULL,
+                                           NULL,
+                                           NULL,
+                                           numbers_close,
+                                           NULL,
+                                           NULL,
+                                           NULL,
+                                           NULL,
+                                           NULL,
+                                           NULL };
 
 START_TEST(test_rel_20_esm_25_gs_27_a_source_that_the_program_gives_again_goes_on_where_it_was)
 {
     li_mapping_spec spec = of_queue(QUEUE "numbers");
-    static numbers first, again, anew;    /* until tear_down */
+    static numbers first, again, anew; /* until tear_down */
     char uuid[40], other[40];
 
     spec.source.ops = &numbers_ops;
@@ -493,14 +516,14 @@ START_TEST(test_rel_20_esm_25_gs_27_a_source_that_the_program_gives_again_goes_o
     make(&spec, other);
     ck_assert_str_ne(uuid, other);
     ck_assert_int_eq(anew.n_starts, 1);
-    ck_assert_int_eq(anew.n_stored, 0);   /* ESM-25 */
+    ck_assert_int_eq(anew.n_stored, 0); /* ESM-25 */
 }
 END_TEST
 
 START_TEST(test_esm_350_records_of_a_batch_are_settled_in_their_order)
 {
     li_mapping_spec spec = of_queue(QUEUE "numbers");
-    static numbers first, again;          /* until tear_down */
+    static numbers first, again; /* until tear_down */
     char uuid[40];
 
     spec.source.ops = &numbers_ops;
@@ -512,7 +535,7 @@ START_TEST(test_esm_350_records_of_a_batch_are_settled_in_their_order)
     live_again();
     spec.source.self = &again;
     make(&spec, uuid);
-    ck_assert_int_eq(again.at, 2);        /* the last of them is what it keeps */
+    ck_assert_int_eq(again.at, 2); /* the last of them is what it keeps */
 }
 END_TEST
 
@@ -522,7 +545,7 @@ START_TEST(test_rel_100_a_mapping_of_the_store_is_there_when_memory_has_come_bac
 {
     li_mapping_spec spec = of_queue(QUEUE "in");
     static scarce memory = { -1, 0 };
-    static const li_allocator allocator = { &all_but_one_ops, &memory };  /* the last engine is freed by tear_down */
+    static const li_allocator allocator = { &all_but_one_ops, &memory }; /* the last engine is freed by tear_down */
     char uuid[40];
     int64_t k;
 

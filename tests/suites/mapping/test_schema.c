@@ -10,7 +10,7 @@
 
 #include <pthread.h>
 
-#ifdef __SANITIZE_THREAD__       /* the tests that start librdkafka's threads are left out */
+#ifdef __SANITIZE_THREAD__ /* the tests that start librdkafka's threads are left out */
 #pragma GCC diagnostic ignored "-Wunused-variable"
 #pragma GCC diagnostic ignored "-Wunused-function"
 #endif
@@ -82,7 +82,8 @@ static void set_decoder(li_engine *engine)
 static li_status keep_letter(void *self, const li_record *record, li_destination_done done, void *user, li_error *e)
 {
     (void)self, (void)e;
-    snprintf(f.letters + strlen(f.letters), sizeof f.letters - strlen(f.letters), "%.*s\n", (int)record->body.len, record->body.ptr);
+    snprintf(f.letters + strlen(f.letters), sizeof f.letters - strlen(f.letters), "%.*s\n", (int)record->body.len,
+             record->body.ptr);
     done(user, LI_OK);
     return LI_OK;
 }
@@ -129,14 +130,23 @@ static void map(const char *properties, const char *on_failure, const char *filt
 START_TEST(test_esm_246_filters_and_the_function_see_what_was_decoded)
 {
     set_decoder(w.engine);
-    put("\0" "1{}?", "\0" "2{\"a\":1}", 9);                /* its key stays as it was sent */
-    put(NULL, "\0" "2{\"a\":2}", 9);
-    put(NULL, NULL, 0);                                     /* there is nothing to decode */
+    put("\0"
+        "1{}?",
+        "\0"
+        "2{\"a\":1}",
+        9); /* its key stays as it was sent */
+    put(NULL,
+        "\0"
+        "2{\"a\":2}",
+        9);
+    put(NULL, NULL, 0); /* there is nothing to decode */
     map(REGISTRY(VALUE), NULL, "[{\"value\":{\"a\":[1]}}]");
     advance_s(&w, 1);
     ck_assert_int_eq(f.runs, 1);
     check_contains(f.registry, "\"SchemaRegistryURI\":\"https://r\"");
-    check_contains(f.events, "\"key\":\"ADF7fT8=\",\"value\":\"eyJhIjoxfQ==\",\"headers\":[],\"valueSchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"2\"}}");
+    check_contains(
+        f.events,
+        "\"key\":\"ADF7fT8=\",\"value\":\"eyJhIjoxfQ==\",\"headers\":[],\"valueSchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"2\"}}");
     check_lacks(f.events, "keySchemaMetadata");
     check_lacks(f.events, "eyJhIjoyfQ==");
 }
@@ -145,18 +155,38 @@ END_TEST
 START_TEST(test_esm_246_a_record_that_cannot_be_decoded_goes_to_the_destination_by_itself)
 {
     set_decoder(w.engine);
-    put("\0" "1{ }", "\0" "2{\"n\":1}", 9);
-    put("\0" "1{ }", "\0" "9{\"n\":2}", 9);
-    put("\0" "1{ }", "\0" "2{\"n\":3", 8);
-    put("\0" "1{ }", "plain", 5);
-    put("\0" "1{ }", "\0" "2{\"n\":5}", 9);
+    put("\0"
+        "1{ }",
+        "\0"
+        "2{\"n\":1}",
+        9);
+    put("\0"
+        "1{ }",
+        "\0"
+        "9{\"n\":2}",
+        9);
+    put("\0"
+        "1{ }",
+        "\0"
+        "2{\"n\":3",
+        8);
+    put("\0"
+        "1{ }",
+        "plain", 5);
+    put("\0"
+        "1{ }",
+        "\0"
+        "2{\"n\":5}",
+        9);
     map(REGISTRY(KEY "," VALUE), "letters:all", NULL);
     advance_s(&w, 1);
-    ck_assert_int_eq(f.runs, 2);                            /* before them, and behind */
+    ck_assert_int_eq(f.runs, 2); /* before them, and behind */
     check_contains(f.events, "\"offset\":0,");
     check_contains(f.events, "\"offset\":4,");
-    check_contains(f.events, "\"key\":\"eyB9\",\"value\":\"eyJuIjoxfQ==\",\"headers\":[],\"keySchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"1\"},"
-                             "\"valueSchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"2\"}}");
+    check_contains(
+        f.events,
+        "\"key\":\"eyB9\",\"value\":\"eyJuIjoxfQ==\",\"headers\":[],\"keySchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"1\"},"
+        "\"valueSchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"2\"}}");
     check_lacks(f.events, "\"offset\":1,");
     check_contains(f.letters, "\"condition\":\"SCHEMA_NOT_FOUND\",\"approximateInvokeCount\":1},\"version\"");
     check_contains(f.letters, "\"condition\":\"DESERIALIZATION_ERROR\"");
@@ -184,8 +214,14 @@ START_TEST(test_esm_246_a_schema_that_is_on_its_way_is_waited_for)
 {
     set_decoder(w.engine);
     f.busy_times = 2;
-    put(NULL, "\0" "2{\"a\":1}", 9);
-    put(NULL, "\0" "2{\"a\":2}", 9);
+    put(NULL,
+        "\0"
+        "2{\"a\":1}",
+        9);
+    put(NULL,
+        "\0"
+        "2{\"a\":2}",
+        9);
     map(REGISTRY(VALUE), NULL, NULL);
     advance_s(&w, 10);
     ck_assert_int_eq(f.runs, 1);
@@ -197,8 +233,14 @@ END_TEST
 START_TEST(test_esm_246_what_comes_before_a_schema_that_never_arrives_does_not_wait_for_it)
 {
     set_decoder(w.engine);
-    put(NULL, "\0" "2{\"a\":1}", 9);
-    put(NULL, "\0" "8{\"a\":2}", 9);
+    put(NULL,
+        "\0"
+        "2{\"a\":1}",
+        9);
+    put(NULL,
+        "\0"
+        "8{\"a\":2}",
+        9);
     map(REGISTRY(VALUE), NULL, NULL);
     advance_s(&w, 20);
     ck_assert_int_eq(f.runs, 1);
@@ -212,7 +254,10 @@ START_TEST(test_esm_172_esm_246_a_record_whose_schema_never_arrives_is_given_up_
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
 
     set_decoder(w.engine);
-    put(NULL, "\0" "8{\"a\":1}", 9);
+    put(NULL,
+        "\0"
+        "8{\"a\":1}",
+        9);
     spec.source_arn = li_z(li_local_stream_get_arn(topic));
     spec.function = li_z("see");
     spec.position = LI_POSITION_TRIM_HORIZON;
@@ -224,7 +269,10 @@ START_TEST(test_esm_172_esm_246_a_record_whose_schema_never_arrives_is_given_up_
     ck_assert_str_eq(f.letters, "");
     advance_s(&w, 11);
     check_contains(f.letters, "\"condition\":\"RecordAgeExceeded\"");
-    put(NULL, "\0" "2{\"a\":2}", 9);
+    put(NULL,
+        "\0"
+        "2{\"a\":2}",
+        9);
     advance_s(&w, 1);
     ck_assert_int_eq(f.runs, 1);
     check_contains(f.events, "\"offset\":1,");
@@ -239,10 +287,13 @@ static void see_step(void *user, const li_journal_line *line)
 START_TEST(test_esm_246_a_mapping_waits_until_somebody_decodes_and_says_so)
 {
     li_schema_decoder none = { .size = sizeof none };
-    static int n_said;                 /* the engine has more to say when it ends */
+    static int n_said; /* the engine has more to say when it ends */
 
     ck_assert_int_eq(li_journal_listen(w.engine, see_step, &n_said), LI_OK);
-    put(NULL, "\0" "2{\"a\":1}", 9);
+    put(NULL,
+        "\0"
+        "2{\"a\":1}",
+        9);
     map(REGISTRY(VALUE), NULL, NULL);
     advance_s(&w, 5);
     ck_assert_int_eq(f.runs, 0);
@@ -269,7 +320,11 @@ START_TEST(test_esm_246_records_of_a_cluster_are_decoded_and_none_is_lost_while_
 
     cluster_new(&there, "orders", 1);
     ck_assert_int_eq(rd_kafka_producev(there.producer, RD_KAFKA_V_TOPIC("orders"), RD_KAFKA_V_PARTITION(0),
-                                       RD_KAFKA_V_VALUE((void *)(uintptr_t)"\0" "2{\"a\":1}", 9), RD_KAFKA_V_END), 0);
+                                       RD_KAFKA_V_VALUE((void *)(uintptr_t)"\0"
+                                                                           "2{\"a\":1}",
+                                                        9),
+                                       RD_KAFKA_V_END),
+                     0);
     ck_assert_int_eq(rd_kafka_flush(there.producer, 10000), 0);
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
     add_function(engine, "see", see, NULL);
@@ -292,7 +347,9 @@ START_TEST(test_esm_246_records_of_a_cluster_are_decoded_and_none_is_lost_while_
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     cluster_free(&there);
     ck_assert_int_eq(f.n_freed, 1);
-    check_contains(f.events, "\"value\":\"eyJhIjoxfQ==\",\"headers\":[],\"valueSchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"2\"}}");
+    check_contains(
+        f.events,
+        "\"value\":\"eyJhIjoxfQ==\",\"headers\":[],\"valueSchemaMetadata\":{\"dataFormat\":\"JSON\",\"schemaId\":\"2\"}}");
 }
 END_TEST
 
@@ -311,7 +368,7 @@ Suite *suite_schema(void)
     tcase_add_test(t, test_esm_172_esm_246_a_record_whose_schema_never_arrives_is_given_up_when_it_is_too_old);
     tcase_add_test(t, test_esm_246_a_mapping_waits_until_somebody_decodes_and_says_so);
     suite_add_tcase(s, t);
-#ifndef __SANITIZE_THREAD__                                 /* it ends at threads as librdkafka starts them */
+#ifndef __SANITIZE_THREAD__ /* it ends at threads as librdkafka starts them */
     t = tcase_create("cluster");
     tcase_add_test(t, test_esm_246_records_of_a_cluster_are_decoded_and_none_is_lost_while_its_schema_is_on_its_way);
     suite_add_tcase(s, t);

@@ -7,7 +7,7 @@
 #include <lambdainvoke/sources.h>
 
 #include "contract/mutants.h"
-#include "mapping/local/local_queue.h"      /* before the next, which call its functions by way of the library */
+#include "mapping/local/local_queue.h" /* before the next, which call its functions by way of the library */
 #include "support/contracts.h"
 
 #include "mapping/local/stream.h"
@@ -18,8 +18,8 @@ typedef struct local {
     li_clock *clock;
     li_engine *engine;
     li_contract_memory memory;
-    const char *rule;            /* that its source breaks; NULL: none */
-    int kind, n;                 /* so many were made */
+    const char *rule; /* that its source breaks; NULL: none */
+    int kind, n;      /* so many were made */
     li_local_queue *queue;
     li_local_stream *stream;
 } local;
@@ -96,7 +96,9 @@ static uint64_t now_ms(void *user)
 static void check_contract(int kind, const char *rule, li_contract *c, verdicts *v)
 {
     static local l;
-    li_contract_source_env env = { open_source, put, NULL, pass, now_ms, &l.memory, "arn:aws:sqs:us-east-1:000000000000:s", 0, 0, &l };
+    li_contract_source_env env = {
+        open_source, put, NULL, pass, now_ms, &l.memory, "arn:aws:sqs:us-east-1:000000000000:s", 0, 0, &l
+    };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
     memset(&l, 0, sizeof l);
@@ -139,10 +141,11 @@ static const struct {
     int kind;
     const char *rule;
 } mutants[] = {
-    { STREAM_KIND, "lanes" }, { STREAM_KIND, "all" },    { STREAM_KIND, "order" }, { QUEUE_KIND, "demand" }, { LOG_KIND, "bytes" },
-    { LOG_KIND, "event" },    { STREAM_KIND, "place" },  { LOG_KIND, "latest" },   { QUEUE_KIND, "again" },  { FIFO_KIND, "done" },
-    { FIFO_KIND, "retry" },   { STREAM_KIND, "stop" },   { LOG_KIND, "ready" },    { QUEUE_KIND, "steady" }, { FIFO_KIND, "memory" },
-    { STREAM_KIND, "describe" }, { STREAM_KIND, "latest" },
+    { STREAM_KIND, "lanes" },  { STREAM_KIND, "all" },   { STREAM_KIND, "order" }, { QUEUE_KIND, "demand" },
+    { LOG_KIND, "bytes" },     { LOG_KIND, "event" },    { STREAM_KIND, "place" }, { LOG_KIND, "latest" },
+    { QUEUE_KIND, "again" },   { FIFO_KIND, "done" },    { FIFO_KIND, "retry" },   { STREAM_KIND, "stop" },
+    { LOG_KIND, "ready" },     { QUEUE_KIND, "steady" }, { FIFO_KIND, "memory" },  { STREAM_KIND, "describe" },
+    { STREAM_KIND, "latest" },
 };
 
 START_TEST(test_esm_360_a_source_that_breaks_a_rule_is_found)
@@ -161,7 +164,8 @@ Suite *suite_sources_contract(void)
     Suite *s = suite_create("sources_contract");
     TCase *t = tcase_create("contract");
 
-    tcase_add_loop_test(t, test_esm_351_esm_353_esm_354_esm_356_esm_360_local_sources_keep_the_contract, 0, sizeof kinds / sizeof kinds[0]);
+    tcase_add_loop_test(t, test_esm_351_esm_353_esm_354_esm_356_esm_360_local_sources_keep_the_contract, 0,
+                        sizeof kinds / sizeof kinds[0]);
     tcase_add_loop_test(t, test_esm_360_a_source_that_breaks_a_rule_is_found, 0, sizeof mutants / sizeof mutants[0]);
     suite_add_tcase(s, t);
     return s;

@@ -10,12 +10,12 @@ static li_local_fifo *queue;
 static li_error err;
 
 static struct {
-    char lines[2000];                /* the bodies of each batch */
+    char lines[2000]; /* the bodies of each batch */
     char last[20000];
-    const char *bad;                 /* a batch with this body fails */
+    const char *bad; /* a batch with this body fails */
     int bad_times;
-    int is_reporting;                /* only that message is reported */
-    li_invocation *pending;          /* the batch with the body "slow" */
+    int is_reporting;       /* only that message is reported */
+    li_invocation *pending; /* the batch with the body "slow" */
 } f;
 
 static int32_t see(li_invocation *invocation, void *environment, void *user)
@@ -97,8 +97,10 @@ START_TEST(test_esm_70_a_message_of_a_group_says_so)
     ck_assert_int_eq(li_local_fifo_send(queue, "a", 1, "once", LI_Z, "2", 1), LI_OK);
     map(10, 0);
     idle();
-    ck_assert_str_eq(f.lines, "1 ");                                 /* the second was a duplicate */
-    check_contains(f.last, "\"SequenceNumber\":\"00000000000000000001\",\"MessageGroupId\":\"a\",\"MessageDeduplicationId\":\"once\"}");
+    ck_assert_str_eq(f.lines, "1 "); /* the second was a duplicate */
+    check_contains(
+        f.last,
+        "\"SequenceNumber\":\"00000000000000000001\",\"MessageGroupId\":\"a\",\"MessageDeduplicationId\":\"once\"}");
     check_contains(f.last, "\"eventSourceARN\":\"" QUEUE "orders.fifo\"");
     advance_s(&w, 299);
     ck_assert_int_eq(li_local_fifo_send(queue, "a", 1, "once", LI_Z, "3", 1), LI_OK);
@@ -167,7 +169,7 @@ START_TEST(test_esm_93_esm_264_gs_9_only_the_reported_message_of_a_group_returns
     send("a", "a4");
     send("b", "b1");
     advance_s(&w, 29);
-    ck_assert_str_eq(f.lines, "a1a2a3 b1 ");                         /* ESM-92: a4 does not overtake */
+    ck_assert_str_eq(f.lines, "a1a2a3 b1 "); /* ESM-92: a4 does not overtake */
     advance_s(&w, 1);
     ck_assert_str_eq(f.lines, "a1a2a3 b1 a2a4 ");
     check_contains(f.last, "\"ApproximateReceiveCount\":\"2\"");
@@ -204,7 +206,7 @@ START_TEST(test_esm_79_a_throttled_batch_of_a_group_is_tried_inside_its_time)
     ck_assert_int_eq(li_function_set_concurrency(w.engine, "see", LI_Z, LI_UNRESERVED, NULL), LI_OK);
     advance_s(&w, 60);
     ck_assert_str_eq(f.lines, "a1 a2 ");
-    check_lacks(f.last, "\"ApproximateReceiveCount\":\"1\"");        /* no invocation with an expired receipt */
+    check_lacks(f.last, "\"ApproximateReceiveCount\":\"1\""); /* no invocation with an expired receipt */
 }
 END_TEST
 
@@ -297,8 +299,8 @@ START_TEST(test_esm_90_a_fifo_queue_with_pollers_of_its_own_has_windows_and_larg
     spec.properties = li_z("{\"ProvisionedPollerConfig\":{\"MinimumPollers\":2}}");
     ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
     for (i = 0; i < 12; i++)
-        send("a", i < 10 ? "a" : "A");                     /* a receive gives 10, and the others wait for them */
-    advance_s(&w, 40);                                     /* the queue hides messages for 30 */
+        send("a", i < 10 ? "a" : "A"); /* a receive gives 10, and the others wait for them */
+    advance_s(&w, 40);                 /* the queue hides messages for 30 */
     send("b", "b");
     advance_s(&w, 19);
     ck_assert_str_eq(f.lines, "");
@@ -415,7 +417,7 @@ START_TEST(test_esm_24_what_waits_behind_a_batch_that_runs_is_given_back_at_once
     send("a", "slow");
     idle();
     ck_assert_int_eq(li_function_set_concurrency(w.engine, "see", LI_Z, 1, &err), LI_OK);
-    send("b", "b");                                        /* it is refused, and tried again in a second */
+    send("b", "b"); /* it is refused, and tried again in a second */
     idle();
     ck_assert_int_eq(li_local_fifo_peek(queue, 1, &message), LI_OK);
     ck_assert_int_eq(message.is_out, 1);

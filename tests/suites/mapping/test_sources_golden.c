@@ -9,9 +9,9 @@ static li_error err;
 static li_local_stream *stream;
 
 static struct {
-    char log[4000];                  /* "N" records and what else the test asks for, a word a batch */
-    const char *response;            /* of the first batch; NULL: none */
-    const char *state;               /* of all */
+    char log[4000];       /* "N" records and what else the test asks for, a word a batch */
+    const char *response; /* of the first batch; NULL: none */
+    const char *state;    /* of all */
     int runs, fail_times;
     size_t n_records;
     uint64_t takes_ms, last_ms;
@@ -38,8 +38,10 @@ static int32_t see(li_invocation *invocation, void *environment, void *user)
     f.n_records += (size_t)n;
     f.last_ms = li_engine_now_ms(w.engine) - w.script.base_ms;
     if (at < sizeof f.log - 100)
-        snprintf(f.log + at, sizeof f.log - at, "%d%s%.*s%s%s ", n, state ? ":" : "", state ? (int)strcspn(state + 8, ",") % 100 : 0, state ? state + 8 : "",
-                 strstr(event, "\"isFinalInvokeForWindow\":true") ? "!" : "", strstr(event, "\"isWindowTerminatedEarly\":true") ? "!" : "");
+        snprintf(f.log + at, sizeof f.log - at, "%d%s%.*s%s%s ", n, state ? ":" : "",
+                 state ? (int)strcspn(state + 8, ",") % 100 : 0, state ? state + 8 : "",
+                 strstr(event, "\"isFinalInvokeForWindow\":true") ? "!" : "",
+                 strstr(event, "\"isWindowTerminatedEarly\":true") ? "!" : "");
     if (f.takes_ms)
         li_invocation_simulate(invocation, f.takes_ms * LI_MS_NS);
     if (f.fail_times > 0) {
@@ -47,7 +49,8 @@ static int32_t see(li_invocation *invocation, void *environment, void *user)
         li_invocation_fail(invocation, "Boom", "");
         return LI_FAILED;
     }
-    snprintf(answer, sizeof answer, "{\"state\":{\"n\":%d}}", n + (state && strstr(state, "\"n\":") ? atoi(strstr(state, "\"n\":") + 4) : 0));
+    snprintf(answer, sizeof answer, "{\"state\":{\"n\":%d}}",
+             n + (state && strstr(state, "\"n\":") ? atoi(strstr(state, "\"n\":") + 4) : 0));
     if (f.state || state)
         li_invocation_respond(invocation, f.state ? f.state : answer, LI_Z);
     else if (f.response && f.runs == 1)
@@ -105,7 +108,7 @@ static void map(const li_mapping_spec *spec)
 
 static const struct {
     const char *answer;
-    const char *log;                 /* the second batch has what failed */
+    const char *log; /* the second batch has what failed */
 } table[] = {
     { "{\"batchItemFailures\":[]}", "3 " },
     { "{\"batchItemFailures\":null}", "3 " },
@@ -144,7 +147,8 @@ START_TEST(test_esm_180_gs_10_each_answer_for_a_stream_means_what_the_table_says
         if (p && i == 2)
             snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{\"itemIdentifier\":\"%s\"}", sequence);
         else if (p)
-            snprintf(answer + strlen(answer), sizeof answer - strlen(answer), ",{\"itemIdentifier\":\"%s\"}]}", sequence);
+            snprintf(answer + strlen(answer), sizeof answer - strlen(answer), ",{\"itemIdentifier\":\"%s\"}]}",
+                     sequence);
     }
     f.response = answer[0] ? answer : a;
     map(&spec);
@@ -231,10 +235,10 @@ START_TEST(test_esm_192_esm_196_an_answer_without_state_fails_the_batch_and_a_sp
     ck_assert_int_eq(li_local_stream_split(stream, 0), LI_OK);
     put(stream, 1);
     advance_s(&w, 1);
-    ck_assert_str_eq(f.log, "1:{} 1:{} 0:{\"n\":1}! 1:{} ");          /* ESM-196 */
+    ck_assert_str_eq(f.log, "1:{} 1:{} 0:{\"n\":1}! 1:{} "); /* ESM-196 */
     spec.function = li_z("echo");
     spec.parallel = 2;
-    ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_VALIDATION);  /* ESM-40 */
+    ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_VALIDATION); /* ESM-40 */
 }
 END_TEST
 
@@ -256,9 +260,11 @@ START_TEST(test_esm_195_a_last_call_that_fails_holds_up_the_shard_until_it_is_gi
     advance_s(&w, 10);
     ck_assert_str_eq(f.log, "1:{} 0:{\"n\":1}! 0:{\"n\":1}! 1:{} ");
     ck_assert_uint_eq(li_local_queue_count(failed), 1);
-    check_contains(message(failed, 0), "\"KinesisBatchInfo\":{\"shardId\":\"shardId-000000000000\",\"streamArn\":\"arn:aws:kinesis:us-east-1:"
-                                       "000000000000:stream/orders\"},\"timeWindowInfo\":{\"window\":{\"start\":\"2026-01-01T00:00:00Z\","
-                                       "\"end\":\"2026-01-01T00:01:00Z\"},\"isFinalInvokeForWindow\":true,\"isWindowTerminatedEarly\":false}}");
+    check_contains(
+        message(failed, 0),
+        "\"KinesisBatchInfo\":{\"shardId\":\"shardId-000000000000\",\"streamArn\":\"arn:aws:kinesis:us-east-1:"
+        "000000000000:stream/orders\"},\"timeWindowInfo\":{\"window\":{\"start\":\"2026-01-01T00:00:00Z\","
+        "\"end\":\"2026-01-01T00:01:00Z\"},\"isFinalInvokeForWindow\":true,\"isWindowTerminatedEarly\":false}}");
 }
 END_TEST
 
@@ -327,7 +333,8 @@ Suite *suite_sources_golden(void)
     TCase *t = tcase_create("golden");
 
     tcase_add_checked_fixture(t, set_up, tear_down);
-    tcase_add_loop_test(t, test_esm_180_gs_10_each_answer_for_a_stream_means_what_the_table_says, 0, sizeof table / sizeof table[0]);
+    tcase_add_loop_test(t, test_esm_180_gs_10_each_answer_for_a_stream_means_what_the_table_says, 0,
+                        sizeof table / sizeof table[0]);
     tcase_add_test(t, test_esm_108_gs_16_a_batch_of_400_s_loses_no_record_and_repeats_none);
     tcase_add_test(t, test_esm_190_esm_193_gs_17_a_tumbling_window_hands_its_state_on_and_ends_with_a_last_call);
     tcase_add_test(t, test_esm_194_gs_18_a_window_whose_state_is_too_large_ends_early_and_begins_anew);

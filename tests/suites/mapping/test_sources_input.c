@@ -9,7 +9,7 @@
 static world w;
 static li_local_stream *stream;
 static li_local_queue *dead;
-static char seen[400];               /* the data of records, in base64, or how long it is */
+static char seen[400]; /* the data of records, in base64, or how long it is */
 
 static int32_t see(li_invocation *invocation, void *environment, void *user)
 {
@@ -33,17 +33,17 @@ static const char not_utf8[] = "\xff\xfe", json[] = "{\"a\":1}";
 static const struct {
     const char *what, *data;
     size_t len;
-    const char *filter;              /* NULL: none */
-    const char *seen;                /* "Z29vZA==" is the good one */
+    const char *filter; /* NULL: none */
+    const char *seen;   /* "Z29vZA==" is the good one */
     int n_dead;
-    uint32_t retention_ms, wait_s;   /* before the mapping is made */
+    uint32_t retention_ms, wait_s; /* before the mapping is made */
 } table[] = {
     { "nothing at all", "", 0, NULL, " Z29vZA== ", 0, 0, 0 },
     { "no UTF-8", not_utf8, 2, NULL, "//4= Z29vZA== ", 0, 0, 0 },
     { "a NUL", "\0", 1, NULL, "AA== Z29vZA== ", 0, 0, 0 },
     { "no JSON under a filter of JSON", "{", 1, "[{\"data\":{\"a\":[1]}}]", "", 0, 0, 0 },
     { "JSON under a filter", json, 7, "[{\"data\":{\"a\":[1]}}]", "eyJhIjoxfQ== ", 0, 0, 0 },
-    { "an event of over 6 MiB", NULL, 5000000, NULL, "Z29vZA== ", 1, 0, 0 },                /* ESM-52 */
+    { "an event of over 6 MiB", NULL, 5000000, NULL, "Z29vZA== ", 1, 0, 0 }, /* ESM-52 */
     { "as much as an event may have", NULL, 4000000, NULL, "5333336 Z29vZA== ", 0, 0, 0 },
     { "one that was trimmed before it was read", "x", 1, NULL, "Z29vZA== ", 0, 1000, 3600 },
     { "a clock that jumps", "x", 1, NULL, "eA== Z29vZA== ", 0, 0, 3600 },

@@ -14,7 +14,7 @@ static struct {
     uint64_t takes_ms;
     const char *response;
     char last[8000];
-    char offsets[400];               /* "0:0,1,2 1:0 ": of each batch */
+    char offsets[400]; /* "0:0,1,2 1:0 ": of each batch */
 } f;
 
 static int32_t see(li_invocation *invocation, void *environment, void *user)
@@ -146,13 +146,14 @@ START_TEST(test_esm_140_the_event_has_the_shape_of_msk)
     ck_assert_int_eq(li_local_log_put(topic, 2, NULL, 0, NULL, 0, NULL), LI_E_NOT_FOUND);
     map(&spec);
     advance_s(&w, 1);
-    ck_assert_str_eq(f.last,
-                     "{\"eventSource\":\"aws:kafka\",\"eventSourceArn\":\"arn:aws:kafka:us-east-1:000000000000:cluster/local/"
-                     "00000000-0000-0000-0000-000000000000-1\",\"bootstrapServers\":\"localhost:9092\",\"records\":{\"orders-1\":["
-                     "{\"topic\":\"orders\",\"partition\":1,\"offset\":0,\"timestamp\":1767225600000,\"timestampType\":\"CREATE_TIME\","
-                     "\"key\":null,\"value\":\"dg==\",\"headers\":[]},"
-                     "{\"topic\":\"orders\",\"partition\":1,\"offset\":1,\"timestamp\":1767225600000,\"timestampType\":\"CREATE_TIME\","
-                     "\"key\":\"\",\"value\":null,\"headers\":[]}]}}");
+    ck_assert_str_eq(
+        f.last,
+        "{\"eventSource\":\"aws:kafka\",\"eventSourceArn\":\"arn:aws:kafka:us-east-1:000000000000:cluster/local/"
+        "00000000-0000-0000-0000-000000000000-1\",\"bootstrapServers\":\"localhost:9092\",\"records\":{\"orders-1\":["
+        "{\"topic\":\"orders\",\"partition\":1,\"offset\":0,\"timestamp\":1767225600000,\"timestampType\":\"CREATE_TIME\","
+        "\"key\":null,\"value\":\"dg==\",\"headers\":[]},"
+        "{\"topic\":\"orders\",\"partition\":1,\"offset\":1,\"timestamp\":1767225600000,\"timestampType\":\"CREATE_TIME\","
+        "\"key\":\"\",\"value\":null,\"headers\":[]}]}}");
 }
 END_TEST
 
@@ -232,7 +233,7 @@ START_TEST(test_esm_142_a_batch_of_several_partitions_that_fails_is_the_same_aga
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     put(0, 1);
     advance_s(&w, 1);
-    ck_assert_str_eq(f.offsets, "0:0,0,1 0:0,0,1 0:1 ");             /* what came meanwhile has a batch of its own */
+    ck_assert_str_eq(f.offsets, "0:0,0,1 0:0,0,1 0:1 "); /* what came meanwhile has a batch of its own */
     spec.is_halving = 1;
     f.offsets[0] = '\0';
     f.fail_times = 1;
@@ -256,8 +257,10 @@ static li_status take_letter(void *user, const li_record *record)
 {
     (void)user;
     letters.n++;
-    snprintf(letters.keys + strlen(letters.keys), 100, "%s=%.*s ", record->n_attributes ? record->attributes[0].name.ptr : "none",
-             record->n_attributes ? (int)record->attributes[0].value.len : 0, record->n_attributes ? record->attributes[0].value.ptr : "");
+    snprintf(letters.keys + strlen(letters.keys), 100, "%s=%.*s ",
+             record->n_attributes ? record->attributes[0].name.ptr : "none",
+             record->n_attributes ? (int)record->attributes[0].value.len : 0,
+             record->n_attributes ? record->attributes[0].value.ptr : "");
     snprintf(letters.bodies + strlen(letters.bodies), 1500, "%.*s\n", (int)record->body.len, record->body.ptr);
     return LI_OK;
 }
@@ -282,7 +285,9 @@ START_TEST(test_esm_208_a_topic_gets_each_record_that_was_given_up_with_its_key)
     ck_assert_int_eq(letters.n, 3);
     ck_assert_str_eq(letters.keys, "key=k key=k key=other ");
     check_contains(letters.bodies, "\"KafkaBatchInfo\":{\"batchSize\":1,");
-    check_contains(letters.bodies, ",\"recordInfo\":{\"offset\":\"0\",\"timestamp\":\"2026-01-01T00:00:00.000Z\"}},\"payload\":{\"eventSource\":");
+    check_contains(
+        letters.bodies,
+        ",\"recordInfo\":{\"offset\":\"0\",\"timestamp\":\"2026-01-01T00:00:00.000Z\"}},\"payload\":{\"eventSource\":");
     check_lacks(letters.bodies, "recordsInfo");
     ck_assert_int_eq(committed(1), 2);
 }
@@ -306,7 +311,8 @@ START_TEST(test_esm_204_a_batch_of_several_partitions_that_was_given_up_has_one_
     ck_assert_int_eq(letters.n, 1);
     check_contains(letters.bodies, "\"approximateInvokeCount\":2}");
     check_contains(letters.bodies, "\"KafkaBatchInfo\":{\"batchSize\":3,");
-    check_contains(letters.bodies, "\"recordsInfo\":{\"orders-0\":{\"firstRecordOffset\":\"0\",\"lastRecordOffset\":\"0\",");
+    check_contains(letters.bodies,
+                   "\"recordsInfo\":{\"orders-0\":{\"firstRecordOffset\":\"0\",\"lastRecordOffset\":\"0\",");
     check_contains(letters.bodies, "\"orders-1\":{\"firstRecordOffset\":\"0\",\"lastRecordOffset\":\"1\",");
 }
 END_TEST
@@ -363,12 +369,12 @@ START_TEST(test_esm_143_esm_358_gs_20_a_partition_that_is_taken_away_goes_on_at_
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     ck_assert_int_eq(li_local_log_revoke(topic, 1, 5000), LI_OK);
     advance_s(&w, 60);
-    ck_assert_int_eq(f.runs, 3);                                     /* what failed is for the next owner */
+    ck_assert_int_eq(f.runs, 3); /* what failed is for the next owner */
     ck_assert_int_eq(committed(1), 4);
     put(0, 1);
     f.fail_times = 0;
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
-    ck_assert_int_eq(committed(0), 1);                               /* the other partition goes on */
+    ck_assert_int_eq(committed(0), 1); /* the other partition goes on */
     ck_assert_int_eq(li_local_log_assign(topic, 1), LI_OK);
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     ck_assert_int_eq(committed(1), 6);
@@ -408,8 +414,10 @@ START_TEST(test_esm_204_the_record_of_a_failure_has_offsets_and_servers)
     ck_assert_uint_eq(li_local_queue_count(failed), 1);
     check_contains(message(failed, 0), "\"condition\":\"RetryAttemptsExhausted\"");
     check_contains(message(failed, 0), "\"KafkaBatchInfo\":{\"batchSize\":3,\"eventSourceArn\":\"");
-    check_contains(message(failed, 0), "\"recordsInfo\":{\"orders-1\":{\"firstRecordOffset\":\"0\",\"lastRecordOffset\":\"2\","
-                                       "\"firstRecordTimestamp\":\"2026-01-01T00:00:00.000Z\",\"lastRecordTimestamp\":\"2026-01-01T00:00:00.000Z\"}}");
+    check_contains(
+        message(failed, 0),
+        "\"recordsInfo\":{\"orders-1\":{\"firstRecordOffset\":\"0\",\"lastRecordOffset\":\"2\","
+        "\"firstRecordTimestamp\":\"2026-01-01T00:00:00.000Z\",\"lastRecordTimestamp\":\"2026-01-01T00:00:00.000Z\"}}");
 }
 END_TEST
 
@@ -426,7 +434,7 @@ START_TEST(test_esm_185_a_partition_goes_on_at_the_lowest_offset_that_failed)
     ck_assert_int_eq(committed(1), 3);
     f.response = "{\"batchItemFailures\":[{\"itemIdentifier\":{\"partition\":\"orders-0\",\"offset\":4}}]}";
     advance_s(&w, 1);
-    ck_assert_int_eq(committed(1), 3);                               /* an unknown partition fails the batch */
+    ck_assert_int_eq(committed(1), 3); /* an unknown partition fails the batch */
     f.response = NULL;
     advance_s(&w, 10);
     ck_assert_int_eq(committed(1), 5);
@@ -435,7 +443,7 @@ END_TEST
 
 START_TEST(test_esm_52_a_record_that_is_too_large_for_an_event_is_dropped_and_its_partition_goes_on)
 {
-    static char large[5 << 20];          /* a third more in base64 */
+    static char large[5 << 20]; /* a third more in base64 */
     li_mapping_spec spec = usual();
 
     memset(large, 'x', sizeof large);
@@ -466,7 +474,9 @@ START_TEST(test_esm_204_a_record_that_is_too_large_for_an_event_goes_to_the_on_f
     ck_assert_str_eq(f.offsets, "0:0 0:2 ");
     ck_assert_int_eq(committed(0), 3);
     ck_assert_uint_eq(li_local_queue_count(failed), 1);
-    check_contains(message(failed, 0), "\"condition\":\"MaximumPayloadSizeExceeded\",\"approximateInvokeCount\":1},\"responseContext\":null,");
+    check_contains(
+        message(failed, 0),
+        "\"condition\":\"MaximumPayloadSizeExceeded\",\"approximateInvokeCount\":1},\"responseContext\":null,");
     check_contains(message(failed, 0), "\"firstRecordOffset\":\"1\",\"lastRecordOffset\":\"1\"");
 }
 END_TEST
@@ -479,7 +489,8 @@ Suite *suite_sources_log(void)
 
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_esm_52_a_record_that_is_too_large_for_an_event_is_dropped_and_its_partition_goes_on);
-    tcase_add_loop_test(t, test_esm_204_a_record_that_is_too_large_for_an_event_goes_to_the_on_failure_destination_at_once, 0, 2);
+    tcase_add_loop_test(
+        t, test_esm_204_a_record_that_is_too_large_for_an_event_goes_to_the_on_failure_destination_at_once, 0, 2);
     tcase_add_test(t, test_esm_140_the_event_has_the_shape_of_msk);
     tcase_add_test(t, test_esm_358_a_partition_that_is_given_back_during_a_batch_is_read_again);
     tcase_add_test(t, test_esm_143_a_mapping_that_is_changed_goes_on_where_it_has_committed);
@@ -487,7 +498,8 @@ Suite *suite_sources_log(void)
     tcase_add_test(t, test_esm_142_a_batch_holds_records_of_several_partitions);
     tcase_add_test(t, test_esm_142_a_batch_of_several_partitions_that_fails_is_the_same_again_and_divided_by_them);
     tcase_add_test(t, test_esm_208_a_topic_gets_each_record_that_was_given_up_with_its_key);
-    tcase_add_test(t, test_esm_204_a_batch_of_several_partitions_that_was_given_up_has_one_record_with_a_range_for_each);
+    tcase_add_test(t,
+                   test_esm_204_a_batch_of_several_partitions_that_was_given_up_has_one_record_with_a_range_for_each);
     tcase_add_test(t, test_esm_145_with_an_on_failure_destination_a_topic_has_ten_retries_at_most);
     tcase_add_test(t, test_esm_185_of_a_batch_each_partition_goes_on_at_its_own_lowest_offset);
     tcase_add_test(t, test_gs_19_offsets_are_committed_once_after_the_batch_has_succeeded);

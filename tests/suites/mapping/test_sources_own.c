@@ -7,7 +7,7 @@
 #include "support/scarce.h"
 #include "support/stored.h"
 
-enum { FIRST = 100, RECORDS = 20 };        /* 100 to 119, which are their own sequence numbers */
+enum { FIRST = 100, RECORDS = 20 }; /* 100 to 119, which are their own sequence numbers */
 
 static world w;
 static li_error err;
@@ -17,21 +17,21 @@ static struct {
     int next, n_there;
     size_t n_held;
     int n_stopped, n_closed, n_freed;
-    int starts[40], n_starts;              /* where lanes began */
-    int n_troubles;                        /* so many fetches fail, each in another way */
-    int is_denied;                         /* all do */
-    int has_long_name;                     /* its lane has an id of more than 512 bytes */
-    uint64_t lease_ms;                     /* so long records are leased; 0: for ever */
-    int is_unmeasured;                     /* its texts end in NUL, and have no length */
-    int is_unlisted;                       /* its server has not said yet which lanes there are */
-    int32_t from;                          /* LI_POSITION_*: as its lane began last */
+    int starts[40], n_starts; /* where lanes began */
+    int n_troubles;           /* so many fetches fail, each in another way */
+    int is_denied;            /* all do */
+    int has_long_name;        /* its lane has an id of more than 512 bytes */
+    uint64_t lease_ms;        /* so long records are leased; 0: for ever */
+    int is_unmeasured;        /* its texts end in NUL, and have no length */
+    int is_unlisted;          /* its server has not said yet which lanes there are */
+    int32_t from;             /* LI_POSITION_*: as its lane began last */
     char texts[RECORDS][8], committed[8];
 } own;
 
 static struct {
-    int seen[RECORDS];                     /* so often, in batches that succeeded */
+    int seen[RECORDS]; /* so often, in batches that succeeded */
     int last;
-    int fail_every;                        /* so many runs one fails; 0: none */
+    int fail_every; /* so many runs one fails; 0: none */
     int runs;
 } f;
 
@@ -123,7 +123,8 @@ static li_status own_encode(void *self, const li_item *const *items, size_t n, c
     return status == LI_OK ? out->write(out->self, "]", 1) : status;
 }
 
-static li_status own_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms)
+static li_status own_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
+                            uint64_t delay_ms)
 {
     (void)self, (void)lane, (void)items, (void)n, (void)how, (void)delay_ms;
     ck_abort_msg("nothing of a stream is settled");
@@ -155,11 +156,23 @@ static void own_free(void *self)
     own.n_freed++;
 }
 
-static const li_source_traits traits = { sizeof traits, NULL, LI_TRAIT_KEEPS, 0u, 4u, LI_WINDOW_FROM_RECORD,
+static const li_source_traits traits = { sizeof traits,        NULL, LI_TRAIT_KEEPS, 0u, 4u, LI_WINDOW_FROM_RECORD,
                                          LI_REPORT_IDENTIFIER, 0u };
-static const li_source_ops ops = { .size = sizeof ops, .version = 1, .name = "own", .open = own_open, .lanes = own_lanes, .start = own_start,
-                                   .fetch = own_fetch, .encoded_size = own_size, .encode = own_encode, .settle = own_settle,
-                                   .release = own_release, .stop = own_stop, .close = own_close, .free = own_free, .traits = &traits };
+static const li_source_ops ops = { .size = sizeof ops,
+                                   .version = 1,
+                                   .name = "own",
+                                   .open = own_open,
+                                   .lanes = own_lanes,
+                                   .start = own_start,
+                                   .fetch = own_fetch,
+                                   .encoded_size = own_size,
+                                   .encode = own_encode,
+                                   .settle = own_settle,
+                                   .release = own_release,
+                                   .stop = own_stop,
+                                   .close = own_close,
+                                   .free = own_free,
+                                   .traits = &traits };
 
 /* Batches are lists of numbers. Each follows the one before it, but where the stream began again. */
 static int32_t handle(li_invocation *invocation, void *environment, void *user)
@@ -224,7 +237,7 @@ START_TEST(test_esm_350_a_stream_of_ones_own_is_read_in_order)
     advance_s(&w, 10);
     ck_assert_int_eq(f.last, 109);
     own.n_there = RECORDS;
-    own.host->post_event(own.host->host, LI_SOURCE_READY, NULL, 0);  /* ESM-353 */
+    own.host->post_event(own.host->host, LI_SOURCE_READY, NULL, 0); /* ESM-353 */
     advance_s(&w, 10);
     check_all("run", 0);
     ck_assert_int_eq(own.n_starts, 1);
@@ -257,7 +270,7 @@ START_TEST(test_esm_357_a_source_with_positions_of_its_own_is_told_what_is_finis
     with_positions.caps = LI_SOURCE_OWN_POSITION;
     with_positions.change = own_change;
     spec.source.ops = &with_positions;
-    f.fail_every = 4;                                                /* the last batch */
+    f.fail_every = 4; /* the last batch */
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     ck_assert_str_eq(own.committed, "108");
@@ -375,7 +388,8 @@ START_TEST(test_esm_20_esm_248_a_source_says_how_it_does)
     ck_assert_str_eq(info.reason, "EVENT_SOURCE_AUTHN_ERROR");
     own.host->state(own.host->host, LI_OK, NULL, NULL);
     ck_assert_int_eq(n, 1);
-    snprintf(wanted, sizeof wanted, "handle: mapping %s: EVENT_SOURCE_AUTHN_ERROR: SASL authentication failed", li_mapping_get_uuid(mapping));
+    snprintf(wanted, sizeof wanted, "handle: mapping %s: EVENT_SOURCE_AUTHN_ERROR: SASL authentication failed",
+             li_mapping_get_uuid(mapping));
     ck_assert_str_eq(warning, wanted);
     world_free(&w);
 }
@@ -394,7 +408,8 @@ START_TEST(test_esm_148_a_mapping_that_is_changed_shows_no_trouble_of_its_source
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, &mapping, &err), LI_OK);
     snprintf(uuid, sizeof uuid, "%s", li_mapping_get_uuid(mapping));
     own.host->state(own.host->host, LI_E_DENIED, "EVENT_SOURCE_AUTHN_ERROR", "SASL authentication failed");
-    ck_assert_int_eq(li_mapping_settings(w.engine, uuid, LI_Z, see_result, "\"result\":\"SASL authentication failed\""), LI_OK);
+    ck_assert_int_eq(li_mapping_settings(w.engine, uuid, LI_Z, see_result, "\"result\":\"SASL authentication failed\""),
+                     LI_OK);
     spec.replaces = li_z(uuid);
     ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
     advance_s(&w, 1);
@@ -448,7 +463,7 @@ START_TEST(test_esm_248_a_function_that_fails_is_a_line_in_the_log_until_it_succ
         else
             ck_assert_int_eq(li_local_queue_send(queue, "1", 1, NULL, 0, NULL), LI_OK);
         advance_s(&w, 120);
-        s.fail_times = 5;              /* the runs 4 and 5 */
+        s.fail_times = 5; /* the runs 4 and 5 */
     }
     ck_assert_int_eq(s.runs, 6);
     check_contains(warnings, "scripted: a batch of mapping ");
@@ -563,7 +578,7 @@ START_TEST(test_esm_212_gs_25_killed_at_any_write_a_stream_loses_nothing_and_rep
         begin(RECORDS);
         stored_new();
         untouched = live(k);
-        f.last = FIRST + RECORDS;          /* it may begin again further up */
+        f.last = FIRST + RECORDS; /* it may begin again further up */
         live(-1);
         check_all("write", k);
         for (i = 0; i < RECORDS; i++)
@@ -585,7 +600,7 @@ START_TEST(test_gs_33_a_source_in_trouble_is_left_alone_for_a_while_and_loses_no
     add_function(w.engine, "handle", handle, NULL);
     own.n_troubles = 6;
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
-    advance_s(&w, 30);                                               /* 1 + 2 + 4 + 8 + 8 + 8 */
+    advance_s(&w, 30); /* 1 + 2 + 4 + 8 + 8 + 8 */
     ck_assert_int_eq(f.runs, 0);
     ck_assert_int_eq(own.n_troubles, 0);
     advance_s(&w, 2);
@@ -610,7 +625,7 @@ START_TEST(test_gs_20_a_lane_that_is_taken_away_is_saved_and_stopped_and_goes_on
     own.n_there = RECORDS;
     own.host->post_event(own.host->host, LI_SOURCE_READY, NULL, 0);
     advance_s(&w, 1);
-    ck_assert_int_eq(own.n_stopped, 1);                              /* nothing ran: there was no need to wait */
+    ck_assert_int_eq(own.n_stopped, 1); /* nothing ran: there was no need to wait */
     ck_assert_int_eq(f.last, 105);
     own.host->post_event(own.host->host, LI_SOURCE_LANES, NULL, 0);
     advance_s(&w, 1);
@@ -632,7 +647,7 @@ START_TEST(test_esm_364_a_store_that_fails_makes_the_stream_wait)
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
     stored_now.writes_left = 0;
     advance_s(&w, 100);
-    ck_assert_int_eq(f.runs, 1);                                     /* ESM-364: no second batch before the first is saved */
+    ck_assert_int_eq(f.runs, 1); /* ESM-364: no second batch before the first is saved */
     stored_now.writes_left = -1;
     advance_s(&w, 100);
     check_all("store", 0);
@@ -710,7 +725,8 @@ Suite *suite_sources_own(void)
     tcase_add_test(t, test_esm_148_a_mapping_that_is_changed_shows_no_trouble_of_its_source_before);
     tcase_add_test(t, test_esm_179_a_source_that_refuses_us_stops_neither_what_it_gave_nor_its_mapping);
     tcase_add_test(t, test_gs_26_each_allocation_of_a_stream_may_fail_and_no_record_is_lost);
-    tcase_add_test(t, test_esm_212_gs_25_killed_at_any_write_a_stream_loses_nothing_and_replays_only_what_was_not_saved);
+    tcase_add_test(t,
+                   test_esm_212_gs_25_killed_at_any_write_a_stream_loses_nothing_and_replays_only_what_was_not_saved);
     tcase_add_test(t, test_gs_33_a_source_in_trouble_is_left_alone_for_a_while_and_loses_nothing);
     tcase_add_test(t, test_gs_20_a_lane_that_is_taken_away_is_saved_and_stopped_and_goes_on_when_it_comes_back);
     tcase_add_test(t, test_esm_364_a_store_that_fails_makes_the_stream_wait);

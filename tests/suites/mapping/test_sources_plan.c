@@ -15,7 +15,7 @@ static lii_plan_partition partition;
 static lii_plan_record records[64];
 static size_t n_records;
 static lii_action action;
-static uint64_t lives_ms;            /* so long after it came a record is given up; 0: never */
+static uint64_t lives_ms; /* so long after it came a record is given up; 0: never */
 
 static lii_plan_options usual(void)
 {
@@ -36,8 +36,8 @@ static void wants(int32_t kind, size_t n, uint64_t now_ms)
 {
     int32_t was = lii_plan_next(&plan, now_ms, &action);
 
-    ck_assert_msg(was == kind && action.n == n, "at %llu: order %d with %zu, not %d with %zu", (unsigned long long)now_ms, was, action.n,
-                  kind, n);
+    ck_assert_msg(was == kind && action.n == n, "at %llu: order %d with %zu, not %d with %zu",
+                  (unsigned long long)now_ms, was, action.n, kind, n);
 }
 
 static void waits_until(uint64_t at_ms, uint64_t now_ms)
@@ -132,7 +132,7 @@ START_TEST(test_esm_53_the_next_window_begins_with_the_last_answer)
     saved(12000);
     lii_plan_ready(&plan);
     come(1, 30000);
-    wants(LII_ACTION_INVOKE, 1, 30000);             /* the window is long over */
+    wants(LII_ACTION_INVOKE, 1, 30000); /* the window is long over */
 }
 END_TEST
 
@@ -164,14 +164,14 @@ START_TEST(test_esm_174_gs_11_three_attempts_then_the_batch_is_given_up)
         ck_assert_uint_eq(action.attempts, i);
         lii_plan_answered(&plan, &slots[0], 0, 1, now_ms);
         if (i < 3) {
-            waits_until(now_ms + (1000u << (i - 1)), now_ms);       /* ESM-174 */
+            waits_until(now_ms + (1000u << (i - 1)), now_ms); /* ESM-174 */
             now_ms = action.at_ms;
         }
     }
     wants(LII_ACTION_DISCARD, 3, now_ms);
     ck_assert_uint_eq(action.attempts, 3);
     ck_assert_int_eq(action.reason, LII_DISCARD_RETRIES);
-    waits_until(UINT64_MAX, now_ms);                                /* nothing is passed before the report has its place */
+    waits_until(UINT64_MAX, now_ms); /* nothing is passed before the report has its place */
     lii_plan_discarded(&plan, &slots[0]);
     ck_assert_uint_eq(saved(now_ms), 3);
     lii_plan_ready(&plan);
@@ -239,7 +239,7 @@ START_TEST(test_esm_182_esm_186_what_is_left_after_a_partial_answer_has_a_budget
     wants(LII_ACTION_INVOKE, 3, 1000);
     ck_assert_uint_eq(action.attempts, 2);
     lii_plan_answered(&plan, &slots[0], 0, 0, 1000);
-    wants(LII_ACTION_DISCARD, 3, 1000);                               /* ESM-186 */
+    wants(LII_ACTION_DISCARD, 3, 1000); /* ESM-186 */
 }
 END_TEST
 
@@ -334,17 +334,17 @@ START_TEST(test_esm_104_gs_14_one_key_that_fails_holds_up_its_way_and_the_checkp
 
     o.n_slots = 2;
     begin(&o);
-    come(6, 0);                                                     /* 0, 2, 4 in one way, 1, 3, 5 in the other */
+    come(6, 0); /* 0, 2, 4 in one way, 1, 3, 5 in the other */
     wants(LII_ACTION_INVOKE, 3, 0);
     ck_assert_ptr_eq(action.slot, &slots[0]);
     wants(LII_ACTION_INVOKE, 3, 0);
     ck_assert_ptr_eq(action.slot, &slots[1]);
     lii_plan_answered(&plan, &slots[0], 0, 1, 0);
     lii_plan_answered(&plan, &slots[1], 3, 0, 0);
-    waits_until(1000, 0);                                           /* record 0 is not passed, so none is */
+    waits_until(1000, 0); /* record 0 is not passed, so none is */
     lii_plan_ready(&plan);
     come(2, 500);
-    wants(LII_ACTION_INVOKE, 1, 500);                                /* the other way goes on */
+    wants(LII_ACTION_INVOKE, 1, 500); /* the other way goes on */
     ck_assert_ptr_eq(action.slot, &slots[1]);
     wants(LII_ACTION_INVOKE, 3, 1000);
     lii_plan_answered(&plan, &slots[0], 3, 0, 1000);
@@ -366,17 +366,17 @@ START_TEST(test_gs_15_children_wait_for_all_their_parents)
     memset(&end, 0, sizeof end);
     child.parents[0] = &partition;
     lii_plan_add(&plan, &child, 0);
-    wants(LII_ACTION_START, 0, 0);                                   /* it takes its place … */
+    wants(LII_ACTION_START, 0, 0); /* it takes its place … */
     wants(LII_ACTION_FETCH, 0, 0);
     lii_plan_fetched(&plan, &child, NULL, 0, 0);
-    come(2, 0);                                                     /* … and only the parent is read */
+    come(2, 0); /* … and only the parent is read */
     ck_assert_ptr_eq(action.partition, &partition);
     wants(LII_ACTION_INVOKE, 2, 0);
     lii_plan_ready(&plan);
     ck_assert_int_eq(lii_plan_next(&plan, 0, &action), LII_ACTION_FETCH);
     end.is_end = end.is_finished = 1;
     lii_plan_fetched(&plan, &partition, &end, 1, 0);
-    waits_until(UINT64_MAX, 0);                                     /* a batch of the parent still runs */
+    waits_until(UINT64_MAX, 0); /* a batch of the parent still runs */
     lii_plan_answered(&plan, &slots[0], 2, 0, 0);
     ck_assert_uint_eq(saved(0), 3);
     ck_assert_int_eq(lii_plan_next(&plan, 0, &action), LII_ACTION_FETCH);
@@ -409,7 +409,7 @@ START_TEST(test_gs_20_a_lane_that_is_taken_away_saves_what_is_finished_and_is_st
     wants(LII_ACTION_STOP, 0, 5000);
     ck_assert(!lii_plan_is_over(&partition));
     lii_plan_answered(&plan, &slots[0], 1, 0, 6000);
-    waits_until(UINT64_MAX, 6000);                                  /* too late: nothing is saved */
+    waits_until(UINT64_MAX, 6000); /* too late: nothing is saved */
     ck_assert(lii_plan_is_over(&partition));
     partition.is_removed = 1;
     ck_assert_ptr_eq(lii_plan_remove(&plan), &partition);
@@ -430,7 +430,7 @@ START_TEST(test_esm_364_while_the_store_fails_no_batch_begins)
     lii_plan_answered(&plan, &slots[0], 1, 0, 0);
     wants(LII_ACTION_SAVE, 1, 0);
     lii_plan_unsaved(&plan, 0);
-    do                                                              /* records may come meanwhile */
+    do /* records may come meanwhile */
         lii_plan_next(&plan, 0, &action);
     while (action.kind == LII_ACTION_FETCH && (lii_plan_fetched(&plan, &partition, NULL, 1, 0), 1));
     ck_assert_int_eq(action.kind, LII_ACTION_WAIT);
@@ -447,22 +447,22 @@ enum { SHARDS = 12, PER_SHARD = 60, KEYS = 5, ALL = SHARDS * PER_SHARD };
 
 typedef struct known {
     lii_plan_record record;
-    int32_t shard, index;            /* index PER_SHARD: the shard's end */
-    int32_t is_dealt_with;           /* it succeeded, or its report has arrived; over all lives */
-    int32_t runs;                    /* it is in a batch now */
+    int32_t shard, index;  /* index PER_SHARD: the shard's end */
+    int32_t is_dealt_with; /* it succeeded, or its report has arrived; over all lives */
+    int32_t runs;          /* it is in a batch now */
     uint64_t came_ms;
 } known;
 
 typedef struct shard {
     lii_plan_partition partition;
     lii_plan_slot slots[LII_SLOTS_MOST];
-    int32_t parents[2];              /* -1: none */
-    int32_t is_there, is_in;         /* it exists, it is in the plan */
-    int32_t n_there, is_closed;      /* records that were put; no more will be */
-    int32_t next;                    /* to be fetched */
-    int32_t checkpoint;                   /* saved: all before it need not come again */
+    int32_t parents[2];         /* -1: none */
+    int32_t is_there, is_in;    /* it exists, it is in the plan */
+    int32_t n_there, is_closed; /* records that were put; no more will be */
+    int32_t next;               /* to be fetched */
+    int32_t checkpoint;         /* saved: all before it need not come again */
     int32_t is_end_saved;
-    int32_t batch[LII_SLOTS_MOST];    /* records of the way's batch; 0: none runs */
+    int32_t batch[LII_SLOTS_MOST]; /* records of the way's batch; 0: none runs */
     int32_t is_report[LII_SLOTS_MOST];
 } shard;
 
@@ -475,7 +475,7 @@ typedef struct walk {
     uint32_t random, seed, step;
     int32_t n_shards, n_running;
     int32_t has_faults;
-    int32_t is_revoking;             /* lanes are taken away; else they are split and merged */
+    int32_t is_revoking; /* lanes are taken away; else they are split and merged */
 } walk;
 
 static walk k;
@@ -590,7 +590,7 @@ static void fetch(shard *s, size_t max)
         if (one->index == s->n_there) {
             one->record.is_end = one->record.is_finished = 1;
         } else if (one->index % 9 == 4) {
-            one->record.is_finished = 1;                            /* a filter has refused it */
+            one->record.is_finished = 1; /* a filter has refused it */
             one->is_dealt_with = 1;
         }
         *last = &one->record;
@@ -609,7 +609,8 @@ static void check_order(const shard *s, known *one)
     for (i = 0; i < one->index; i++) {
         const known *before = &k.all[s - k.shards][i];
 
-        check(i < s->checkpoint || (uint32_t)i * 7 % KEYS != one->record.key || before->is_dealt_with || before->runs == one->runs,
+        check(i < s->checkpoint || (uint32_t)i * 7 % KEYS != one->record.key || before->is_dealt_with ||
+                  before->runs == one->runs,
               "record %d of shard %d runs before %d", one->index, one->shard, i);
     }
 }
@@ -620,12 +621,14 @@ static void invoke(shard *s, const lii_action *o)
     size_t i, bytes = k.options.envelope;
     static int32_t batches;
 
-    check(s->batch[o->slot - s->slots] == 0, "way %u of shard %d runs two batches", (unsigned)(o->slot - s->slots), (int)(s - k.shards));
+    check(s->batch[o->slot - s->slots] == 0, "way %u of shard %d runs two batches", (unsigned)(o->slot - s->slots),
+          (int)(s - k.shards));
     check(o->n > 0 && o->n <= k.options.batch_size, "a batch of %zu", o->n);
     check(!s->partition.is_passing, "a batch begins before the last one is saved");
     batches++;
     for (i = 0; i < o->n; i++, r = r->behind) {
-        check(!known_of(r)->runs && !r->is_finished, "record %d of shard %d runs twice", known_of(r)->index, known_of(r)->shard);
+        check(!known_of(r)->runs && !r->is_finished, "record %d of shard %d runs twice", known_of(r)->index,
+              known_of(r)->shard);
         known_of(r)->runs = batches;
         bytes += r->size;
         check_order(s, known_of(r));
@@ -819,7 +822,7 @@ static void walk_once(uint32_t seed)
         some_batch_ends();
         sweep();
     }
-    k.has_faults = 0;                                               /* all is well again: it comes to rest */
+    k.has_faults = 0; /* all is well again: it comes to rest */
     k.plan.is_held = 0;
     for (i = 0; i < k.n_shards; i++)
         k.shards[i].is_closed = 1;

@@ -18,10 +18,10 @@ typedef struct seen {
     char ids[40][LI_ID_TEXT_SIZE];
     uint64_t at_ms[40];
     int runs;
-    const char *bad;                 /* one letter a record: a batch with one of them fails */
-    int is_reporting;                /* only that record is reported */
-    int bad_times;                   /* so often; -1: for ever */
-    int is_slow;                     /* it runs for too long, and does not say that it fails */
+    const char *bad;  /* one letter a record: a batch with one of them fails */
+    int is_reporting; /* only that record is reported */
+    int bad_times;    /* so often; -1: for ever */
+    int is_slow;      /* it runs for too long, and does not say that it fails */
     char last[8000];
 } seen;
 
@@ -70,8 +70,8 @@ static int32_t see(li_invocation *invocation, void *environment, void *user)
                 li_invocation_fail(invocation, "Boom", "");
                 return LI_FAILED;
             }
-            snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{\"itemIdentifier\":\"%.*s\"}]}", (int)strcspn(sequences[i], "\""),
-                     sequences[i]);
+            snprintf(answer, sizeof answer, "{\"batchItemFailures\":[{\"itemIdentifier\":\"%.*s\"}]}",
+                     (int)strcspn(sequences[i], "\""), sequences[i]);
             li_invocation_respond(invocation, answer, LI_Z);
             return LI_DONE;
         }
@@ -149,10 +149,14 @@ START_TEST(test_esm_100_a_stream_is_read_in_order_and_its_event_has_the_shape_of
     idle();
     ck_assert_str_eq(f.lines, "abc de ");
     check_contains(f.last, "{\"Records\":[{\"kinesis\":{\"kinesisSchemaVersion\":\"1.0\",\"partitionKey\":\"");
-    check_contains(f.last, "\"approximateArrivalTimestamp\":1767225600.000},\"eventSource\":\"aws:kinesis\",\"eventVersion\":\"1.0\","
-                           "\"eventID\":\"shardId-000000000000:");
-    check_contains(f.last, "\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:aws:iam::000000000000:role/lambda-role\","
-                           "\"awsRegion\":\"us-east-1\",\"eventSourceARN\":\"" STREAM "orders\"}");
+    check_contains(
+        f.last,
+        "\"approximateArrivalTimestamp\":1767225600.000},\"eventSource\":\"aws:kinesis\",\"eventVersion\":\"1.0\","
+        "\"eventID\":\"shardId-000000000000:");
+    check_contains(
+        f.last,
+        "\"eventName\":\"aws:kinesis:record\",\"invokeIdentityArn\":\"arn:aws:iam::000000000000:role/lambda-role\","
+        "\"awsRegion\":\"us-east-1\",\"eventSourceARN\":\"" STREAM "orders\"}");
 }
 END_TEST
 
@@ -161,7 +165,11 @@ START_TEST(test_esm_107_a_record_that_a_producer_has_aggregated_goes_over_as_it_
     li_mapping_spec spec = usual();
 
     make_stream(1);
-    ck_assert_int_eq(li_local_stream_put(stream, "a", 1, "\xf3\x89\x9a\xc2" "x", 5, NULL), LI_OK);
+    ck_assert_int_eq(li_local_stream_put(stream, "a", 1,
+                                         "\xf3\x89\x9a\xc2"
+                                         "x",
+                                         5, NULL),
+                     LI_OK);
     map(&spec);
     idle();
     check_contains(f.last, "\"data\":\"84mawng=\"");
@@ -190,13 +198,17 @@ START_TEST(test_esm_170_esm_175_esm_178_esm_201_gs_11_a_batch_that_fails_thrice_
     ck_assert_uint_eq(li_local_queue_count(failed), 1);
     record = message(failed, 0);
     check_contains(record, "{\"requestContext\":{\"requestId\":\"");
-    check_contains(record, "\"functionArn\":\"" ARN "see\",\"condition\":\"RetryAttemptsExhausted\",\"approximateInvokeCount\":3},"
-                           "\"responseContext\":{\"statusCode\":200,\"executedVersion\":\"$LATEST\",\"functionError\":\"Unhandled\"},"
-                           "\"version\":\"1.0\",\"timestamp\":\"2026-01-01T00:00:03.000Z\",\"KinesisBatchInfo\":{"
-                           "\"shardId\":\"shardId-000000000000\",\"startSequenceNumber\":\"");
-    check_contains(record, "\"approximateArrivalOfFirstRecord\":\"2026-01-01T00:00:00.000Z\","
-                           "\"approximateArrivalOfLastRecord\":\"2026-01-01T00:00:00.000Z\",\"batchSize\":3,\"streamArn\":\"" STREAM
-                           "orders\"}}");
+    check_contains(
+        record,
+        "\"functionArn\":\"" ARN "see\",\"condition\":\"RetryAttemptsExhausted\",\"approximateInvokeCount\":3},"
+        "\"responseContext\":{\"statusCode\":200,\"executedVersion\":\"$LATEST\",\"functionError\":\"Unhandled\"},"
+        "\"version\":\"1.0\",\"timestamp\":\"2026-01-01T00:00:03.000Z\",\"KinesisBatchInfo\":{"
+        "\"shardId\":\"shardId-000000000000\",\"startSequenceNumber\":\"");
+    check_contains(
+        record,
+        "\"approximateArrivalOfFirstRecord\":\"2026-01-01T00:00:00.000Z\","
+        "\"approximateArrivalOfLastRecord\":\"2026-01-01T00:00:00.000Z\",\"batchSize\":3,\"streamArn\":\"" STREAM
+        "orders\"}}");
     check_contains(record, f.ids[0]);
 }
 END_TEST
@@ -237,7 +249,8 @@ START_TEST(test_esm_172_gs_13_a_record_that_is_too_old_is_reported_and_the_next_
     idle();
     ck_assert_str_eq(f.lines, "b ");
     ck_assert_uint_eq(li_local_queue_count(failed), 1);
-    check_contains(message(failed, 0), "\"condition\":\"RecordAgeExceeded\",\"approximateInvokeCount\":1},\"version\":\"1.0\"");
+    check_contains(message(failed, 0),
+                   "\"condition\":\"RecordAgeExceeded\",\"approximateInvokeCount\":1},\"version\":\"1.0\"");
 }
 END_TEST
 
@@ -277,7 +290,8 @@ START_TEST(test_esm_173_whichever_limit_is_reached_first_ends_a_batch)
     map(&spec);
     advance_s(&w, 70);
     ck_assert_uint_eq(li_local_queue_count(failed), 1);
-    check_contains(message(failed, 0), _i ? "\"condition\":\"RecordAgeExceeded\"" : "\"condition\":\"RetryAttemptsExhausted\"");
+    check_contains(message(failed, 0),
+                   _i ? "\"condition\":\"RecordAgeExceeded\"" : "\"condition\":\"RetryAttemptsExhausted\"");
 }
 END_TEST
 
@@ -314,7 +328,7 @@ START_TEST(test_esm_56_esm_101_a_batch_is_one_call_with_records_of_one_shard)
     ck_assert_uint_eq(strlen(f.lines), 10);
     ck_assert_int_ne(strstr(f.last, "shardId-000000000000:") != NULL, strstr(f.last, "shardId-000000000001:") != NULL);
     ck_assert_int_eq(li_event_count(w.engine, &counts), LI_OK);
-    ck_assert_uint_eq(counts.accepted, 0);                           /* nothing goes through the queue of events */
+    ck_assert_uint_eq(counts.accepted, 0); /* nothing goes through the queue of events */
 }
 END_TEST
 
@@ -344,7 +358,7 @@ START_TEST(test_esm_103_gs_14_with_a_factor_one_key_that_fails_does_not_stop_oth
     make_stream(1);
     spec.parallel = 2;
     f.bad = "x";
-    put("k1", "x");                                                  /* these two are dealt to different ways */
+    put("k1", "x"); /* these two are dealt to different ways */
     put("k3", "a");
     map(&spec);
     idle();
@@ -353,7 +367,7 @@ START_TEST(test_esm_103_gs_14_with_a_factor_one_key_that_fails_does_not_stop_oth
     advance_s(&w, 20);
     check_contains(f.lines, "a ");
     check_contains(f.lines, "b ");
-    check_lacks(f.lines, "y ");                                      /* it has the key of the one that fails */
+    check_lacks(f.lines, "y "); /* it has the key of the one that fails */
     f.bad = NULL;
     advance_s(&w, 60);
     check_contains(f.lines, "x y ");
@@ -419,7 +433,7 @@ START_TEST(test_esm_106_gs_15_a_split_shard_is_read_to_its_end_before_its_childr
     put(NULL, "z");
     advance_s(&w, 30);
     ck_assert(strncmp(f.lines, "ab ab ab ab ", 12) == 0);
-    ck_assert_uint_eq(strlen(f.lines), 12 + 6 + 2 + 2);               /* two children, then the merged one */
+    ck_assert_uint_eq(strlen(f.lines), 12 + 6 + 2 + 2); /* two children, then the merged one */
     ck_assert_str_eq(f.lines + strlen(f.lines) - 2, "z ");
 }
 END_TEST
@@ -542,7 +556,7 @@ START_TEST(test_gs_24_a_disabled_stream_goes_on_at_its_place)
     put(NULL, "c");
     idle();
     ck_assert_str_eq(f.lines, "a b ");
-    map(&spec);                                                      /* a new one begins anew (ESM-25) */
+    map(&spec); /* a new one begins anew (ESM-25) */
     idle();
     ck_assert_uint_gt(strlen(f.lines), 7);
 }
@@ -621,7 +635,7 @@ START_TEST(test_esm_7_esm_33_esm_200_what_a_stream_does_not_take_is_refused)
 {
     li_mapping_spec spec = usual();
 
-    refused(&spec, LI_E_INVALID, "Stream not found: " STREAM "orders");             /* ESM-10 */
+    refused(&spec, LI_E_INVALID, "Stream not found: " STREAM "orders"); /* ESM-10 */
     make_stream(1);
     spec.position = 0;
     refused(&spec, LI_E_VALIDATION, "Value null at 'startingPosition'");
@@ -641,7 +655,7 @@ START_TEST(test_esm_7_esm_33_esm_200_what_a_stream_does_not_take_is_refused)
     refused(&spec, LI_E_INVALID, "on_failure must be a standard queue");
     spec = usual();
     spec.source_arn = li_z("arn:aws:kinesis:eu-west-1:000000000000:stream/orders");
-    refused(&spec, LI_E_INVALID, "Unrecognized event source.");                      /* ESM-4 */
+    refused(&spec, LI_E_INVALID, "Unrecognized event source."); /* ESM-4 */
     add_queue(w.engine, "q");
     spec = usual();
     spec.source_arn = li_z(QUEUE "q");
@@ -784,7 +798,8 @@ Suite *suite_sources_stream(void)
     tcase_add_checked_fixture(t, set_up, tear_down);
     tcase_add_test(t, test_esm_100_a_stream_is_read_in_order_and_its_event_has_the_shape_of_kinesis);
     tcase_add_test(t, test_esm_107_a_record_that_a_producer_has_aggregated_goes_over_as_it_is);
-    tcase_add_test(t, test_esm_170_esm_175_esm_178_esm_201_gs_11_a_batch_that_fails_thrice_is_reported_and_the_shard_goes_on);
+    tcase_add_test(
+        t, test_esm_170_esm_175_esm_178_esm_201_gs_11_a_batch_that_fails_thrice_is_reported_and_the_shard_goes_on);
     tcase_add_test(t, test_esm_176_gs_12_with_bisect_one_bad_record_is_found_and_reported_alone);
     tcase_add_test(t, test_esm_172_gs_13_a_record_that_is_too_old_is_reported_and_the_next_one_delivered);
     tcase_add_test(t, test_esm_183_gs_32_a_record_that_is_reported_for_ever_ends_alone);

@@ -15,7 +15,7 @@ enum { KEYS = 8, A_KEY = 150 };
 static struct {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    int next[2][KEYS];               /* what comes next of each key: of the stream, of the queue */
+    int next[2][KEYS]; /* what comes next of each key: of the stream, of the queue */
     int n_seen, n_again;
 } all = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, { { 0 } }, 0, 0 };
 
@@ -27,7 +27,8 @@ static char uuid[2][40];
 static void see_number(int source, int key, int number)
 {
     ck_assert_int_lt(key, KEYS);
-    ck_assert_msg(number <= all.next[source][key], "%d: %d of key %d comes, and %d is next", source, number, key, all.next[source][key]);
+    ck_assert_msg(number <= all.next[source][key], "%d: %d of key %d comes, and %d is next", source, number, key,
+                  all.next[source][key]);
     if (number == all.next[source][key]) {
         all.next[source][key]++;
         all.n_seen++;
@@ -55,8 +56,9 @@ static int32_t count(li_invocation *invocation, void *environment, void *user)
             static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
             const char *d = strstr(p, "\"data\":\"") + 8;
 
-            key = atoi(p + 16);      /* the data are two bytes: the number */
-            number = (int)((strchr(digits, d[0]) - digits) << 10 | (strchr(digits, d[1]) - digits) << 4 | (strchr(digits, d[2]) - digits) >> 2);
+            key = atoi(p + 16); /* the data are two bytes: the number */
+            number = (int)((strchr(digits, d[0]) - digits) << 10 | (strchr(digits, d[1]) - digits) << 4 |
+                           (strchr(digits, d[2]) - digits) >> 2);
         }
         see_number(source, key, number);
     }

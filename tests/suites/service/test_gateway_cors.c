@@ -38,9 +38,10 @@ static const char *browse(const char *kind, const char *origin, const char *meth
     char occurrence[600];
 
     snprintf(occurrence, sizeof occurrence,
-             "{\"apiId\":\"abc\",\"method\":\"%s\",\"target\":\"/a\",\"headers\":{\"Origin\":\"%s\"%s%s%s}}", method ? "OPTIONS" : "PUT", origin,
-             method ? ",\"Access-Control-Request-Headers\":\"content-type\",\"Access-Control-Request-Method\":\"" : "", method ? method : "",
-             method ? "\"" : "");
+             "{\"apiId\":\"abc\",\"method\":\"%s\",\"target\":\"/a\",\"headers\":{\"Origin\":\"%s\"%s%s%s}}",
+             method ? "OPTIONS" : "PUT", origin,
+             method ? ",\"Access-Control-Request-Headers\":\"content-type\",\"Access-Control-Request-Method\":\"" : "",
+             method ? method : "", method ? "\"" : "");
     ask(&w, kind, occurrence, &got);
     return got.headers;
 }
@@ -49,9 +50,10 @@ START_TEST(test_an_http_api_answers_preflights_itself)
 {
     add_route("put", "PUT /a");
     add_route("all", "$default");
-    ck_assert_str_eq(browse("apigw-http", "http://localhost:5173", "PUT"),
-                     "Access-Control-Allow-Origin: http://localhost:5173\nVary: Origin\nAccess-Control-Allow-Methods: PUT\n"
-                     "Access-Control-Allow-Headers: *\nAccess-Control-Max-Age: 60\n");
+    ck_assert_str_eq(
+        browse("apigw-http", "http://localhost:5173", "PUT"),
+        "Access-Control-Allow-Origin: http://localhost:5173\nVary: Origin\nAccess-Control-Allow-Methods: PUT\n"
+        "Access-Control-Allow-Headers: *\nAccess-Control-Max-Age: 60\n");
     ck_assert_int_eq(got.status, 204);
     ck_assert_ptr_nonnull(strstr(browse("apigw-http", "https://a.example", "PUT"), "Origin: https://a.example\n"));
     ck_assert_str_eq(browse("apigw-http", "http://a.example", "PUT"), "");
@@ -66,9 +68,11 @@ END_TEST
 START_TEST(test_headers_of_an_http_api_take_the_place_of_the_functions)
 {
     add_route("put", "PUT /a");
-    kept.response = "{\"statusCode\":200,\"headers\":{\"access-control-allow-origin\":\"*\",\"Access-Control-Max-Age\":\"1\",\"x-a\":\"1\"}}";
-    ck_assert_str_eq(browse("apigw-http", "http://localhost:5173", NULL),
-                     "x-a: 1\nAccess-Control-Allow-Origin: http://localhost:5173\nVary: Origin\nAccess-Control-Expose-Headers: x-a\n");
+    kept.response =
+        "{\"statusCode\":200,\"headers\":{\"access-control-allow-origin\":\"*\",\"Access-Control-Max-Age\":\"1\",\"x-a\":\"1\"}}";
+    ck_assert_str_eq(
+        browse("apigw-http", "http://localhost:5173", NULL),
+        "x-a: 1\nAccess-Control-Allow-Origin: http://localhost:5173\nVary: Origin\nAccess-Control-Expose-Headers: x-a\n");
     ck_assert_str_eq(browse("apigw-http", "http://a.example", NULL), "x-a: 1\n");
     kept.error_type = "Broken";
     ck_assert_ptr_nonnull(strstr(browse("apigw-http", "http://localhost:5173", NULL), "Access-Control-Allow-Origin"));
@@ -85,13 +89,15 @@ END_TEST
 
 START_TEST(test_a_rest_api_answers_options_by_its_mock_and_leaves_the_rest_to_the_function)
 {
-    add_trigger(&w, "apigw-rest", "keeper", "a", "{\"apiId\":\"abc\",\"path\":\"/a\",\"preflight\":{\"Access-Control-Allow-Origin\":\"http://a\"}}");
+    add_trigger(&w, "apigw-rest", "keeper", "a",
+                "{\"apiId\":\"abc\",\"path\":\"/a\",\"preflight\":{\"Access-Control-Allow-Origin\":\"http://a\"}}");
     add_trigger(&w, "apigw-rest", "keeper", "all", "{\"apiId\":\"abc\"}");
     ck_assert_str_eq(browse("apigw-rest", "http://b", "PUT"), "Access-Control-Allow-Origin: http://a\n");
     ck_assert_int_eq(got.status, 200);
     ck_assert_int_eq(kept.runs, 0);
     kept.response = "{\"headers\":{\"Access-Control-Allow-Origin\":\"*\"}}";
-    ck_assert_str_eq(browse("apigw-rest", "http://b", NULL), "Access-Control-Allow-Origin: *\nContent-Type: application/json\n");
+    ck_assert_str_eq(browse("apigw-rest", "http://b", NULL),
+                     "Access-Control-Allow-Origin: *\nContent-Type: application/json\n");
     ask(&w, "apigw-rest", "{\"apiId\":\"abc\",\"method\":\"OPTIONS\",\"target\":\"/b\"}", &got);
     ck_assert_msg(kept.runs == 2, "the mock is at another path");
 }
@@ -111,17 +117,20 @@ END_TEST
 #define ANY "\"Access-Control-Allow-Origin\":\"*\""
 
 static const struct said {
-    const char *type, *api, *more, *option;      /* option "": there is none */
+    const char *type, *api, *more, *option; /* option "": there is none */
 } said[] = {
     { "HttpApi", "", "", "" },
     { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: true}}\n", "\"cors\":{\"AllowOrigins\":[\"*\"]}" },
     { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: false}}\n", "" },
-    { "HttpApi", ", ApiId: !Ref Web", "  Web: {Type: 'AWS::Serverless::HttpApi', Properties: {CorsConfiguration: {AllowOrigins: ['http://a'], "
+    { "HttpApi", ", ApiId: !Ref Web",
+      "  Web: {Type: 'AWS::Serverless::HttpApi', Properties: {CorsConfiguration: {AllowOrigins: ['http://a'], "
       "AllowMethods: [GET], MaxAge: '60', AllowCredentials: true}}}\n",
       "\"cors\":{\"AllowOrigins\":[\"http://a\"],\"AllowMethods\":[\"GET\"],\"AllowCredentials\":true,\"MaxAge\":60}" },
     { "Api", "", "", "" },
-    { "Api", "", "Globals: {Api: {Cors: \"'*'\"}}\n", "\"preflight\":{" ANY ",\"Access-Control-Allow-Methods\":\"GET,OPTIONS\"}" },
-    { "Api", ", RestApiId: !Ref Web", "  Web: {Type: 'AWS::Serverless::Api', Properties: {StageName: a, Cors: {AllowMethods: \"'GET'\", "
+    { "Api", "", "Globals: {Api: {Cors: \"'*'\"}}\n",
+      "\"preflight\":{" ANY ",\"Access-Control-Allow-Methods\":\"GET,OPTIONS\"}" },
+    { "Api", ", RestApiId: !Ref Web",
+      "  Web: {Type: 'AWS::Serverless::Api', Properties: {StageName: a, Cors: {AllowMethods: \"'GET'\", "
       "AllowHeaders: \"'x-a,x-b'\", AllowOrigin: \"'http://a'\", MaxAge: \"'60'\", AllowCredentials: true}}}\n",
       "\"preflight\":{\"Access-Control-Allow-Origin\":\"http://a\",\"Access-Control-Allow-Headers\":\"x-a,x-b\",\"Access-Control-Allow-Methods\":\"GET\","
       "\"Access-Control-Max-Age\":\"60\",\"Access-Control-Allow-Credentials\":\"true\"}" },
@@ -143,29 +152,43 @@ START_TEST(test_cors_of_sam_is_given_to_the_routes)
     ck_assert_str_eq(problems(1), "");
     ck_assert_str_eq(problems(0), "");
     calls("AddTrigger");
-    ck_assert_msg(s->option[0] ? strstr(text, s->option) != NULL : !strstr(text, "cors") && !strstr(text, "preflight"), "%s: %s", s->more, text);
+    ck_assert_msg(s->option[0] ? strstr(text, s->option) != NULL : !strstr(text, "cors") && !strstr(text, "preflight"),
+                  "%s: %s", s->more, text);
 }
 END_TEST
 
 START_TEST(test_a_mock_of_options_is_given_to_the_functions_at_its_path)
 {
-    read_with(MOCK("method.response.header.Access-Control-Allow-Origin: \"'*'\", method.response.header.Vary: \"'Origin'\"", ""), NULL, 0);
+    read_with(
+        MOCK("method.response.header.Access-Control-Allow-Origin: \"'*'\", method.response.header.Vary: \"'Origin'\"",
+             ""),
+        NULL, 0);
     ck_assert_str_eq(problems(1), "");
-    ck_assert_ptr_nonnull(strstr(calls("AddTrigger"), "\"method\":\"GET\",\"path\":\"/a\",\"preflight\":{" ANY ",\"Vary\":\"Origin\"}"));
+    ck_assert_ptr_nonnull(
+        strstr(calls("AddTrigger"), "\"method\":\"GET\",\"path\":\"/a\",\"preflight\":{" ANY ",\"Vary\":\"Origin\"}"));
     ck_assert_ptr_nonnull(strstr(calls("Skip"), "the preflight response is configured with the functions at its path"));
 }
 END_TEST
 
 START_TEST(test_a_mock_may_have_more_origins_than_one)
 {
-    read_with(MOCK("method.response.header.Access-Control-Allow-Origin: \"'https://a'\"", ", ResponseTemplates: {application/json: "
-                   "'#set($origin = $input.params().header.get(\"Origin\"))\n#if($origin == \"http://localhost:5173\" || $origin.matches(\"http://.*[.]b\"))\n"
-                   "#set($context.responseOverride.header.Access-Control-Allow-Origin = $origin)\n#end'}"), NULL, 0);
+    read_with(
+        MOCK(
+            "method.response.header.Access-Control-Allow-Origin: \"'https://a'\"",
+            ", ResponseTemplates: {application/json: "
+            "'#set($origin = $input.params().header.get(\"Origin\"))\n#if($origin == \"http://localhost:5173\" || $origin.matches(\"http://.*[.]b\"))\n"
+            "#set($context.responseOverride.header.Access-Control-Allow-Origin = $origin)\n#end'}"),
+        NULL, 0);
     ck_assert_str_eq(problems(1), "");
-    ck_assert_ptr_nonnull(strstr(calls("AddTrigger"), "\"preflight\":{\"Access-Control-Allow-Origin\":[\"https://a\",\"http://localhost:5173\",\"http://.*[.]b\"]}"));
-    add_trigger(&w, "apigw-rest", "keeper", "a", "{\"apiId\":\"abc\",\"preflight\":{\"Access-Control-Allow-Origin\":[\"https://a\",\"http://localhost:5173\","
-                                                 "\"http://.*[.]b\"]}}");
-    ck_assert_str_eq(browse("apigw-rest", "http://localhost:5173", "PUT"), "Access-Control-Allow-Origin: http://localhost:5173\n");
+    ck_assert_ptr_nonnull(strstr(
+        calls("AddTrigger"),
+        "\"preflight\":{\"Access-Control-Allow-Origin\":[\"https://a\",\"http://localhost:5173\",\"http://.*[.]b\"]}"));
+    add_trigger(
+        &w, "apigw-rest", "keeper", "a",
+        "{\"apiId\":\"abc\",\"preflight\":{\"Access-Control-Allow-Origin\":[\"https://a\",\"http://localhost:5173\","
+        "\"http://.*[.]b\"]}}");
+    ck_assert_str_eq(browse("apigw-rest", "http://localhost:5173", "PUT"),
+                     "Access-Control-Allow-Origin: http://localhost:5173\n");
     ck_assert_str_eq(browse("apigw-rest", "http://x.b", "PUT"), "Access-Control-Allow-Origin: http://x.b\n");
     ck_assert_str_eq(browse("apigw-rest", "http://c", "PUT"), "Access-Control-Allow-Origin: https://a\n");
 }
@@ -173,19 +196,25 @@ END_TEST
 
 START_TEST(test_an_http_api_of_cloudformation_has_the_same_cors)
 {
-    read_with("Resources:\n  F: {Type: 'AWS::Lambda::Function', Properties: {Handler: a.b, Runtime: python3.13, Code: {ZipFile: a}}}\n"
-              "  Api: {Type: 'AWS::ApiGatewayV2::Api', Properties: {Name: a, ProtocolType: HTTP, Target: !GetAtt F.Arn, CorsConfiguration: "
-              "{AllowOrigins: ['*'], AllowHeaders: [x-a]}}}\n", NULL, 0);
+    read_with(
+        "Resources:\n  F: {Type: 'AWS::Lambda::Function', Properties: {Handler: a.b, Runtime: python3.13, Code: {ZipFile: a}}}\n"
+        "  Api: {Type: 'AWS::ApiGatewayV2::Api', Properties: {Name: a, ProtocolType: HTTP, Target: !GetAtt F.Arn, CorsConfiguration: "
+        "{AllowOrigins: ['*'], AllowHeaders: [x-a]}}}\n",
+        NULL, 0);
     ck_assert_str_eq(problems(1), "");
-    ck_assert_ptr_nonnull(strstr(calls("AddTrigger"), "\"cors\":{\"AllowOrigins\":[\"*\"],\"AllowHeaders\":[\"x-a\"]}"));
+    ck_assert_ptr_nonnull(
+        strstr(calls("AddTrigger"), "\"cors\":{\"AllowOrigins\":[\"*\"],\"AllowHeaders\":[\"x-a\"]}"));
 }
 END_TEST
 
 static const struct said wrong[] = {
-    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: {AllowOrigin: ['*']}}}\n", "no property \"AllowOrigin\"; did you mean \"AllowOrigins\"?" },
-    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: {AllowOrigins: ['*'], AllowCredentials: true}}}\n", "AllowCredentials requires explicit origins" },
+    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: {AllowOrigin: ['*']}}}\n",
+      "no property \"AllowOrigin\"; did you mean \"AllowOrigins\"?" },
+    { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: {AllowOrigins: ['*'], AllowCredentials: true}}}\n",
+      "AllowCredentials requires explicit origins" },
     { "HttpApi", "", "Globals: {HttpApi: {CorsConfiguration: any}}\n", "CorsConfiguration must be true or a map" },
-    { "Api", "", "Globals: {Api: {Cors: {AllowOrigins: \"'*'\"}}}\n", "no property \"AllowOrigins\"; did you mean \"AllowOrigin\"?" },
+    { "Api", "", "Globals: {Api: {Cors: {AllowOrigins: \"'*'\"}}}\n",
+      "no property \"AllowOrigins\"; did you mean \"AllowOrigin\"?" },
     { "Api", "", "Globals: {Api: {Cors: {AllowCredentials: true}}}\n", "AllowCredentials requires explicit origins" },
     { "Api", "", "Globals: {Api: {Cors: ['*']}}\n", "Cors must be an origin" },
 };
@@ -193,7 +222,9 @@ static const struct said wrong[] = {
 START_TEST(test_cors_that_aws_refuses_is_an_error_at_its_line)
 {
     read_sam(&wrong[_i]);
-    ck_assert_msg(strncmp(problems(1), "11:", 3) == 0 && strstr(text, wrong[_i].option) && strchr(text, '\n')[1] == '\0', "%s: %s", wrong[_i].more, text);
+    ck_assert_msg(strncmp(problems(1), "11:", 3) == 0 && strstr(text, wrong[_i].option) &&
+                      strchr(text, '\n')[1] == '\0',
+                  "%s: %s", wrong[_i].more, text);
 }
 END_TEST
 

@@ -39,36 +39,50 @@ static li_status check(const char *schema)
 
 /* A schema, a valid body, an invalid one, and a part of the message. */
 static const char *const cases[][4] = {
-    { "{'type': 'integer', 'title': 't', 'x-own': 1}", "3", "3.0", "[instance type (number) does not match any allowed primitive type (allowed: ['integer'])]" },
+    { "{'type': 'integer', 'title': 't', 'x-own': 1}", "3", "3.0",
+      "[instance type (number) does not match any allowed primitive type (allowed: ['integer'])]" },
     { "{'type': ['number', 'null']}", "3", "'3'", "(allowed: ['number', 'null'])" },
     { "{'required': ['a', 'b', 'c']}", "[]", "{'b': null}", "[object has missing required properties (['a','c'])]" },
-    { "{'properties': {'year': {'minimum': 2010}}}", "{'year': 2010}", "{'ye\\u0061r': 2009}", "lower than the required minimum (minimum: 2010, found: 2009)" },
+    { "{'properties': {'year': {'minimum': 2010}}}", "{'year': 2010}", "{'ye\\u0061r': 2009}",
+      "lower than the required minimum (minimum: 2010, found: 2009)" },
     { "{'maximum': 1.5, 'exclusiveMaximum': true}", "1.4", "1.5", "not strictly lower" },
     { "{'maximum': 9007199254740992}", "9007199254740992", "9007199254740993", "greater than" },
     { "{'multipleOf': 0.1}", "0.3", "0.35", "remainder" },
     { "{'multipleOf': 3}", "-9", "10", "remainder" },
-    { "{'minLength': 2, 'maxLength': 2}", "'\xc3\xa4\\ud83d\\ude00'", "'\xc3\xa4'", "too short (length: 1, required minimum: 2)" },
-    { "{'pattern': '[a-z\xc3\xa4]\\\\d$'}", "'-\xc3\xa4" "1'", "'\xc3\xb6" "1'", "ECMA 262 regex" },
+    { "{'minLength': 2, 'maxLength': 2}", "'\xc3\xa4\\ud83d\\ude00'", "'\xc3\xa4'",
+      "too short (length: 1, required minimum: 2)" },
+    { "{'pattern': '[a-z\xc3\xa4]\\\\d$'}",
+      "'-\xc3\xa4"
+      "1'",
+      "'\xc3\xb6"
+      "1'",
+      "ECMA 262 regex" },
     { "{'format': 'date-time'}", "'2026-01-31T10:00:00.5+01:00'", "'2026-13-01T10:00:00Z'", "not a valid date-time" },
-    { "{'enum': [1, {'a': [true], 'b': 'c'}]}", "{'b': '\\u0063', 'a': [true]}", "{'b': 'c', 'a': [false]}", "not found in enum" },
+    { "{'enum': [1, {'a': [true], 'b': 'c'}]}", "{'b': '\\u0063', 'a': [true]}", "{'b': 'c', 'a': [false]}",
+      "not found in enum" },
     { "{'items': {'type': 'string'}, 'additionalItems': false}", "['a', 'b']", "['a', 1]", "instance type (integer)" },
     { "{'items': [{'type': 'string'}], 'additionalItems': false}", "['a']", "['a', 'b']", "only allows 1 elements" },
     { "{'items': [{}], 'additionalItems': {'type': 'null'}}", "[1, null, null]", "[1, null, 2]", "instance type" },
     { "{'maxItems': 1}", "[[1, 2]]", "[1, 2]", "array is too long" },
     { "{'uniqueItems': true}", "[1, '1', [1, 2], [2, 1]]", "[{'a': 1, 'b': 2}, 0, {'b': 2.0, 'a': 1}]", "duplicate" },
     { "{'minProperties': 1}", "{'a': 1}", "{}", "too few properties" },
-    { "{'properties': {'a': {}}, 'patternProperties': {'^x': {}}, 'additionalProperties': false}", "{'a': 1, 'xy': 2}", "{'yx': 1}", "schema: ['yx']" },
-    { "{'patternProperties': {'^x': {'type': 'null'}}, 'additionalProperties': {'type': 'string'}}", "{'x': null, 'y': ''}", "{'x': ''}", "(string)" },
+    { "{'properties': {'a': {}}, 'patternProperties': {'^x': {}}, 'additionalProperties': false}", "{'a': 1, 'xy': 2}",
+      "{'yx': 1}", "schema: ['yx']" },
+    { "{'patternProperties': {'^x': {'type': 'null'}}, 'additionalProperties': {'type': 'string'}}",
+      "{'x': null, 'y': ''}", "{'x': ''}", "(string)" },
     { "{'dependencies': {'a': ['b'], 'c': {'maxProperties': 1}}}", "{'c': 1}", "{'a': 1}", "(['b'])" },
     { "{'allOf': [{'minimum': 1}, {'maximum': 2}]}", "1", "3", "matched only 1 out of 2" },
     { "{'anyOf': [{'type': 'null'}, {'maximum': 2}]}", "1", "3", "at least one required schema among 2" },
     { "{'oneOf': [{'minimum': 1}, {'maximum': 2}]}", "3", "2", "matched 2 out of 2" },
     { "{'not': {'type': 'null'}}", "1", "null", "should not have" },
-    { "{'items': {'$ref': 'https://apigateway.amazonaws.com/restapis/abc/models/Pet'}}", "[{'name': 1, 'age': 0}]", "[{'name': 1, 'age': -1}]", "minimum" },
+    { "{'items': {'$ref': 'https://apigateway.amazonaws.com/restapis/abc/models/Pet'}}", "[{'name': 1, 'age': 0}]",
+      "[{'name': 1, 'age': -1}]", "minimum" },
     { "{'$ref': '#/components/schemas/Pet'}", "{'name': 1}", "{}", "(['name'])" },
     { "{'$ref': '#/definitions/Pet/definitions/n'}", "0", "-1", "minimum" },
-    { "{'type': 'object', 'properties': {'next': {'$ref': '#'}}}", "{'next': {'next': {}}}", "{'next': {'next': 1}}", "(integer)" },
-    { "{'definitions': {'a/ b': {'allOf': [{}, {'type': 'null'}]}}, '$ref': '#/definitions/a~1%20b/allOf/1'}", "null", "1", "(integer)" },
+    { "{'type': 'object', 'properties': {'next': {'$ref': '#'}}}", "{'next': {'next': {}}}", "{'next': {'next': 1}}",
+      "(integer)" },
+    { "{'definitions': {'a/ b': {'allOf': [{}, {'type': 'null'}]}}, '$ref': '#/definitions/a~1%20b/allOf/1'}", "null",
+      "1", "(integer)" },
 };
 
 START_TEST(test_each_keyword_accepts_and_refuses)
@@ -123,8 +137,10 @@ START_TEST(test_a_long_array_is_within_the_limits)
     for (i = 0; i < 50000; i++)
         lii_buf_addf(&body, "%c{\"name\":%d}", i ? ',' : '[', i);
     lii_buf_add_byte(&body, ']');
-    ck_assert_int_eq(lii_json_schema_validate(&lii_malloc_allocator, quoted("{'uniqueItems': true, 'items': {'$ref': '#/definitions/Pet'}}"),
-                                              quoted(MODELS), lii_piece(body.data, body.len), &err), LI_OK);
+    ck_assert_int_eq(lii_json_schema_validate(&lii_malloc_allocator,
+                                              quoted("{'uniqueItems': true, 'items': {'$ref': '#/definitions/Pet'}}"),
+                                              quoted(MODELS), lii_piece(body.data, body.len), &err),
+                     LI_OK);
     lii_buf_fini(&body);
 }
 END_TEST

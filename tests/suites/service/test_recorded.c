@@ -30,28 +30,64 @@ static const struct path_row {
     seen members[5];
 } path_rows[] = {
     /* HTTP APIs: decoded, and behind a stage that has a name of its own. */
-    { "apigw-http", "{\"apiId\":\"a\",\"stage\":\"dev\",\"routeKey\":\"GET /cats/{name}\"}", "/cats/Tom%20Cat",
-      { { "rawPath", "/dev/cats/Tom Cat" }, { "requestContext/http/path", "/dev/cats/Tom Cat" }, { "pathParameters/name", "Tom Cat" } } },
-    { "apigw-http", "{\"apiId\":\"a\",\"stage\":\"dev\"}", "/%C3%A4/a%2Fb+c/",
-      { { "rawPath", "/dev/\xc3\xa4/a/b+c/" }, { "requestContext/http/path", "/dev/\xc3\xa4/a/b+c/" }, { "requestContext/stage", "dev" } } },
-    { "apigw-http", "{\"apiId\":\"a\"}", "/cats/Tom%20Cat",
-      { { "rawPath", "/cats/Tom Cat" }, { "requestContext/http/path", "/cats/Tom Cat" }, { "requestContext/stage", "$default" } } },
-    { "apigw-http", "{\"apiId\":\"a\",\"payloadFormat\":\"1.0\"}", "/cats/Tom%20Cat",
-      { { "path", "/cats/Tom Cat" }, { "requestContext/path", "/cats/Tom Cat" }, { "resource", "$default" },
-        { "requestContext/resourceId", "$default" }, { "pathParameters", "null" } } },
-    { "apigw-http", "{\"apiId\":\"a\",\"payloadFormat\":\"1.0\",\"stage\":\"dev\",\"routeKey\":\"GET /api/{x}\"}", "/api/a%20b",
-      { { "path", "/dev/api/a b" }, { "requestContext/path", "/dev/api/a b" }, { "resource", "/api/{x}" },
-        { "requestContext/resourceId", "GET /api/{x}" }, { "requestContext/deploymentId", "(absent)" } } },
+    { "apigw-http",
+      "{\"apiId\":\"a\",\"stage\":\"dev\",\"routeKey\":\"GET /cats/{name}\"}",
+      "/cats/Tom%20Cat",
+      { { "rawPath", "/dev/cats/Tom Cat" },
+        { "requestContext/http/path", "/dev/cats/Tom Cat" },
+        { "pathParameters/name", "Tom Cat" } } },
+    { "apigw-http",
+      "{\"apiId\":\"a\",\"stage\":\"dev\"}",
+      "/%C3%A4/a%2Fb+c/",
+      { { "rawPath", "/dev/\xc3\xa4/a/b+c/" },
+        { "requestContext/http/path", "/dev/\xc3\xa4/a/b+c/" },
+        { "requestContext/stage", "dev" } } },
+    { "apigw-http",
+      "{\"apiId\":\"a\"}",
+      "/cats/Tom%20Cat",
+      { { "rawPath", "/cats/Tom Cat" },
+        { "requestContext/http/path", "/cats/Tom Cat" },
+        { "requestContext/stage", "$default" } } },
+    { "apigw-http",
+      "{\"apiId\":\"a\",\"payloadFormat\":\"1.0\"}",
+      "/cats/Tom%20Cat",
+      { { "path", "/cats/Tom Cat" },
+        { "requestContext/path", "/cats/Tom Cat" },
+        { "resource", "$default" },
+        { "requestContext/resourceId", "$default" },
+        { "pathParameters", "null" } } },
+    { "apigw-http",
+      "{\"apiId\":\"a\",\"payloadFormat\":\"1.0\",\"stage\":\"dev\",\"routeKey\":\"GET /api/{x}\"}",
+      "/api/a%20b",
+      { { "path", "/dev/api/a b" },
+        { "requestContext/path", "/dev/api/a b" },
+        { "resource", "/api/{x}" },
+        { "requestContext/resourceId", "GET /api/{x}" },
+        { "requestContext/deploymentId", "(absent)" } } },
     /* REST APIs: as it came, but several slashes before the path are one for the route and for the function. */
-    { "apigw-rest", "{\"apiId\":\"a\",\"path\":\"/orders\"}", "//orders",
-      { { "path", "/orders" }, { "requestContext/path", "/prod//orders" }, { "resource", "/orders" }, { "pathParameters", "null" } } },
-    { "apigw-rest", "{\"apiId\":\"a\"}", "///a//b%20c/",
-      { { "path", "/a//b%20c/" }, { "requestContext/path", "/prod///a//b%20c/" }, { "pathParameters/proxy", "a//b%20c" } } },
-    { "apigw-rest", "{\"apiId\":\"a\"}", "/user/test%2Balias@gmail.com/plus/test+alias@gmail.com",
+    { "apigw-rest",
+      "{\"apiId\":\"a\",\"path\":\"/orders\"}",
+      "//orders",
+      { { "path", "/orders" },
+        { "requestContext/path", "/prod//orders" },
+        { "resource", "/orders" },
+        { "pathParameters", "null" } } },
+    { "apigw-rest",
+      "{\"apiId\":\"a\"}",
+      "///a//b%20c/",
+      { { "path", "/a//b%20c/" },
+        { "requestContext/path", "/prod///a//b%20c/" },
+        { "pathParameters/proxy", "a//b%20c" } } },
+    { "apigw-rest",
+      "{\"apiId\":\"a\"}",
+      "/user/test%2Balias@gmail.com/plus/test+alias@gmail.com",
       { { "path", "/user/test%2Balias@gmail.com/plus/test+alias@gmail.com" },
         { "requestContext/path", "/prod/user/test%2Balias@gmail.com/plus/test+alias@gmail.com" },
         { "pathParameters/proxy", "user/test%2Balias@gmail.com/plus/test+alias@gmail.com" } } },
-    { "apigw-rest", "{\"apiId\":\"a\",\"path\":\"/\"}", "//", { { "path", "/" }, { "requestContext/path", "/prod//" } } },
+    { "apigw-rest",
+      "{\"apiId\":\"a\",\"path\":\"/\"}",
+      "//",
+      { { "path", "/" }, { "requestContext/path", "/prod//" } } },
     /* Load balancers and Lattice pass it on. */
     { "alb", "{\"targetGroup\":\"" GROUP "\"}", "//a%20b", { { "path", "//a%20b" } } },
 };
@@ -68,8 +104,8 @@ START_TEST(test_trg_87_97_108_a_path_is_what_the_service_makes_of_it)
     ask(&w, row->kind, occurrence, &got);
     ck_assert_msg(got.n_matched == 1, "%s %s: nobody took it", row->kind, row->target);
     for (s = row->members; s < row->members + 5 && s->member; s++)
-        ck_assert_msg(strcmp(at(kept.event, s->member), s->value) == 0, "%s %s: %s is %s, not %s", row->kind, row->target, s->member,
-                      at(kept.event, s->member), s->value);
+        ck_assert_msg(strcmp(at(kept.event, s->member), s->value) == 0, "%s %s: %s is %s, not %s", row->kind,
+                      row->target, s->member, at(kept.event, s->member), s->value);
 }
 END_TEST
 
@@ -78,7 +114,9 @@ START_TEST(test_trg_106_an_authorizer_of_an_http_api_sees_the_stage_and_the_deco
 {
     static const struct {
         const char *format, *stage, *path;
-    } rows[] = { { "2.0", "dev", "/dev/cats/Tom Cat" }, { "2.0", "$default", "/cats/Tom Cat" }, { "1.0", "dev", "/dev/cats/Tom Cat" },
+    } rows[] = { { "2.0", "dev", "/dev/cats/Tom Cat" },
+                 { "2.0", "$default", "/cats/Tom Cat" },
+                 { "1.0", "dev", "/dev/cats/Tom Cat" },
                  { "REQUEST", "dev", "/cats/Tom%20Cat" } };
     char text[400];
     size_t i;
@@ -87,8 +125,10 @@ START_TEST(test_trg_106_an_authorizer_of_an_http_api_sees_the_stage_and_the_deco
     for (i = 0; i < sizeof rows / sizeof *rows; i++) {
         snprintf(text, sizeof text, "{\"authorizer\":\"a%zu\",\"ttl\":0,\"format\":\"%s\"}", i, rows[i].format);
         add_trigger(&w, "apigw-authorizer", "keeper", NULL, text);
-        snprintf(text, sizeof text, "{\"authorizer\":\"a%zu\",\"token\":\"t\",\"methodArn\":\"arn:aws:execute-api:r:1:x/p/GET/\","
-                                    "\"stage\":\"%s\",\"path\":\"/cats/Tom%%20Cat\"}", i, rows[i].stage);
+        snprintf(text, sizeof text,
+                 "{\"authorizer\":\"a%zu\",\"token\":\"t\",\"methodArn\":\"arn:aws:execute-api:r:1:x/p/GET/\","
+                 "\"stage\":\"%s\",\"path\":\"/cats/Tom%%20Cat\"}",
+                 i, rows[i].stage);
         ask(&w, "apigw-authorizer", text, &got);
         check_at(kept.event, i < 2 ? "rawPath" : "path", rows[i].path);
         check_at(kept.event, i < 2 ? "requestContext/http/path" : "requestContext/path", rows[i].path);
@@ -179,7 +219,8 @@ START_TEST(test_trg_93_a_rest_answer_is_binary_for_whom_the_api_says)
              row->accept ? "\"Accept\":\"" : "", row->accept ? row->accept : "", row->accept ? "\"" : "");
     kept.response = "{\"body\":\"aGk=\",\"isBase64Encoded\":true}";
     ask(&w, "apigw-rest", occurrence, &got);
-    ck_assert_msg(strcmp(got.body, row->is_binary ? "hi" : "aGk=") == 0, "%s, %s: %s", row->types, row->accept ? row->accept : "none", got.body);
+    ck_assert_msg(strcmp(got.body, row->is_binary ? "hi" : "aGk=") == 0, "%s, %s: %s", row->types,
+                  row->accept ? row->accept : "none", got.body);
     kept.response = "{\"body\":\"aGk=\"}";
     ask(&w, "apigw-rest", occurrence, &got);
     ck_assert_str_eq(got.body, "aGk=");
@@ -219,7 +260,8 @@ static const struct input_row {
     { "{\"multi_replacement\": \"users/<userId>/second/<userId>\"}",
       "{\"multi_replacement\": \"users/0a787ecb-4015/second/0a787ecb-4015\"}" },
     { "\"Command is <valid>!\"", "\"Command is true!\"" },
-    { "\"{[/Check with special starting characters for <userId>\"", "\"{[/Check with special starting characters for 0a787ecb-4015\"" },
+    { "\"{[/Check with special starting characters for <userId>\"",
+      "\"{[/Check with special starting characters for 0a787ecb-4015\"" },
     { "{\"not_valid\": \"users-service/users/<payload>\", \"bod\": <payload>}", NULL },
     { "{\"payload\": \"<payload>\"}", NULL },
     { "{\"singlelistitem\": \"<listsingle>\"}", NULL },
@@ -290,7 +332,8 @@ START_TEST(test_trg_57_58_an_input_that_is_no_json_is_a_dead_letter_and_everybod
     int lines = 0;
 
     li_journal_listen(w.engine, count_lines, &lines);
-    add_trigger(&w, "events", "keeper", "t", rule_with(template, ",\"deadLetterArn\":\"arn:aws:sqs:us-east-1:000000000000:dead\""));
+    add_trigger(&w, "events", "keeper", "t",
+                rule_with(template, ",\"deadLetterArn\":\"arn:aws:sqs:us-east-1:000000000000:dead\""));
     happen(&w, "events", SENT);
     happen(&w, "events", SENT);
     ck_assert_int_eq(kept.runs, 0);
@@ -323,7 +366,8 @@ END_TEST
 
 START_TEST(test_trg_57_the_event_without_its_detail_has_a_detail_type_by_another_name)
 {
-    add_trigger(&w, "events", "keeper", "t", RULE ",\"inputTemplate\":\"{\\\"e\\\":<aws.events.event>,\\\"all\\\":<aws.events.event.json>}\"}");
+    add_trigger(&w, "events", "keeper", "t",
+                RULE ",\"inputTemplate\":\"{\\\"e\\\":<aws.events.event>,\\\"all\\\":<aws.events.event.json>}\"}");
     happen(&w, "events", SENT);
     check_at(kept.event, "e/detailType", "order");
     check_at(kept.event, "e/detail-type", "(absent)");
@@ -338,9 +382,10 @@ END_TEST
 
 START_TEST(test_trg_54_an_event_as_it_was_delivered_occurs_again)
 {
-    static const char event[] = "{\"version\":\"0\",\"id\":\"6a7e8feb-b491-4cf7-a9f1-bf3703467718\",\"detail-type\":\"Order Placed\","
-                                "\"source\":\"shop.orders\",\"account\":\"123456789012\",\"time\":\"2026-01-05T10:00:00Z\","
-                                "\"region\":\"eu-west-1\",\"resources\":[\"arn:x\"],\"detail\":{\"order\":7}}";
+    static const char event[] =
+        "{\"version\":\"0\",\"id\":\"6a7e8feb-b491-4cf7-a9f1-bf3703467718\",\"detail-type\":\"Order Placed\","
+        "\"source\":\"shop.orders\",\"account\":\"123456789012\",\"time\":\"2026-01-05T10:00:00Z\","
+        "\"region\":\"eu-west-1\",\"resources\":[\"arn:x\"],\"detail\":{\"order\":7}}";
     li_error err = LI_ERROR_INIT;
 
     add_trigger(&w, "events", "keeper", "t", "{\"ruleName\":\"r\",\"pattern\":{\"source\":[\"shop.orders\"]}}");
@@ -348,7 +393,9 @@ START_TEST(test_trg_54_an_event_as_it_was_delivered_occurs_again)
     ck_assert_str_eq(kept.event, event);
     ck_assert_uint_eq(happen(&w, "events", "{\"detail-type\":\"a\",\"source\":\"shop.orders\",\"detail\":{}}"), 1);
     check_at(kept.event, "account", "000000000000");
-    ck_assert_int_eq(li_trigger_occur(w.engine, "events", LI_Z, "{\"detail-type\":\"a\",\"detail\":{}}", LI_Z, NULL, &err), LI_E_INVALID);
+    ck_assert_int_eq(
+        li_trigger_occur(w.engine, "events", LI_Z, "{\"detail-type\":\"a\",\"detail\":{}}", LI_Z, NULL, &err),
+        LI_E_INVALID);
     ck_assert_str_eq(err.subject, "source");
 }
 END_TEST
@@ -358,8 +405,10 @@ START_TEST(test_trg_43_a_notification_as_functions_get_it_occurs_again)
     static char event[sizeof kept.event];
 
     add_trigger(&w, "sns", "keeper", "t", "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:t\"}");
-    happen(&w, "sns", "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:t\",\"message\":\"m\",\"subject\":\"s\",\"messageId\":\"i\","
-                      "\"messageAttributes\":{\"a\":{\"Type\":\"String\",\"Value\":\"v\"}}}");
+    happen(
+        &w, "sns",
+        "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:t\",\"message\":\"m\",\"subject\":\"s\",\"messageId\":\"i\","
+        "\"messageAttributes\":{\"a\":{\"Type\":\"String\",\"Value\":\"v\"}}}");
     strcpy(event, kept.event);
     ck_assert_uint_eq(happen(&w, "sns", event), 1);
     ck_assert_str_eq(kept.event, event);
@@ -375,14 +424,18 @@ static const struct record_row {
     const char *event, *name, *key;
 } record_rows[] = {
     /* S3 */
-    { RECORD("ObjectCreated:Put", "arn:aws:s3:::photos", "2026/Tom+Cat+%C3%A4%2B1.jpg", ""), "ObjectCreated:Put", "2026/Tom+Cat+%C3%A4%2B1.jpg" },
+    { RECORD("ObjectCreated:Put", "arn:aws:s3:::photos", "2026/Tom+Cat+%C3%A4%2B1.jpg", ""), "ObjectCreated:Put",
+      "2026/Tom+Cat+%C3%A4%2B1.jpg" },
     /* MinIO: with its own members around the records */
-    { "{\"EventName\":\"s3:ObjectCreated:Put\",\"Key\":\"photos/a b\"," "\"Records\":[{\"eventName\":\"s3:ObjectCreated:Put\",\"s3\":{"
+    { "{\"EventName\":\"s3:ObjectCreated:Put\",\"Key\":\"photos/a b\","
+      "\"Records\":[{\"eventName\":\"s3:ObjectCreated:Put\",\"s3\":{"
       "\"bucket\":{\"name\":\"photos\",\"arn\":\"arn:aws:s3:::photos\"},\"object\":{\"key\":\"a+b\"}},\"source\":{\"host\":\"h\"}}]}",
       "ObjectCreated:Put", "a+b" },
     /* Versity's gateway: the key as it is, an ARN of the object, and an empty block of another family */
-    { RECORD("s3:ObjectCreated:Put", "arn:aws:s3:::/photos/2026/Tom Cat \xc3\xa4+1%20.jpg", "2026/Tom Cat \xc3\xa4+1%20.jpg",
-             "\"userIdentity\":{\"PrincipalId\":\"test\"},\"glacierEventData\":{\"restoreEventData\":{\"lifecycleRestorationExpiryTime\":\"\"}},"),
+    { RECORD(
+          "s3:ObjectCreated:Put", "arn:aws:s3:::/photos/2026/Tom Cat \xc3\xa4+1%20.jpg",
+          "2026/Tom Cat \xc3\xa4+1%20.jpg",
+          "\"userIdentity\":{\"PrincipalId\":\"test\"},\"glacierEventData\":{\"restoreEventData\":{\"lifecycleRestorationExpiryTime\":\"\"}},"),
       "ObjectCreated:Put", "2026/Tom+Cat+%C3%A4%2B1%2520.jpg" },
     { RECORD("s3:ObjectRemoved:DeleteObjects", "arn:aws:s3:::/photos", "a b", ""), "ObjectRemoved:Delete", "a+b" },
     /* An escape that is none: the key cannot have been encoded */
@@ -393,7 +446,9 @@ START_TEST(test_trg_35_36_the_notification_of_a_server_becomes_s3s_own_event)
 {
     const struct record_row *row = &record_rows[_i];
 
-    add_trigger(&w, "s3", "keeper", "t", "{\"bucket\":\"photos\",\"events\":[\"s3:ObjectCreated:*\",\"s3:ObjectRemoved:*\"],\"configurationId\":\"c\"}");
+    add_trigger(
+        &w, "s3", "keeper", "t",
+        "{\"bucket\":\"photos\",\"events\":[\"s3:ObjectCreated:*\",\"s3:ObjectRemoved:*\"],\"configurationId\":\"c\"}");
     ck_assert_uint_eq(happen(&w, "s3", row->event), 1);
     check_at(kept.event, "Records/0/eventName", row->name);
     check_at(kept.event, "Records/0/s3/object/key", row->key);
@@ -408,15 +463,19 @@ END_TEST
 START_TEST(test_trg_36_an_etag_that_a_server_quotes_is_without_quotes_in_the_event)
 {
     add_trigger(&w, "s3", "keeper", "t", "{\"bucket\":\"b\",\"events\":[\"s3:ObjectCreated:*\"]}");
-    ck_assert_uint_eq(happen(&w, "s3", "{\"Records\":[{\"eventName\":\"s3:ObjectCreated:Put\",\"s3\":{\"bucket\":{\"name\":\"b\"},"
-                                       "\"object\":{\"key\":\"k\",\"eTag\":\"\\\"b1946ac9\\\"\"}}}]}"), 1);
+    ck_assert_uint_eq(
+        happen(&w, "s3",
+               "{\"Records\":[{\"eventName\":\"s3:ObjectCreated:Put\",\"s3\":{\"bucket\":{\"name\":\"b\"},"
+               "\"object\":{\"key\":\"k\",\"eTag\":\"\\\"b1946ac9\\\"\"}}}]}"),
+        1);
     check_at(kept.event, "Records/0/s3/object/eTag", "b1946ac9");
 }
 END_TEST
 
 START_TEST(test_trg_35_records_are_read_before_any_of_them_occurs)
 {
-    static const char *const fine = "{\"eventName\":\"ObjectCreated:Put\",\"s3\":{\"bucket\":{\"name\":\"b\"},\"object\":{\"key\":\"k\"}}}";
+    static const char *const fine =
+        "{\"eventName\":\"ObjectCreated:Put\",\"s3\":{\"bucket\":{\"name\":\"b\"},\"object\":{\"key\":\"k\"}}}";
     li_error err = LI_ERROR_INIT;
     char event[600];
 
@@ -432,7 +491,9 @@ START_TEST(test_trg_35_records_are_read_before_any_of_them_occurs)
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     ck_assert_int_eq(kept.runs, 2);
     /* What a server sends to see whether somebody is there. */
-    ask(&w, "s3", "{\"Service\":\"S3\",\"Event\":\"s3:TestEvent\",\"Time\":\"2026-01-05T10:00:00Z\",\"Bucket\":\"Test-Bucket\"}", &got);
+    ask(&w, "s3",
+        "{\"Service\":\"S3\",\"Event\":\"s3:TestEvent\",\"Time\":\"2026-01-05T10:00:00Z\",\"Bucket\":\"Test-Bucket\"}",
+        &got);
     ck_assert_int_eq(got.status, 200);
     ck_assert_uint_eq(got.n_matched, 0);
     ck_assert_int_eq(li_trigger_occur(w.engine, "s3", LI_Z, "{\"key\":\"k\"}", LI_Z, NULL, &err), LI_E_INVALID);
@@ -448,18 +509,23 @@ START_TEST(test_trg_42_a_policy_for_what_is_not_there_needs_an_attribute)
 {
     add_trigger(&w, "sns", "keeper", "t", "{\"topic\":\"" TOPIC "\",\"filterPolicy\":{\"rush\":[{\"exists\":false}]}}");
     ck_assert_uint_eq(happen(&w, "sns", "{\"topic\":\"" TOPIC "\",\"message\":\"m\"}"), 0);
-    ck_assert_uint_eq(happen(&w, "sns", "{\"topic\":\"" TOPIC "\",\"message\":\"m\",\"messageAttributes\":"
-                                        "{\"other\":{\"Type\":\"String\",\"Value\":\"x\"}}}"), 1);
-    ck_assert_uint_eq(happen(&w, "sns", "{\"topic\":\"" TOPIC "\",\"message\":\"m\",\"messageAttributes\":"
-                                        "{\"rush\":{\"Type\":\"String\",\"Value\":\"x\"}}}"), 0);
+    ck_assert_uint_eq(happen(&w, "sns",
+                             "{\"topic\":\"" TOPIC "\",\"message\":\"m\",\"messageAttributes\":"
+                             "{\"other\":{\"Type\":\"String\",\"Value\":\"x\"}}}"),
+                      1);
+    ck_assert_uint_eq(happen(&w, "sns",
+                             "{\"topic\":\"" TOPIC "\",\"message\":\"m\",\"messageAttributes\":"
+                             "{\"rush\":{\"Type\":\"String\",\"Value\":\"x\"}}}"),
+                      0);
 }
 END_TEST
 
 /* A policy that was stored before numbers had a range goes on working; a new one like it is refused. */
 START_TEST(test_trg_42_numbers_of_a_new_policy_have_a_range)
 {
-    static const char row[] = "{\"kind\":\"sns\",\"function\":\"keeper\",\"enabled\":true,\"sequence\":1,\"created_ms\":1,\"options\":"
-                              "{\"topic\":\"" TOPIC "\",\"filterPolicy\":{\"n\":[{\"numeric\":[\">\",5000000000]}]}}}";
+    static const char row[] =
+        "{\"kind\":\"sns\",\"function\":\"keeper\",\"enabled\":true,\"sequence\":1,\"created_ms\":1,\"options\":"
+        "{\"topic\":\"" TOPIC "\",\"filterPolicy\":{\"n\":[{\"numeric\":[\">\",5000000000]}]}}}";
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_store_change change;
     li_error err = LI_ERROR_INIT;
@@ -481,9 +547,12 @@ START_TEST(test_trg_42_numbers_of_a_new_policy_have_a_range)
     ck_assert_int_eq(li_engine_new(&o.engine, &options, NULL), LI_OK);
     ck_assert_int_eq(li_services_add(o.engine, NULL), LI_OK);
     add_function(o.engine, "keeper", keep_event, &kept);
-    ck_assert_uint_eq(happen(&o, "sns", "{\"topic\":\"" TOPIC "\",\"message\":\"m\",\"messageAttributes\":"
-                                        "{\"n\":{\"Type\":\"Number\",\"Value\":\"5000000001\"}}}"), 1);
-    ck_assert_int_eq(try_trigger(&o, "sns", "keeper", "new", "{\"topic\":\"" TOPIC "\",\"filterPolicy\":{\"n\":[5000000000]}}", &err),
+    ck_assert_uint_eq(happen(&o, "sns",
+                             "{\"topic\":\"" TOPIC "\",\"message\":\"m\",\"messageAttributes\":"
+                             "{\"n\":{\"Type\":\"Number\",\"Value\":\"5000000001\"}}}"),
+                      1);
+    ck_assert_int_eq(try_trigger(&o, "sns", "keeper", "new",
+                                 "{\"topic\":\"" TOPIC "\",\"filterPolicy\":{\"n\":[5000000000]}}", &err),
                      LI_E_INVALID);
     ck_assert_str_eq(err.subject, "filterPolicy");
     check_contains(err.text, "10^9");

@@ -24,7 +24,8 @@ static li_status render_with(const li_allocator *allocator, const char *template
 {
     lii_vtl_input input = {
         lii_slice(body, LI_Z),
-        LII_S("{\"path\":{\"id\":\"p\"},\"querystring\":{\"id\":\"q\",\"page\":\"2\"},\"header\":{\"Content-Type\":\"text/plain\"}}"),
+        LII_S(
+            "{\"path\":{\"id\":\"p\"},\"querystring\":{\"id\":\"q\",\"page\":\"2\"},\"header\":{\"Content-Type\":\"text/plain\"}}"),
         LII_S("{\"stage\":\"Prod\",\"identity\":{\"sourceIp\":\"192.0.2.1\"}}"),
         LII_S("{\"table\":\"Pets\"}"),
     };
@@ -35,7 +36,8 @@ static li_status render_with(const li_allocator *allocator, const char *template
     lii_buf_init(&out, allocator);
     lii_buf_init(&overrides, allocator);
     status = lii_vtl_render(lii_slice(template, LI_Z), &input, &out, &overrides, &err);
-    return status != LI_OK || (status = lii_buf_add_byte(&out, '\0')) != LI_OK ? status : lii_buf_add_byte(&overrides, '\0');
+    return status != LI_OK || (status = lii_buf_add_byte(&out, '\0')) != LI_OK ? status
+                                                                               : lii_buf_add_byte(&overrides, '\0');
 }
 
 static li_status render(const char *template, const char *body)
@@ -46,27 +48,38 @@ static li_status render(const char *template, const char *body)
 static const char *const rendered[][3] = {
     { "$input.body", BODY, BODY },
     { "#define($b)\n<$x>#break.#end#foreach($x in [1, 2])$b#end", "", "<1><2>" },
-    { "$input.json('$')", BODY, "{\"a\":{\"b\":[1,2.5,{\"c\":\"x\\ny\"}]},\"n\":null,\"id\":12345678901234567890123,\"k.k\":true}" },
-    { "$input.json('$.a.b[2].c') $input.path(\"$.a.b[-1]['c']\") $input.path('a.b[0]') $input.json('$[\"k.k\"]')", BODY, "\"x\\ny\" x\ny 1 true" },
-    { "$input.path('$.a') $input.path('$.a.b').size() $input.path('$.a.b').count()", BODY, "{b=[1,2.5,{\"c\":\"x\\ny\"}]} 3 3" },
-    { "$input.json('$..c') $input.json('$.a.b[:2]') $input.json('$.a.*[1]') $input.json('$.none[*]')", BODY, "[\"x\\ny\"] [1,2.5] [2.5] []" },
+    { "$input.json('$')", BODY,
+      "{\"a\":{\"b\":[1,2.5,{\"c\":\"x\\ny\"}]},\"n\":null,\"id\":12345678901234567890123,\"k.k\":true}" },
+    { "$input.json('$.a.b[2].c') $input.path(\"$.a.b[-1]['c']\") $input.path('a.b[0]') $input.json('$[\"k.k\"]')", BODY,
+      "\"x\\ny\" x\ny 1 true" },
+    { "$input.path('$.a') $input.path('$.a.b').size() $input.path('$.a.b').count()", BODY,
+      "{b=[1,2.5,{\"c\":\"x\\ny\"}]} 3 3" },
+    { "$input.json('$..c') $input.json('$.a.b[:2]') $input.json('$.a.*[1]') $input.json('$.none[*]')", BODY,
+      "[\"x\\ny\"] [1,2.5] [2.5] []" },
     { "[$input.path('$.none.x')] $input.json('$.none') $input.json('$.n')", BODY, "[] \"\" null" },
-    { "#set($x = $input.path('$'))#if($x.none != '')a#end#if($x.none)b#end#if($x.none == '')c#end#if($x.none == 0)d#end", BODY, "c" },
+    { "#set($x = $input.path('$'))#if($x.none != '')a#end#if($x.none)b#end#if($x.none == '')c#end#if($x.none == 0)d#end",
+      BODY, "c" },
     { "#set($x = $input.path('$'))#set($x.a = ['new'])$input.json('$.a')", BODY, "[\"new\"]" },
     { "$input.body $input.json('$') [$input.path('$.a')]", "", "{} {} []" },
     { "$input.json('$') $input.path('$').split('&')[1]", "a=\"1&b=2", "\"a=\\\"1&b=2\" b=2" },
     { "$input.body", "{broken", "{broken" },
-    { "$input.params('id') $input.params('page') $input.params('content-type') [$input.params('none')]", "", "p 2 text/plain []" },
+    { "$input.params('id') $input.params('page') $input.params('content-type') [$input.params('none')]", "",
+      "p 2 text/plain []" },
     { "$input.params().keySet() $input.params().querystring $input.params().header.get('Content-Type')", "",
       "[path, querystring, header] {id=q, page=2} text/plain" },
-    { "$context.stage $context.identity.sourceIp [$context.authorizer.none] $stageVariables.table ${stageVariables['table']}", "",
-      "Prod 192.0.2.1 [] Pets Pets" },
-    { "$util.parseJson($input.path('$.s')).x[1] $util.parseJson($input.json('$.s'))", "{\"s\":\"{\\\"x\\\":[1,2]}\"}", "2 {\"x\":[1,2]}" },
-    { "$util.escapeJavaScript($input.body) [$util.escapeJavaScript($none)]", "\"it's\"\n/\xc3\xa9", "\\\"it\\'s\\\"\\n\\/\\u00E9 []" },
-    { "$util.urlEncode($input.body) $util.base64Encode($input.body) $util.base64Decode('YQ') $util.urlDecode('a+%41')", "a &\xff", "a+%26%FF YSAm/w== a a A" },
+    { "$context.stage $context.identity.sourceIp [$context.authorizer.none] $stageVariables.table ${stageVariables['table']}",
+      "", "Prod 192.0.2.1 [] Pets Pets" },
+    { "$util.parseJson($input.path('$.s')).x[1] $util.parseJson($input.json('$.s'))", "{\"s\":\"{\\\"x\\\":[1,2]}\"}",
+      "2 {\"x\":[1,2]}" },
+    { "$util.escapeJavaScript($input.body) [$util.escapeJavaScript($none)]", "\"it's\"\n/\xc3\xa9",
+      "\\\"it\\'s\\\"\\n\\/\\u00E9 []" },
+    { "$util.urlEncode($input.body) $util.base64Encode($input.body) $util.base64Decode('YQ') $util.urlDecode('a+%41')",
+      "a &\xff", "a+%26%FF YSAm/w== a a A" },
     { "  #set($l = [1..3])\n#foreach($i in $l)\n$i#if($foreach.hasNext), #end\n#end\n.", "", "1, 2, 3." },
     { "#foreach($i in [1..5000])#set($n = $i)#end$n", "", "1000" },
-    { "$input.body.replaceAll('(\\w+) (.)', '$2$1').toUpperCase()", "ab \xc3\xa9", "\xc3\x89" "AB" },
+    { "$input.body.replaceAll('(\\w+) (.)', '$2$1').toUpperCase()", "ab \xc3\xa9",
+      "\xc3\x89"
+      "AB" },
 };
 
 START_TEST(test_a_template_renders_the_request)
@@ -79,11 +92,16 @@ END_TEST
 
 START_TEST(test_the_caller_gets_the_overrides)
 {
-    ck_assert_int_eq(render("#set($context.requestOverride.header.X-Amz-Target = \"a.$context.stage\")\n"
-                            "#set($context.requestOverride.querystring['n'] = 1)\n#set($context.responseOverride.status = 400)\nx", ""), LI_OK);
+    ck_assert_int_eq(
+        render("#set($context.requestOverride.header.X-Amz-Target = \"a.$context.stage\")\n"
+               "#set($context.requestOverride.querystring['n'] = 1)\n#set($context.responseOverride.status = 400)\nx",
+               ""),
+        LI_OK);
     ck_assert_str_eq(out.data, "x");
-    ck_assert_str_eq(overrides.data, "{\"requestOverride\":{\"header\":{\"X-Amz-Target\":\"a.Prod\"},\"path\":{},\"querystring\":{\"n\":1}},"
-                                     "\"responseOverride\":{\"header\":{},\"status\":400}}");
+    ck_assert_str_eq(
+        overrides.data,
+        "{\"requestOverride\":{\"header\":{\"X-Amz-Target\":\"a.Prod\"},\"path\":{},\"querystring\":{\"n\":1}},"
+        "\"responseOverride\":{\"header\":{},\"status\":400}}");
 }
 END_TEST
 
@@ -156,7 +174,11 @@ START_TEST(test_a_large_body_is_within_the_limits)
     for (i = 0; i < 50000; i++)
         lii_buf_addf(&body, "%c\"key%d\":\"it's\"", i ? ',' : '{', i);
     lii_buf_add(&body, "}", 2);
-    ck_assert_int_eq(render("$input.path('$').key49999 $util.escapeJavaScript($input.json('$')).replaceAll(\"\\\\'\", \"'\").length()", body.data), LI_OK);
+    ck_assert_int_eq(
+        render(
+            "$input.path('$').key49999 $util.escapeJavaScript($input.json('$')).replaceAll(\"\\\\'\", \"'\").length()",
+            body.data),
+        LI_OK);
     ck_assert_str_eq(out.data, "it's 1088891");
     lii_buf_fini(&body);
 }
@@ -174,7 +196,9 @@ START_TEST(test_running_out_of_memory_is_reported)
     do {
         li_faulty_clear(faulty);
         ck_assert_int_eq(li_faulty_add(faulty, &rule), LI_OK);
-        status = render_with(&allocator, "#foreach($i in [1..200])$util.urlEncode($input.json('$.a'))#end$input.body.split('[\xc3\xa4,]')", BODY);
+        status = render_with(
+            &allocator,
+            "#foreach($i in [1..200])$util.urlEncode($input.json('$.a'))#end$input.body.split('[\xc3\xa4,]')", BODY);
         rule.after++;
     } while (status == LI_E_NOMEM);
     ck_assert_int_eq(status, LI_OK);

@@ -18,8 +18,8 @@
 static pg_server server;
 
 typedef struct lives {
-    int n;                       /* of the schema in use */
-    li_queue dead_queues[8];     /* of processes that have died: nobody hears of them, except that their memory is freed */
+    int n;                   /* of the schema in use */
+    li_queue dead_queues[8]; /* of processes that have died: nobody hears of them, except that their memory is freed */
     li_store dead_stores[8];
     int n_queues, n_stores;
 } lives;
@@ -37,7 +37,7 @@ static li_status open_schema(lives *w, const char *ttl, li_queue *queue, li_stor
     if (status != LI_OK)
         fprintf(stderr, "%s\n", err.text);
     if (server.pooler)
-        pg_ask(&server, "ANALYZE");      /* from now on the planner believes that nothing is there */
+        pg_ask(&server, "ANALYZE"); /* from now on the planner believes that nothing is there */
     return status;
 }
 
@@ -128,8 +128,8 @@ END_TEST
 /* ---- two hosts */
 
 typedef struct pair {
-    int n;                       /* of the schema in use */
-    const char *rule;            /* that the mutant breaks; NULL: nobody is one */
+    int n;            /* of the schema in use */
+    const char *rule; /* that the mutant breaks; NULL: nobody is one */
 } pair;
 
 static li_status open_host(const pair *p, const char *name, int is_mutant, li_queue *queue)
@@ -185,7 +185,9 @@ START_TEST(test_rel_15_a_shared_queue_that_breaks_a_rule_is_found)
 {
     static const char *const rules[] = { "lanes-of-others", "lease-of-the-gone", "late-writes", "known-key" };
     pair p = { 0, rules[_i] };
-    li_contract_shared_env env = { { open_first, NULL, end_host, &p, 0, 0 }, join_first, strcmp(rules[_i], "late-writes") == 0 ? 0 : 500, 0 };
+    li_contract_shared_env env = {
+        { open_first, NULL, end_host, &p, 0, 0 }, join_first, strcmp(rules[_i], "late-writes") == 0 ? 0 : 500, 0
+    };
     verdicts v = { "", "" };
     li_contract c;
 
@@ -215,15 +217,19 @@ START_TEST(test_events_are_found_by_their_key_after_the_empty_table_was_vacuumed
     char sql[600];
 
     ck_assert_int_eq(open_schema(&w, "5000", &queue, NULL), LI_OK);
-    snprintf(sql, sizeof sql, "SET search_path = s%d_%d; SET enable_seqscan = off; SET enable_bitmapscan = off; %s", (int)getpid(), w.n,
-             _i ? "DROP INDEX event_due; CREATE INDEX event_due ON event (lane, due, key)" : "");
+    snprintf(sql, sizeof sql, "SET search_path = s%d_%d; SET enable_seqscan = off; SET enable_bitmapscan = off; %s",
+             (int)getpid(), w.n, _i ? "DROP INDEX event_due; CREATE INDEX event_due ON event (lane, due, key)" : "");
     PQclear(PQexec(conn, sql));
     queue.ops->free(queue.self);
     ck_assert_int_eq(open_schema(&w, "100", &queue, NULL), LI_OK);
-    PQclear(PQexec(conn, "INSERT INTO event (lane, id, accepted, due, payload) SELECT 1, gen_random_uuid(), 1, 1, 'x' FROM generate_series(1, 5000)"));
+    PQclear(PQexec(
+        conn,
+        "INSERT INTO event (lane, id, accepted, due, payload) SELECT 1, gen_random_uuid(), 1, 1, 'x' FROM generate_series(1, 5000)"));
     PQclear(PQexec(conn, "DELETE FROM event"));
     PQclear(PQexec(conn, "VACUUM (TRUNCATE false, ANALYZE) event"));
-    plan = PQexec(conn, "EXPLAIN (FORMAT JSON) DELETE FROM event WHERE key = ANY(ARRAY(SELECT key FROM event WHERE lane = 1 ORDER BY due, key LIMIT 9))");
+    plan = PQexec(
+        conn,
+        "EXPLAIN (FORMAT JSON) DELETE FROM event WHERE key = ANY(ARRAY(SELECT key FROM event WHERE lane = 1 ORDER BY due, key LIMIT 9))");
     ck_assert_msg(PQntuples(plan) == 1, "%s", PQresultErrorMessage(plan));
     check_contains(PQgetvalue(plan, 0, 0), "\"event_pkey\"");
     check_contains(PQgetvalue(plan, 0, 0), "\"event_due\"");
@@ -244,10 +250,10 @@ START_TEST(test_rel_4_statements_that_a_pooler_lost_are_sent_again)
     ck_assert_int_eq(open_schema(&w, "5000", NULL, &store), LI_OK);
     is_direct = &((lii_pg *)store.self)->is_direct;
     ck_assert_int_eq(atomic_load(is_direct), 0);
-    atomic_store(is_direct, 1);          /* as if it had the server's process id */
+    atomic_store(is_direct, 1); /* as if it had the server's process id */
     ck_assert_int_eq(write_setting(&store, "1"), LI_OK);
     ck_assert_int_eq(atomic_load(is_direct), 1);
-    PQclear(PQexec(other, "BEGIN"));     /* takes the session that was used last */
+    PQclear(PQexec(other, "BEGIN")); /* takes the session that was used last */
     PQclear(PQexec(other, "SELECT 1"));
     ck_assert_int_eq(write_setting(&store, "2"), LI_OK);
     ck_assert_int_eq(atomic_load(is_direct), 0);
@@ -264,8 +270,11 @@ START_TEST(test_rel_4_a_statement_that_fails_when_it_is_sent_whole_is_not_sent_a
     li_store store;
 
     ck_assert_int_eq(open_schema(&w, "5000", NULL, &store), LI_OK);
-    snprintf(sql, sizeof sql, "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'no' USING ERRCODE = '26000'; END $$; "
-                              "CREATE TRIGGER refuse BEFORE INSERT ON s%d_0.setting EXECUTE FUNCTION refuse()", (int)getpid());
+    snprintf(
+        sql, sizeof sql,
+        "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'no' USING ERRCODE = '26000'; END $$; "
+        "CREATE TRIGGER refuse BEFORE INSERT ON s%d_0.setting EXECUTE FUNCTION refuse()",
+        (int)getpid());
     pg_ask(&server, sql);
     ck_assert_int_eq(write_setting(&store, "1"), LI_E_IO);
     store.ops->free(store.self);
@@ -293,7 +302,9 @@ static void count(void *user, li_status status)
 START_TEST(test_rel_55_hosts_whose_clocks_are_an_hour_apart_run_each_others_events)
 {
     const li_part *part = li_part_postgres();
-    li_queue_host hosts[2] = { { .size = sizeof(li_queue_host), .now_ms = hour_ahead, .wake = wake, .max_events = 9, .max_bytes = 9 }, { 0 } };
+    li_queue_host hosts[2] = {
+        { .size = sizeof(li_queue_host), .now_ms = hour_ahead, .wake = wake, .max_events = 9, .max_bytes = 9 }, { 0 }
+    };
     li_queue queues[2];
     li_queue_event e = { { .payload_len = 1 }, "x", NULL };
     uint32_t lane;
@@ -302,9 +313,10 @@ START_TEST(test_rel_55_hosts_whose_clocks_are_an_hour_apart_run_each_others_even
     size_t n;
 
     hosts[1] = hosts[0];
-    hosts[1].engine = &server;   /* its clock is ahead */
+    hosts[1].engine = &server; /* its clock is ahead */
     for (i = 0; i < 2; i++) {
-        ck_assert_int_eq(li_part_open(&part, 1, pg_uri(&server, "&schema=clocks"), LI_Z, NULL, &queues[i], NULL, NULL), LI_OK);
+        ck_assert_int_eq(li_part_open(&part, 1, pg_uri(&server, "&schema=clocks"), LI_Z, NULL, &queues[i], NULL, NULL),
+                         LI_OK);
         ck_assert_int_eq(queues[i].ops->open(queues[i].self, &hosts[i], NULL), LI_OK);
         ck_assert_int_eq(queues[i].ops->lane(queues[i].self, "f", 1, &lane, NULL), LI_OK);
     }
@@ -313,9 +325,10 @@ START_TEST(test_rel_55_hosts_whose_clocks_are_an_hour_apart_run_each_others_even
     ck_assert_int_eq(queues[1].ops->put(queues[1].self, &e, 1, count, &n_put, NULL), LI_OK);
     queues[1].ops->flush(queues[1].self);
     ck_assert_int_eq(n_put, 1);
-    queues[0].ops->close(queues[0].self);        /* a lane of the other is known from the next start on */
+    queues[0].ops->close(queues[0].self); /* a lane of the other is known from the next start on */
     ck_assert_int_eq(queues[0].ops->open(queues[0].self, &hosts[0], NULL), LI_OK);
-    ck_assert_int_eq(queues[0].ops->take(queues[0].self, lane, hour_ahead(NULL) + 1000, UINT64_MAX, 1, &lease, &n), LI_OK);
+    ck_assert_int_eq(queues[0].ops->take(queues[0].self, lane, hour_ahead(NULL) + 1000, UINT64_MAX, 1, &lease, &n),
+                     LI_OK);
     ck_assert_uint_eq(n, 1);
     ck_assert(lease.header->accepted_ms < hour_ahead(NULL) + 2000);
     for (i = 0; i < 2; i++) {
@@ -328,7 +341,9 @@ END_TEST
 START_TEST(test_rel_18_names_and_keys_of_any_bytes_are_kept)
 {
     static const char odd[] = "a'b\"c\0d\\e;--\xff$1 @ %s";
-    li_queue_host host = { .size = sizeof(li_queue_host), .now_ms = hour_ahead, .wake = wake, .max_events = 9, .max_bytes = 100000 };
+    li_queue_host host = {
+        .size = sizeof(li_queue_host), .now_ms = hour_ahead, .wake = wake, .max_events = 9, .max_bytes = 100000
+    };
     const li_part *part = li_part_postgres();
     const uint16_t tag = LI_TAIL_IDEMPOTENCY_KEY;
     char name[2000], tail[8 + sizeof name] = "", payload[256];
@@ -340,7 +355,7 @@ START_TEST(test_rel_18_names_and_keys_of_any_bytes_are_kept)
     li_queue queue;
     size_t i, n;
 
-    for (i = 0; i < sizeof name; i++)        /* nothing that a database could make smaller */
+    for (i = 0; i < sizeof name; i++) /* nothing that a database could make smaller */
         name[i] = (char)((state = state * 6364136223846793005u + 1442695040888963407u) >> 56);
     memcpy(name, odd, sizeof odd);
     for (i = 0; i < sizeof payload; i++)
@@ -355,7 +370,8 @@ START_TEST(test_rel_18_names_and_keys_of_any_bytes_are_kept)
     ck_assert_int_eq(queue.ops->put(queue.self, &e, 1, count, &n_put, NULL), LI_OK);
     queue.ops->flush(queue.self);
     ck_assert_int_eq(n_put, 1);
-    ck_assert_int_eq(queue.ops->take(queue.self, e.header.lane, hour_ahead(NULL) + 1000, UINT64_MAX, 1, &lease, &n), LI_OK);
+    ck_assert_int_eq(queue.ops->take(queue.self, e.header.lane, hour_ahead(NULL) + 1000, UINT64_MAX, 1, &lease, &n),
+                     LI_OK);
     ck_assert_uint_eq(n, 1);
     ck_assert_mem_eq(lease.payload, payload, sizeof payload);
     ck_assert_mem_eq(lease.tail, tail, sizeof tail);
@@ -368,10 +384,10 @@ END_TEST
 
 enum { HOSTS = 4 };
 
-typedef struct lending {         /* what all processes see */
+typedef struct lending { /* what all processes see */
     atomic_int running;
     atomic_int most;
-    atomic_int runner;           /* the last to begin: number of a host, from 1 */
+    atomic_int runner; /* the last to begin: number of a host, from 1 */
     atomic_int is_over;
     atomic_uint runs[HOSTS + 1];
 } lending;
@@ -388,7 +404,7 @@ static int32_t run_alone(li_invocation *invocation, void *environment, void *use
         atomic_store(&all->most, running);
     atomic_store(&all->runner, host);
     atomic_fetch_add(&all->runs[host], 1);
-    usleep(2000);                /* a handler's work */
+    usleep(2000); /* a handler's work */
     atomic_fetch_sub(&all->running, 1);
     return LI_DONE;
 }
@@ -407,14 +423,15 @@ static int be_host(lending *all, int number)
     spec.user = all;
     spec.reserved_concurrency = 1;
     spec.timeout_ms = 500;
-    if (li_part_open(&part, 1, pg_uri(&server, "&schema=lent&ttl=3000"), LI_Z, NULL, &options.queue, &options.store, NULL) != LI_OK ||
+    if (li_part_open(&part, 1, pg_uri(&server, "&schema=lent&ttl=3000"), LI_Z, NULL, &options.queue, &options.store,
+                     NULL) != LI_OK ||
         li_engine_new(&engine, &options, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK ||
         li_engine_start(engine, 2, NULL) != LI_OK)
         return 1;
     while (!atomic_load(&all->is_over)) {
         li_invoke_result_init(&result, sizeof result);
         if (li_invoke(engine, "alone", LI_Z, payload, 1, NULL, &result, NULL) == LI_E_THROTTLED)
-            usleep(5000);        /* as a client does */
+            usleep(5000); /* as a client does */
         li_invoke_result_fini(&result);
     }
     li_engine_stop(engine, 1000, NULL, NULL);
@@ -439,12 +456,12 @@ START_TEST(test_inv_305_reserved_concurrency_is_one_number_for_all_hosts)
     for (i = 1; i <= HOSTS; i++)
         if ((hosts[i] = fork()) == 0)
             _exit(be_host(all, i));
-    for (i = 1; i <= HOSTS; i++)             /* each has its turn */
+    for (i = 1; i <= HOSTS; i++) /* each has its turn */
         wait_for_runs(all, i, 20);
     while (atomic_load(&all->running) == 0)
         continue;
     victim = atomic_load(&all->runner);
-    kill(hosts[victim], SIGSTOP);            /* so that it is known whether it dies in its handler */
+    kill(hosts[victim], SIGSTOP); /* so that it is known whether it dies in its handler */
     waitpid(hosts[victim], &status, WUNTRACED);
     kill(hosts[victim], SIGKILL);
     waitpid(hosts[victim], &status, 0);

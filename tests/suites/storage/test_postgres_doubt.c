@@ -192,7 +192,9 @@ START_TEST(test_rel_33_a_commit_whose_answer_was_lost_is_looked_up_and_not_sent_
     ck_assert_int_eq(bind(door, (struct sockaddr *)&address, sizeof address), 0);
     ck_assert_int_eq(listen(door, 16), 0);
     ck_assert_int_eq(pthread_create(&thread, NULL, relay, NULL), 0);
-    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, "&port=5444&schema=doubt"), LI_Z, NULL, &options.queue, &options.store, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, "&port=5444&schema=doubt"), LI_Z, NULL, &options.queue,
+                               &options.store, &err) == LI_OK,
+                  "%s", err.text);
     options.logger = &logger;
     ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
     ck_assert_int_eq(count_of("the database has fsync=off"), 1);
@@ -201,7 +203,8 @@ START_TEST(test_rel_33_a_commit_whose_answer_was_lost_is_looked_up_and_not_sent_
     spec.handler = echo;
     ck_assert_int_eq(li_function_register(engine, &spec, NULL, NULL), LI_OK);
     atomic_store(&is_armed, 1);
-    ck_assert_msg(li_invoke_event(engine, "task", LI_Z, "\"" MARK "\"", LI_Z, NULL, &id, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_invoke_event(engine, "task", LI_Z, "\"" MARK "\"", LI_Z, NULL, &id, &err) == LI_OK, "%s",
+                  err.text);
     ck_assert_int_eq(atomic_load(&n_cut), 1);
     ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM doubt.event"), "1");
     run_execution(engine);

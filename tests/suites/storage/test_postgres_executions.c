@@ -31,7 +31,9 @@ static void open_host(int i, const char *schema)
     snprintf(rest, sizeof rest, "&ttl=1000&schema=%s", schema);
     ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &hosts[i].clock), LI_OK);
     options.clock = hosts[i].clock;
-    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) ==
+                      LI_OK,
+                  "%s", err.text);
     ck_assert_msg(li_engine_new(&hosts[i].engine, &options, &err) == LI_OK, "%s", err.text);
     ck_assert_msg(li_durable_add(hosts[i].engine, &err) == LI_OK, "%s", err.text);
     spec.name = li_z("ship");
@@ -75,7 +77,9 @@ static int32_t answer_there(li_durable *d, void *user)
 {
     (void)d, (void)user;
     if (callback[0])
-        ck_assert_msg(li_durable_answer(hosts[1].engine, callback, LI_Z, LI_DURABLE_SUCCEED, "\"yes\"", LI_Z, &err) == LI_OK, "%s", err.text);
+        ck_assert_msg(li_durable_answer(hosts[1].engine, callback, LI_Z, LI_DURABLE_SUCCEED, "\"yes\"", LI_Z, &err) ==
+                          LI_OK,
+                      "%s", err.text);
     callback[0] = '\0';
     return LI_DONE;
 }
@@ -91,7 +95,7 @@ static void *go_on_there(void *user)
         /* a reason to look into the queue */
         li_durable_start(hosts[1].engine, "order", LI_Z, "1", 1, NULL, NULL, NULL);
         li_clock_advance(hosts[1].clock, LI_SECOND_NS, NULL);
-        usleep(5000);                    /* its keeper looks in real time */
+        usleep(5000); /* its keeper looks in real time */
     }
     return NULL;
 }
@@ -131,7 +135,8 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
         r = li_durable_callback(d, "signed", &o, &result);
         rest = li_durable_step(d, "work", answer_there, NULL, NULL);
     } else if (len == 6 && memcmp(payload, "\"work\"", 6) == 0) {
-        if ((r = li_durable_step(d, "work", outlive, NULL, NULL)) == LI_DONE && (r = li_durable_wait(d, "a minute", 60 * LI_SECOND_NS)) == LI_PENDING)
+        if ((r = li_durable_step(d, "work", outlive, NULL, NULL)) == LI_DONE &&
+            (r = li_durable_wait(d, "a minute", 60 * LI_SECOND_NS)) == LI_PENDING)
             n_naps++;
     } else if (len == 6 && memcmp(payload, "\"nest\"", 6) == 0) {
         r = li_durable_invoke(d, "another", "order:$LATEST", li_z("1"), &result);
@@ -150,7 +155,8 @@ static int32_t order(li_invocation *invocation, void *environment, void *user)
 
 static void start(int i, const char *payload, const li_durable_options *options, char arn[LI_DURABLE_ARN_SIZE])
 {
-    ck_assert_msg(li_durable_start(hosts[i].engine, "order", LI_Z, payload, LI_Z, options, arn, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_durable_start(hosts[i].engine, "order", LI_Z, payload, LI_Z, options, arn, &err) == LI_OK, "%s",
+                  err.text);
 }
 
 typedef struct seen {
@@ -195,10 +201,10 @@ START_TEST(test_dur_84_a_function_that_still_runs_at_another_host_is_not_invoked
     run(0, 1);
     ck_assert_ptr_nonnull(ship = next_ship(0));
     open_host(1, "invokes");
-    run(1, 20);                          /* the timer's turn is here */
+    run(1, 20); /* the timer's turn is here */
     ck_assert_ptr_null(next_ship(1));
     close_host(1);
-    open_host(1, "invokes");             /* nor by a host that has just come */
+    open_host(1, "invokes"); /* nor by a host that has just come */
     run(1, 40);
     ck_assert_ptr_null(next_ship(1));
     ck_assert_int_eq(li_respond(ship, "\"shipped\"", LI_Z), LI_OK);
@@ -221,7 +227,7 @@ START_TEST(test_dur_84_a_function_whose_host_is_gone_is_invoked_again_by_another
     run(1, 10);
     ck_assert_ptr_null(next_ship(1));
     pg_ask(&server, "UPDATE gone.host SET is_gone = true, ended = now() WHERE id = 1");
-    run(1, 60);                          /* nothing else happens to the execution */
+    run(1, 60); /* nothing else happens to the execution */
     ck_assert_ptr_nonnull(ship = next_ship(1));
     ck_assert_int_eq(li_respond(ship, "\"again\"", LI_Z), LI_OK);
     run(1, 60);
@@ -268,7 +274,7 @@ START_TEST(test_dur_112_a_host_that_starts_leaves_an_execution_alone_whose_event
     pg_ask(&server, "DELETE FROM young.event");
     open_host(1, "young");
     ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM young.event"), "0");
-    run(1, 60);                          /* its host has died before it put the event */
+    run(1, 60); /* its host has died before it put the event */
     ck_assert_int_eq(look(1, arn).status, LI_DURABLE_SUCCEEDED);
 }
 END_TEST
@@ -298,7 +304,7 @@ START_TEST(test_dur_84_an_execution_begins_though_its_host_dies_before_it_has_do
     start(0, "1", &o, named);
     pg_ask(&server, "DELETE FROM dies.event WHERE payload = '1'");
     pg_ask(&server, "UPDATE dies.host SET is_gone = true, ended = now() WHERE id = 1");
-    start(1, "1", &o, named);            /* the client has had no answer, and asks again */
+    start(1, "1", &o, named); /* the client has had no answer, and asks again */
     run_until_ended(named);
     run_until_ended(parent);
 }
@@ -347,7 +353,7 @@ START_TEST(test_dur_81_an_execution_that_is_only_watched_has_not_ended_for_who_i
     run(0, 1);
     ck_assert_ptr_nonnull(ship = next_ship(0));
     open_host(1, "watched");
-    run(1, 60);                          /* it sees to it that the host of "ship" lives */
+    run(1, 60); /* it sees to it that the host of "ship" lives */
     ck_assert_int_eq(look(1, arn).status, LI_DURABLE_RUNNING);
     ck_assert_int_eq(li_respond(ship, "\"shipped\"", LI_Z), LI_OK);
     run(0, 60);
@@ -379,7 +385,8 @@ START_TEST(test_dur_75_an_answer_that_comes_again_wakes_an_execution_that_has_it
     lii_live_close(l);
     run(0, 10);
     ck_assert_int_eq(look(0, arn).status, LI_DURABLE_RUNNING);
-    ck_assert_int_eq(li_durable_answer(hosts[0].engine, callback, LI_Z, LI_DURABLE_SUCCEED, "\"yes\"", LI_Z, &err), LI_E_STATE);
+    ck_assert_int_eq(li_durable_answer(hosts[0].engine, callback, LI_Z, LI_DURABLE_SUCCEED, "\"yes\"", LI_Z, &err),
+                     LI_E_STATE);
     run(0, 10);
     ck_assert_str_eq(look(0, arn).result, "\"yes\"");
 }
@@ -399,8 +406,8 @@ START_TEST(test_dur_84_an_execution_that_goes_on_at_another_host_is_not_taken_ba
     open_host(1, "taken");
     lii_live_new_id(hosts[0].engine, &id);
     e.payload = lii_slice("1", 1);
-    l = lii_live_begin(lii_durables_get(hosts[0].engine), &id, "", lii_slice("order", LI_Z), lii_slice("$LATEST", LI_Z), lii_slice(NULL, 0), &e,
-                       &status, &err);
+    l = lii_live_begin(lii_durables_get(hosts[0].engine), &id, "", lii_slice("order", LI_Z), lii_slice("$LATEST", LI_Z),
+                       lii_slice(NULL, 0), &e, &status, &err);
     ck_assert_msg(l != NULL, "%s", err.text);
     l->is_beginning = 1;
     lii_live_write_arn(l, arn);
@@ -429,8 +436,8 @@ START_TEST(test_dur_6_who_found_an_execution_that_another_host_could_not_begin_i
     open_host(1, "refused");
     lii_live_new_id(hosts[0].engine, &id);
     began.payload = lii_slice("1", 1);
-    l = lii_live_begin(lii_durables_get(hosts[0].engine), &id, "", lii_slice("order", LI_Z), lii_slice("$LATEST", LI_Z), lii_slice("n", 1), &began,
-                       &status, &err);
+    l = lii_live_begin(lii_durables_get(hosts[0].engine), &id, "", lii_slice("order", LI_Z), lii_slice("$LATEST", LI_Z),
+                       lii_slice("n", 1), &began, &status, &err);
     ck_assert_msg(l != NULL, "%s", err.text);
     pthread_mutex_unlock(&l->lock);
     o.name = li_z("n");

@@ -16,7 +16,9 @@ static li_engine *open_engine(const char *rest)
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
-    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) ==
+                      LI_OK,
+                  "%s", err.text);
     ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
     spec.name = li_z("task");
     spec.handler = echo;
@@ -45,7 +47,8 @@ START_TEST(test_rel_18_a_key_that_another_host_has_just_accepted_gives_the_known
 {
     li_engine *one = open_engine("&schema=keys"), *two = open_engine("&schema=keys");
     li_metrics m = LI_METRICS_INIT;
-    li_id first = send_key(one, "k"), second = send_key(two, "k"), third = send_key(two, "k"), other = send_key(two, "other");
+    li_id first = send_key(one, "k"), second = send_key(two, "k"), third = send_key(two, "k"),
+          other = send_key(two, "other");
 
     ck_assert_mem_eq(&first, &second, sizeof first);
     ck_assert_mem_eq(&first, &third, sizeof first);
@@ -102,7 +105,8 @@ START_TEST(test_rel_20_newer_tables_are_used_while_they_allow_it)
     end_engine(open_engine("&schema=newer"));
     ck_assert_str_eq(pg_ask(&server, "SELECT version FROM newer.meta"), "9");
     pg_ask(&server, "UPDATE newer.meta SET oldest = 9");
-    ck_assert_int_eq(li_part_open(&part, 1, pg_uri(&server, "&schema=newer"), LI_Z, NULL, &queue, NULL, &err), LI_E_NOTSUP);
+    ck_assert_int_eq(li_part_open(&part, 1, pg_uri(&server, "&schema=newer"), LI_Z, NULL, &queue, NULL, &err),
+                     LI_E_NOTSUP);
     ck_assert_ptr_nonnull(strstr(err.text, "version 9"));
 }
 END_TEST

@@ -36,7 +36,9 @@ static li_engine *open_engine(const char *schema)
     options.seed = ++n_engines;
     snprintf(rest, sizeof rest, "&ttl=600000&schema=%s", schema ? schema : "");
     if (schema)
-        ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) == LI_OK, "%s", err.text);
+        ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) ==
+                          LI_OK,
+                      "%s", err.text);
     ck_assert_msg(li_engine_new(&engine, &options, &err) == LI_OK, "%s", err.text);
     return engine;
 }
@@ -68,7 +70,7 @@ static li_local_queue *make_queue(li_engine *engine, const char *name, const cha
 /* ---- random operations, on a queue in memory and on either of two engines that share one */
 
 typedef struct received {
-    char text[TEXT];             /* all that must be the same */
+    char text[TEXT]; /* all that must be the same */
     li_id receipt;
 } received;
 
@@ -98,9 +100,10 @@ static size_t receive_all(li_local_queue *queue, uint64_t timeout_ms, received *
         li_id_format(&m->id, id);
         if (strcmp(li_local_queue_get_name(queue), "dead.fifo") == 0)
             ck_assert_str_eq(dedup.ptr, id);
-        snprintf(out[i].text, TEXT, "%.*s, received %llu times since %llu, sent %llu, attributes %zu %zu %llu", (int)m->body_len, m->body,
-                 (unsigned long long)m->receive_count, (unsigned long long)m->first_received_ms, (unsigned long long)m->sent_ms, m->n_attributes,
-                 m->n_system, sum);
+        snprintf(out[i].text, TEXT, "%.*s, received %llu times since %llu, sent %llu, attributes %zu %zu %llu",
+                 (int)m->body_len, m->body, (unsigned long long)m->receive_count,
+                 (unsigned long long)m->first_received_ms, (unsigned long long)m->sent_ms, m->n_attributes, m->n_system,
+                 sum);
         out[i].receipt = m->receipt;
     }
     qsort(out, n, sizeof *out, by_text);
@@ -153,7 +156,8 @@ START_TEST(test_two_engines_share_a_queue_that_behaves_like_one_in_memory)
         if (what < 30) {
             send_both(pair, step);
         } else if (what < 52 && n_held > 0) {
-            ck_assert_int_eq(li_local_queue_delete(pair[1], &held[1][i].receipt), li_local_queue_delete(pair[0], &held[0][i].receipt));
+            ck_assert_int_eq(li_local_queue_delete(pair[1], &held[1][i].receipt),
+                             li_local_queue_delete(pair[0], &held[0][i].receipt));
         } else if (what < 60 && n_held > 0) {
             ck_assert_int_eq(li_local_queue_change_visibility(pair[1], &held[1][i].receipt, ms),
                              li_local_queue_change_visibility(pair[0], &held[0][i].receipt, ms));
@@ -221,14 +225,16 @@ END_TEST
 START_TEST(test_a_long_queue_is_moved_and_purged_completely)
 {
     li_engine *engine = open_engine("pages");
-    li_local_queue *from = make_queue(engine, "from.fifo", NULL, 10000), *to = make_queue(engine, "to.fifo", NULL, 10000);
+    li_local_queue *from = make_queue(engine, "from.fifo", NULL, 10000),
+                   *to = make_queue(engine, "to.fifo", NULL, 10000);
     li_local_send send = LI_LOCAL_SEND_INIT;
     uint64_t n_moved;
 
     send.body = send.group = li_z("x");
     ck_assert_int_eq(li_local_queue_send_message(from, &send), LI_OK);
-    pg_ask(&server, "INSERT INTO pages.message (queue, grp, id, sent, visible, data) "
-                    "SELECT queue, grp, gen_random_uuid(), sent, visible, data FROM pages.message, generate_series(1, 4499)");
+    pg_ask(&server,
+           "INSERT INTO pages.message (queue, grp, id, sent, visible, data) "
+           "SELECT queue, grp, gen_random_uuid(), sent, visible, data FROM pages.message, generate_series(1, 4499)");
     ck_assert_int_eq(li_local_queue_move(from, to, 0, &n_moved), LI_OK);
     ck_assert_uint_eq(n_moved, 4500);
     ck_assert_uint_eq(li_local_queue_count(from), 0);
@@ -286,9 +292,11 @@ START_TEST(test_only_the_holder_of_a_lease_moves_a_checkpoint)
     ck_assert_int_eq(two->ops->lease(two->self, "m", &second), LI_OK);
     ck_assert_uint_ne(second, 0);
     ck_assert_int_eq(one->ops->save(one->self, "m", first, &row, 1), LI_E_NOT_FOUND);
-    ck_assert_str_eq(pg_ask(&server, "SELECT encode(value, 'escape') FROM lease.setting WHERE tab = 'checkpoint'"), "1");
+    ck_assert_str_eq(pg_ask(&server, "SELECT encode(value, 'escape') FROM lease.setting WHERE tab = 'checkpoint'"),
+                     "1");
     ck_assert_int_eq(two->ops->save(two->self, "m", second, &row, 1), LI_OK);
-    ck_assert_str_eq(pg_ask(&server, "SELECT encode(value, 'escape') FROM lease.setting WHERE tab = 'checkpoint'"), "2");
+    ck_assert_str_eq(pg_ask(&server, "SELECT encode(value, 'escape') FROM lease.setting WHERE tab = 'checkpoint'"),
+                     "2");
     end_engine(engines[0]);
     end_engine(engines[1]);
 }

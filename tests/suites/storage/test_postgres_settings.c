@@ -16,7 +16,9 @@ static li_engine *open_engine(const char *rest, li_store *store)
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
-    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) ==
+                      LI_OK,
+                  "%s", err.text);
     if (store)
         *store = options.store;
     ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
@@ -55,7 +57,7 @@ START_TEST(test_a_write_does_not_overwrite_a_change_that_the_engine_has_not_seen
     ck_assert_int_eq(reserve(two, 6), LI_E_CONFLICT);
     ck_assert_int_eq(reserved(two), 5);
     ck_assert_int_eq(reserve(two, 6), LI_OK);
-    ck_assert_int_eq(reserve(one, 7), LI_OK);    /* it has never refreshed, and writes as in release 0.2 */
+    ck_assert_int_eq(reserve(one, 7), LI_OK); /* it has never refreshed, and writes as in release 0.2 */
     ck_assert_int_eq(reserved(two), 7);
     end_engines(one, two);
 }
@@ -66,7 +68,7 @@ START_TEST(test_an_engine_whose_lock_has_expired_cannot_write)
     li_engine *one = open_engine("&schema=lease&ttl=100", NULL), *two = open_engine("&schema=lease&ttl=100", NULL);
 
     ck_assert_int_eq(li_settings_lock(one, NULL), LI_OK);
-    ck_assert_int_eq(li_settings_lock(two, NULL), LI_OK);        /* after the TTL, because `one` does not renew it */
+    ck_assert_int_eq(li_settings_lock(two, NULL), LI_OK); /* after the TTL, because `one` does not renew it */
     ck_assert_int_eq(reserve(one, 5), LI_E_IO);
     li_settings_unlock(one);
     ck_assert_int_eq(reserve(two, 6), LI_OK);
@@ -113,7 +115,9 @@ START_TEST(test_a_watch_gets_the_rows_of_others_also_after_the_log_has_forgotten
     write_row(two, "c", 0);
     expect_rows(two, seen, "+b-a");
     write_row(one, "c", 1);
-    pg_ask(&server, "INSERT INTO watch.setting (tab, key, value) SELECT 'shared-other', n::text::bytea, '' FROM generate_series(1, 10001) AS n");
+    pg_ask(
+        &server,
+        "INSERT INTO watch.setting (tab, key, value) SELECT 'shared-other', n::text::bytea, '' FROM generate_series(1, 10001) AS n");
     ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM watch.change"), "10000");
     expect_rows(two, seen, "+b-c");
     li_settings_unwatch(two, seen);
@@ -139,7 +143,7 @@ START_TEST(test_an_event_for_an_alias_that_is_not_known_yet_spends_no_retry)
     do {
         li_engine_run_until_idle(two, NULL);
         ck_assert_int_eq(li_metrics_get(two, NULL, 0, &m), LI_OK);
-    } while (m.succeeded == 0);                  /* a retry would come after the test's timeout */
+    } while (m.succeeded == 0); /* a retry would come after the test's timeout */
     end_engines(one, two);
 }
 END_TEST

@@ -51,7 +51,7 @@ static void turn_log(const li_queue *q)
     uint32_t before = number_of_file(), now;
 
     ck_assert_int_eq(q->ops->drive(q->self, 1), LI_OK);
-    while ((now = number_of_file()) == before || (now & 255) != 0)       /* else the time-out of tests says so */
+    while ((now = number_of_file()) == before || (now & 255) != 0) /* else the time-out of tests says so */
         sched_yield();
     ck_assert_int_eq(q->ops->drive(q->self, 0), LI_OK);
 }
@@ -64,7 +64,7 @@ static void live_lives(void)
 
     here.n = 1;
     ck_assert_int_eq(open_path(file_of(1, ""), &q, NULL), LI_OK);
-    keep(0);                     /* nothing was accepted */
+    keep(0); /* nothing was accepted */
     put_events(&q, 800);
     keep(0);
     close_queue(&q);
@@ -75,7 +75,7 @@ static void live_lives(void)
         keep(0);
         put_events(&q, 800);
         ck_assert_int_eq(take_events(&q, 300, 1, has), 300);
-        keep(0);                 /* the same log, later */
+        keep(0); /* the same log, later */
         turn_log(&q);
         keep(0);
         put_events(&q, 1300);
@@ -84,7 +84,7 @@ static void live_lives(void)
         put_events(&q, 500);
         keep(0);
         close_queue(&q);
-        go_on_from(n_points - 1, &q);        /* after a crash */
+        go_on_from(n_points - 1, &q); /* after a crash */
         put_events(&q, 500);
         keep(0);
         close_queue(&q);
@@ -115,7 +115,8 @@ static int try_pair(int file, int log, int lock)
     copy_file(file_of(FIRST + lock, "-lock"), file_of(0, "-lock"));
     if (open_path(file_of(0, ""), &q, &err) != LI_OK) {
         ck_assert_msg(!points[file].is_closed && log != file, "%d with the log of %d: %s", file, log, err.text);
-        ck_assert_msg(strstr(err.text, "the write-ahead log is missing") != NULL, "%d with the log of %d: %s", file, log, err.text);
+        ck_assert_msg(strstr(err.text, "the write-ahead log is missing") != NULL, "%d with the log of %d: %s", file,
+                      log, err.text);
         return 0;
     }
     count_all(&q, seen);
@@ -149,7 +150,7 @@ START_TEST(test_rel_20_a_new_file_is_new_whatever_lies_beside_it)
     ck_assert_int_eq(unlink(file_of(1, "")), 0);
     ck_assert_int_eq(count_file(1), 0);
     check_contains(notes, "3 the write-ahead log belonged to another file");
-    ck_assert_int_eq(access(file_of(1, "-wal-old"), F_OK), 0);   /* a person may still want it */
+    ck_assert_int_eq(access(file_of(1, "-wal-old"), F_OK), 0); /* a person may still want it */
     ck_assert_int_eq(count_file(1), 0);
     ck_assert_str_eq(strstr(notes, "log belonged") ? notes : "", "");
 }
@@ -219,7 +220,7 @@ Suite *suite_sqlite_copies(void)
     TCase *tcase = tcase_create("copies");
 
     tcase_add_checked_fixture(tcase, set_up, tear_down_place);
-    tcase_set_timeout(tcase, 240);   /* under sanitizers, on a busy machine */
+    tcase_set_timeout(tcase, 240); /* under sanitizers, on a busy machine */
     tcase_add_test(tcase, test_rel_20_every_file_with_every_log_gives_its_events_or_says_what_is_missing);
     tcase_add_test(tcase, test_rel_20_a_new_file_is_new_whatever_lies_beside_it);
     tcase_add_test(tcase, test_rel_20_a_backup_over_the_file_brings_its_own_events);

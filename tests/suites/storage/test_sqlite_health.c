@@ -58,7 +58,9 @@ static void keep_health(void *user, const li_api_response *response)
 static const char *health(void)
 {
     static char answer[300];
-    li_api_request request = { .size = sizeof request, .method = li_z("GET"), .target = li_z("/_lambdainvoke/health"), .body = li_z("") };
+    li_api_request request = {
+        .size = sizeof request, .method = li_z("GET"), .target = li_z("/_lambdainvoke/health"), .body = li_z("")
+    };
     li_api *api;
 
     ck_assert_int_eq(li_api_new(w.engine, NULL, &api), LI_OK);
@@ -76,8 +78,9 @@ START_TEST(test_rel_25_health_is_503_on_a_full_disk_and_good_again_by_itself)
     while (accept_bytes(50000, NULL) == LI_OK)
         ck_assert_int_lt(k++, 100);
     ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_NOSPC);
-    check_contains(health(), "503 {\"status\":\"failing\",\"reason\":\"the disk or the quota is full: events are rejected\"");
-    for (k = 0; k < 10; k++)     /* what is small may still go in: that is no space again */
+    check_contains(health(),
+                   "503 {\"status\":\"failing\",\"reason\":\"the disk or the quota is full: events are rejected\"");
+    for (k = 0; k < 10; k++) /* what is small may still go in: that is no space again */
         accept_bytes(k % 2 ? 50000 : 10, NULL);
     ck_assert_int_eq(li_engine_check(w.engine, NULL), LI_E_NOSPC);
     ck_assert_int_eq(n_lines, 1);

@@ -25,8 +25,10 @@ static void swap_byte_order(const char *path)
     sqlite3 *db;
 
     ck_assert_int_eq(sqlite3_open(path, &db), SQLITE_OK);
-    ck_assert_int_eq(lii_sq_run(db, "UPDATE meta SET value = CASE CAST(value AS TEXT) WHEN 'big' THEN 'little' ELSE 'big' END "
-                                    "WHERE key = 'byte_order'"), LI_OK);
+    ck_assert_int_eq(
+        lii_sq_run(db, "UPDATE meta SET value = CASE CAST(value AS TEXT) WHEN 'big' THEN 'little' ELSE 'big' END "
+                       "WHERE key = 'byte_order'"),
+        LI_OK);
     ck_assert_int_eq(sqlite3_changes(db), 1);
     sqlite3_close(db);
 }

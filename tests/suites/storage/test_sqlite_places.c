@@ -39,7 +39,7 @@ START_TEST(test_rel_23_an_empty_file_is_new_unless_something_shows_that_it_was_n
     check_contains(err.text, "2.db-lock shows that it held a queue");
     ck_assert_int_eq(li_sqlite_check(file_of(2, ""), LI_Z, NULL, NULL, NULL, &err), LI_E_CORRUPT);
     check_contains(err.text, "is empty");
-    ck_assert_int_eq(unlink(file_of(2, "")), 0);         /* as the refusal says */
+    ck_assert_int_eq(unlink(file_of(2, "")), 0); /* as the refusal says */
     ck_assert_int_eq(count_file(2), 0);
 }
 END_TEST
@@ -84,7 +84,7 @@ START_TEST(test_rel_23_a_new_directory_with_a_blank_behind_its_name_is_refused)
     snprintf(path, sizeof path, "%s/data ", here.dir);
     ck_assert_int_eq(li_part_open_data(&part, 1, NULL, path, NULL, &queue, &store, &err), LI_E_INVALID);
     check_contains(err.text, "data \": the name of a new directory must not end with a space");
-    ck_assert_int_eq(mkdir(path, 0700), 0);              /* one that is called so is opened */
+    ck_assert_int_eq(mkdir(path, 0700), 0); /* one that is called so is opened */
     ck_assert_int_eq(li_part_open_data(&part, 1, NULL, path, NULL, &queue, &store, &err), LI_OK);
     queue.ops->free(queue.self);
     store.ops->free(store.self);
@@ -97,7 +97,7 @@ START_TEST(test_rel_29_a_file_and_a_link_to_it_are_one_queue)
     li_error err = LI_ERROR_INIT;
     li_queue q, other;
 
-    ck_assert_int_eq(symlink("1.db", file_of(2, "")), 0);        /* to nothing yet: that is made */
+    ck_assert_int_eq(symlink("1.db", file_of(2, "")), 0); /* to nothing yet: that is made */
     ck_assert_int_eq(open_path(file_of(2, ""), &q, NULL), LI_OK);
     put_events(&q, 50);
     ck_assert_int_eq(open_path(file_of(1, ""), &other, &err), LI_E_BUSY);
@@ -106,7 +106,7 @@ START_TEST(test_rel_29_a_file_and_a_link_to_it_are_one_queue)
     ck_assert_int_eq(access(file_of(2, "-lock"), F_OK), -1);
     ck_assert_int_eq(count_file(1), 50);
     ck_assert_int_eq(symlink(file_of(3, ""), file_of(4, "")), 0);
-    ck_assert_int_eq(count_file(4), 50);                         /* with the log of a process that was killed */
+    ck_assert_int_eq(count_file(4), 50); /* with the log of a process that was killed */
 }
 END_TEST
 
@@ -126,13 +126,13 @@ static void list_place(char *text, size_t size)
         size_t len = strlen(text);
 
         if (strcmp(entries[i]->d_name, "..") == 0) {
-            free(entries[i]);            /* others write there */
+            free(entries[i]); /* others write there */
             continue;
         }
         snprintf(name, sizeof name, "%s/%s", here.dir, entries[i]->d_name);
         ck_assert_int_eq(stat(name, &st), 0);
-        snprintf(text + len, size - len, "%s %lld %lld.%ld\n", entries[i]->d_name, (long long)st.st_size, (long long)st.st_mtim.tv_sec,
-                 st.st_mtim.tv_nsec);
+        snprintf(text + len, size - len, "%s %lld %lld.%ld\n", entries[i]->d_name, (long long)st.st_size,
+                 (long long)st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
         free(entries[i]);
     }
     free(entries);
@@ -186,14 +186,14 @@ START_TEST(test_rel_23_a_look_at_a_file_needs_no_right_to_write_and_leaves_no_tr
     list_place(before, sizeof before);
     for (i = 0; i < 2; i++) {
         ck_assert_int_eq(chmod(here.dir, places[i]), 0);
-        ck_assert_int_eq(look_as_reader(1), 50);         /* its process was killed */
-        ck_assert_int_eq(look_as_reader(2), 75);         /* it was closed */
+        ck_assert_int_eq(look_as_reader(1), 50); /* its process was killed */
+        ck_assert_int_eq(look_as_reader(2), 75); /* it was closed */
         list_place(after, sizeof after);
         ck_assert_str_eq(before, after);
     }
     ck_assert_int_eq(chmod(here.dir, 0755), 0);
     ck_assert_int_eq(chmod(file_of(2, ""), 0644), 0);
-    ck_assert_int_eq(open_path(file_of(2, ""), &q, NULL), LI_OK);    /* and while it is in use */
+    ck_assert_int_eq(open_path(file_of(2, ""), &q, NULL), LI_OK); /* and while it is in use */
     put_events(&q, 25);
     ck_assert_int_eq(look_as_reader(2), 100);
     close_queue(&q);
@@ -234,7 +234,8 @@ START_TEST(test_rel_22_a_row_of_another_event_measures_nothing)
     }
     free(large);
     ck_assert_int_eq(sqlite3_open(file_of(1, ""), &db), SQLITE_OK);
-    snprintf(sql, sizeof sql, "ATTACH '%s' AS other; UPDATE state SET head = (SELECT head FROM other.state)", file_of(2, ""));
+    snprintf(sql, sizeof sql, "ATTACH '%s' AS other; UPDATE state SET head = (SELECT head FROM other.state)",
+             file_of(2, ""));
     ck_assert_int_eq(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
     sqlite3_close(db);
     ck_assert_int_eq(li_sqlite_export(file_of(1, ""), LI_Z, &r, no_write, NULL, &err), LI_E_CORRUPT);
@@ -260,7 +261,8 @@ static void note_mask(void *user, li_status status)
 
 START_TEST(test_rel_49_signals_are_the_programs_but_a_crash_is_met_where_it_happens)
 {
-    static const int open[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL }, closed[] = { SIGTERM, SIGINT, SIGHUP, SIGCHLD, SIGALRM, SIGUSR1 };
+    static const int open[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL },
+                     closed[] = { SIGTERM, SIGINT, SIGHUP, SIGCHLD, SIGALRM, SIGUSR1 };
     li_queue_event e;
     uint32_t lane;
     li_queue q;

@@ -23,7 +23,7 @@ static struct {
     li_engine *engine;
     li_api *api;
     li_stack *stack;
-    const char *reply;           /* of Backend */
+    const char *reply; /* of Backend */
     int n_checks, n_calls, is_streamed;
     size_t body_len;
     char file[30000], warnings[4000], response[8000], event[8000], check[8000], heard[8000];
@@ -39,7 +39,8 @@ static void keep_event(li_invocation *invocation, char *to, size_t size)
 
 static int32_t backend(li_invocation *invocation, void *environment, void *user)
 {
-    static const char metadata[] = "{\"statusCode\":201,\"multiValueHeaders\":{\"X-A\":[\"1\",\"2\"]}}\0\0\0\0\0\0\0\0one,";
+    static const char metadata[] =
+        "{\"statusCode\":201,\"multiValueHeaders\":{\"X-A\":[\"1\",\"2\"]}}\0\0\0\0\0\0\0\0one,";
 
     (void)environment, (void)user;
     t.n_calls++;
@@ -77,12 +78,16 @@ static int32_t authorizer(li_invocation *invocation, void *environment, void *us
     if (strstr(t.check, "polite"))
         snprintf(result, sizeof result, "{\"errorMessage\":\"Unauthorized\"}");
     else if (strstr(t.check, "simple"))
-        snprintf(result, sizeof result, "{\"isAuthorized\":%s,\"context\":{\"plan\":\"gold\"}}", strstr(t.check, "evil") ? "false" : "true");
+        snprintf(result, sizeof result, "{\"isAuthorized\":%s,\"context\":{\"plan\":\"gold\"}}",
+                 strstr(t.check, "evil") ? "false" : "true");
     else
-        snprintf(result, sizeof result,
-                 "{\"principalId\":\"u1\",\"context\":{\"plan\":%s,\"n\":1},\"policyDocument\":{\"Statement\":[{\"Action\":\"execute-api:Invoke\","
-                 "\"Effect\":\"%s\",\"Resource\":\"%s\"%s}]}}", strstr(t.check, "nested") ? "{}" : "\"gold\"", strstr(t.check, "evil") ? "Deny" : "Allow",
-                 strstr(t.check, "narrow") ? "*/GET/token/1" : "*", strstr(t.check, "conditional") ? ",\"Condition\":{\"IpAddress\":{}}" : "");
+        snprintf(
+            result, sizeof result,
+            "{\"principalId\":\"u1\",\"context\":{\"plan\":%s,\"n\":1},\"policyDocument\":{\"Statement\":[{\"Action\":\"execute-api:Invoke\","
+            "\"Effect\":\"%s\",\"Resource\":\"%s\"%s}]}}",
+            strstr(t.check, "nested") ? "{}" : "\"gold\"", strstr(t.check, "evil") ? "Deny" : "Allow",
+            strstr(t.check, "narrow") ? "*/GET/token/1" : "*",
+            strstr(t.check, "conditional") ? ",\"Condition\":{\"IpAddress\":{}}" : "");
     li_invocation_respond(invocation, result, LI_Z);
     return LI_DONE;
 }
@@ -142,8 +147,10 @@ static void apply_text(const char *text, uint32_t flags)
     options.flags = flags;
     ck_assert_msg(li_template_read(text, strlen(text), &options, &read, &err) == LI_OK, "%s", err.text);
     for (i = 0, t.warnings[0] = '\0'; (problem = li_template_get_problem(read, i)) != NULL; i++)
-        snprintf(t.warnings + strlen(t.warnings), sizeof t.warnings - strlen(t.warnings), "%u: %s\n", problem->line, problem->text);
-    ck_assert_msg(li_template_apply(t.stack, (const li_template *const *)&read, 1, NULL, &err) == LI_OK, "%s", err.text);
+        snprintf(t.warnings + strlen(t.warnings), sizeof t.warnings - strlen(t.warnings), "%u: %s\n", problem->line,
+                 problem->text);
+    ck_assert_msg(li_template_apply(t.stack, (const li_template *const *)&read, 1, NULL, &err) == LI_OK, "%s",
+                  err.text);
     li_template_free(read);
 }
 
@@ -191,7 +198,9 @@ static void pass_seconds(uint64_t seconds)
 /* header is "NAME: VALUE" or NULL. The response is its status, its headers and its body, in lines. */
 static const char *send(const char *method, const char *target, const char *header, const char *body)
 {
-    li_api_request request = { .size = sizeof request, .method = li_z(method), .target = li_z(target), .body = li_z(body), .ready = ready };
+    li_api_request request = {
+        .size = sizeof request, .method = li_z(method), .target = li_z(target), .body = li_z(body), .ready = ready
+    };
     li_api_stream *stream = NULL;
     li_api_header one;
     char part[100];
@@ -258,15 +267,18 @@ START_TEST(test_trg_106_a_token_authorizer_decides_and_its_context_reaches_the_f
     HAS(t.response, "x-amzn-ErrorType: UnauthorizedException");
     REFUSES(get(REST "/token/1", "no match 4"), 401, "Unauthorized");
     ck_assert_int_eq(t.n_checks, 0);
-    REFUSES(get(REST "/token/1", "evil"), 403, "{\"Message\":\"User is not authorized to access this resource with an explicit deny");
+    REFUSES(get(REST "/token/1", "evil"), 403,
+            "{\"Message\":\"User is not authorized to access this resource with an explicit deny");
     REFUSES(get(REST "/token/1", "stranger"), 401, "Unauthorized");
     REFUSES(get(REST "/token/1", "crash"), 500, "{\"message\":null}");
     REFUSES(get(REST "/token/1", "nested"), 500, "AuthorizerConfigurationException");
     REFUSES(get(REST "/token/1", "simple"), 500, "AuthorizerConfigurationException");
     REFUSES(get(REST "/token/1", "conditional"), 501, "no Condition");
     GETS(get(REST "/token/1", "good"), 200, "");
-    ck_assert_str_eq(t.check, "{\"type\":\"TOKEN\",\"methodArn\":\"arn:aws:execute-api:us-east-1:000000000000:rest/dev/GET/token/1\","
-                              "\"authorizationToken\":\"good\"}");
+    ck_assert_str_eq(
+        t.check,
+        "{\"type\":\"TOKEN\",\"methodArn\":\"arn:aws:execute-api:us-east-1:000000000000:rest/dev/GET/token/1\","
+        "\"authorizationToken\":\"good\"}");
     HAS(t.event, "\"authorizer\":{\"plan\":\"gold\",\"n\":\"1\",\"principalId\":\"u1\",\"integrationLatency\":");
 }
 END_TEST
@@ -290,7 +302,8 @@ START_TEST(test_trg_106_a_request_authorizer_gets_the_request_without_its_body)
     apply(forms[_i], 0);
     REFUSES(send("POST", REST "/request?user=", NULL, "secret"), 401, "Unauthorized");
     GETS(send("POST", REST "/request?user=a%20b", NULL, "secret"), 200, "");
-    HAS(t.check, "{\"type\":\"REQUEST\",\"methodArn\":\"arn:aws:execute-api:us-east-1:000000000000:rest/dev/POST/request\",\"resource\":\"/request\"");
+    HAS(t.check,
+        "{\"type\":\"REQUEST\",\"methodArn\":\"arn:aws:execute-api:us-east-1:000000000000:rest/dev/POST/request\",\"resource\":\"/request\"");
     HAS(t.check, "\"queryStringParameters\":{\"user\":\"a b\"}");
     HAS(t.check, "\"pathParameters\":{}");
     check_lacks(t.check, "secret");
@@ -308,7 +321,8 @@ START_TEST(test_trg_106_an_http_api_has_simple_responses_and_policies)
     REFUSES(get(HTTP "/simple", "polite"), 401, "{\"message\":\"Unauthorized\"}");
     REFUSES(get(REST "/token/1", "polite"), 500, "null");
     GETS(get(HTTP "/simple", "good"), 200, "");
-    HAS(t.check, "\"routeArn\":\"arn:aws:execute-api:us-east-1:000000000000:http/$default/GET/simple\",\"identitySource\":[\"good\"],\"version\":\"2.0\"");
+    HAS(t.check,
+        "\"routeArn\":\"arn:aws:execute-api:us-east-1:000000000000:http/$default/GET/simple\",\"identitySource\":[\"good\"],\"version\":\"2.0\"");
     HAS(t.event, "\"authorizer\":{\"lambda\":{\"plan\":\"gold\"}}");
     REFUSES(get(HTTP "/policy", NULL), 401, "Unauthorized");
     REFUSES(get(HTTP "/policy", "evil"), 403, "Forbidden");
@@ -321,18 +335,23 @@ END_TEST
 START_TEST(test_a_jwt_is_checked_except_for_its_signature)
 {
     apply(forms[_i], 0);
-    ck_assert_ptr_null(strstr(t.warnings, "signatures"));        /* --strict must accept it; the summary has the notice */
+    ck_assert_ptr_null(strstr(t.warnings, "signatures")); /* --strict must accept it; the summary has the notice */
     REFUSES(get(HTTP "/jwt", NULL), 401, "www-authenticate: Bearer\n");
     REFUSES(get(HTTP "/jwt", "good"), 401, "error=\"invalid_token\"");
     REFUSES(get(HTTP "/jwt", "a.b.c"), 401, "malformed");
     REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":\"shop\",\"scope\":\"read\"}")), 401, "exp claim");
-    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":\"shop\",\"scope\":\"read\",\"exp\":1}")), 401, "the token has expired");
-    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":\"shop\",\"scope\":\"read\",\"nbf\":4102444000," LATER "}")), 401, "not valid yet");
+    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":\"shop\",\"scope\":\"read\",\"exp\":1}")), 401,
+            "the token has expired");
+    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":\"shop\",\"scope\":\"read\",\"nbf\":4102444000," LATER "}")), 401,
+            "not valid yet");
     REFUSES(get(HTTP "/jwt", jwt("{" POOL ",\"aud\":\"shop\",\"scope\":\"read\"," LATER "}")), 401, "valid issuer");
-    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":\"x\",\"client_id\":\"shop\",\"scope\":\"read\"," LATER "}")), 401, "valid audience");
-    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"client_id\":\"shop\",\"scope\":\"reader\"," LATER "}")), 403, "expected scopes: [read]");
+    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":\"x\",\"client_id\":\"shop\",\"scope\":\"read\"," LATER "}")),
+            401, "valid audience");
+    REFUSES(get(HTTP "/jwt", jwt("{" ISSUER ",\"client_id\":\"shop\",\"scope\":\"reader\"," LATER "}")), 403,
+            "expected scopes: [read]");
     GETS(get(HTTP "/jwt", jwt("{" ISSUER ",\"aud\":[\"x\",\"shop\"],\"scope\":\"write read\"," LATER "}")), 200, "");
-    HAS(t.event, "\"authorizer\":{\"jwt\":{\"claims\":{" ISSUER ",\"aud\":\"[x shop]\",\"scope\":\"write read\",\"exp\":\"4102444800\"},"
+    HAS(t.event, "\"authorizer\":{\"jwt\":{\"claims\":{" ISSUER
+                 ",\"aud\":\"[x shop]\",\"scope\":\"write read\",\"exp\":\"4102444800\"},"
                  "\"scopes\":[\"write\",\"read\"]}}");
 }
 END_TEST
@@ -346,7 +365,8 @@ START_TEST(test_a_cognito_authorizer_takes_id_tokens_of_its_pool)
     REFUSES(get(REST "/pool", jwt("{" POOL ",\"token_use\":\"access\"," LATER "}")), 401, "Unauthorized");
     REFUSES(get(REST "/pool", jwt("{" POOL ",\"exp\":1}")), 401, "The incoming token has expired");
     GETS(get(REST "/pool", jwt("{" POOL ",\"cognito:groups\":[\"a\",\"b\"]," LATER "}") + strlen("Bearer ")), 200, "");
-    HAS(t.event, "\"authorizer\":{\"claims\":{" POOL ",\"cognito:groups\":\"a,b\",\"exp\":\"Fri Jan 01 00:00:00 UTC 2100\"}}");
+    HAS(t.event,
+        "\"authorizer\":{\"claims\":{" POOL ",\"cognito:groups\":\"a,b\",\"exp\":\"Fri Jan 01 00:00:00 UTC 2100\"}}");
 }
 END_TEST
 
@@ -362,7 +382,8 @@ END_TEST
 
 START_TEST(test_an_unsupported_protection_is_501_unless_all_routes_are_opened)
 {
-    static const char *const protected[] = { REST "/iam", REST "/foreign", REST "/token/1", REST "/pool", REST "/key", HTTP "/simple", HTTP "/jwt" };
+    static const char *const protected[] = { REST "/iam", REST "/foreign", REST "/token/1", REST "/pool",
+                                             REST "/key", HTTP "/simple",  HTTP "/jwt" };
     size_t i;
 
     apply(forms[_i], 0);
@@ -382,7 +403,8 @@ START_TEST(test_sam_protects_the_preflight_with_the_default_authorizer)
 {
     apply("sam.yaml", 0);
     REFUSES(send("OPTIONS", REST "/slow", NULL, ""), 401, "Unauthorized");
-    GETS(send("OPTIONS", REST "/slow", "Authorization: good", ""), 200, "Access-Control-Allow-Origin: https://shop.example\n");
+    GETS(send("OPTIONS", REST "/slow", "Authorization: good", ""), 200,
+         "Access-Control-Allow-Origin: https://shop.example\n");
 }
 END_TEST
 
@@ -390,7 +412,8 @@ static void take_answer(void *user, const li_trigger_answer *answer)
 {
     (void)user;
     snprintf(t.response, sizeof t.response, "%d\n%s\n%.*s", (int)answer->status,
-             answer->n_headers > 0 ? answer->headers[answer->n_headers - 1].value.ptr : "", (int)answer->body_len, answer->body ? answer->body : "");
+             answer->n_headers > 0 ? answer->headers[answer->n_headers - 1].value.ptr : "", (int)answer->body_len,
+             answer->body ? answer->body : "");
 }
 
 static const char *websocket(const char *members)
@@ -399,7 +422,8 @@ static const char *websocket(const char *members)
 
     t.event[0] = '\0';
     snprintf(occurrence, sizeof occurrence, "{\"apiId\":\"socket\",\"connectionId\":\"c\",%s}", members);
-    ck_assert_int_eq(li_trigger_occur_begin(t.engine, "apigw-ws", LI_Z, occurrence, LI_Z, take_answer, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_trigger_occur_begin(t.engine, "apigw-ws", LI_Z, occurrence, LI_Z, take_answer, NULL, NULL),
+                     LI_OK);
     li_engine_run_until_idle(t.engine, NULL);
     return t.response;
 }
@@ -424,7 +448,10 @@ START_TEST(test_a_websocket_api_has_non_proxy_and_mock_integrations)
 {
     apply("resources.yaml", 0);
     t.reply = "{\"id\":6}";
-    GETS(websocket("\"routeKey\":\"mapped\",\"eventType\":\"MESSAGE\",\"body\":\"{\\\"n\\\":1}\",\"authorizer\":{\"principalId\":\"u1\"}"), 200, "\ngot 6");
+    GETS(
+        websocket(
+            "\"routeKey\":\"mapped\",\"eventType\":\"MESSAGE\",\"body\":\"{\\\"n\\\":1}\",\"authorizer\":{\"principalId\":\"u1\"}"),
+        200, "\ngot 6");
     ck_assert_str_eq(t.event, "{\"id\":\"c\",\"user\":\"u1\",\"n\":1}");
     websocket("\"routeKey\":\"mapped\",\"eventType\":\"MESSAGE\",\"body\":\"{\"");
     HAS(t.response, "Internal server error");
@@ -453,7 +480,8 @@ START_TEST(test_trg_93_binary_media_types_apply_in_both_directions)
 {
     apply(forms[_i], 0);
     GETS(send("POST", REST "/show", "Content-Type: image/png", "\xff\xfe"), 200, "");
-    HAS(t.event, "\"body\":\"/" "/4=\",\"isBase64Encoded\":true");
+    HAS(t.event, "\"body\":\"/"
+                 "/4=\",\"isBase64Encoded\":true");
     t.reply = "{\"isBase64Encoded\":true,\"body\":\"iVBOR/8A\"}";
     GETS(send("GET", REST "/show", "Accept: image/png", ""), 200, "\x89PNG\xff");
     ck_assert_uint_eq(t.body_len, 6);
@@ -473,10 +501,13 @@ END_TEST
 START_TEST(test_a_request_validator_checks_parameters_and_the_body)
 {
     apply(forms[_i], 0);
-    REFUSES(send("POST", REST "/valid?b=", NULL, "{}"), 400, "{\"message\": \"Missing required request parameters: [a, b]\"}");
-    REFUSES(send("POST", REST "/valid?a=1&b=2", NULL, "{\"year\":2009}"), 400, "{\"message\": \"Invalid request body\"}");
+    REFUSES(send("POST", REST "/valid?b=", NULL, "{}"), 400,
+            "{\"message\": \"Missing required request parameters: [a, b]\"}");
+    REFUSES(send("POST", REST "/valid?a=1&b=2", NULL, "{\"year\":2009}"), 400,
+            "{\"message\": \"Invalid request body\"}");
     HAS(t.response, "x-amzn-ErrorType: BadRequestException");
-    REFUSES(send("POST", REST "/valid?a=1&b=2", "Content-Type: Application/JSON; charset=utf-8", "{"), 400, "Invalid request body");
+    REFUSES(send("POST", REST "/valid?a=1&b=2", "Content-Type: Application/JSON; charset=utf-8", "{"), 400,
+            "Invalid request body");
     REFUSES(send("POST", REST "/valid?a=1&b=2", NULL, ""), 400, "Invalid request body");
     GETS(send("POST", REST "/valid?a=1&b=2", NULL, "{\"year\":2020}"), 200, "");
     GETS(send("POST", REST "/valid?a=1&b=2", "Content-Type: text/plain", "has no model"), 200, "");
@@ -518,7 +549,8 @@ START_TEST(test_trg_95_templates_map_the_request_and_the_response)
     GETS(send("POST", REST "/mapped", NULL, "{\"name\":1}"), 201, "X-New: n\n");
     t.reply = "{\"errorMessage\":\"a\\n[404] b\"}";
     GETS(send("POST", REST "/mapped", NULL, "{\"name\":1}"), 404, t.reply);
-    REFUSES(send("POST", REST "/mapped", "Content-Type: text/plain", "a"), 415, "{\"message\": \"Unsupported Media Type\"}");
+    REFUSES(send("POST", REST "/mapped", "Content-Type: text/plain", "a"), 415,
+            "{\"message\": \"Unsupported Media Type\"}");
     REFUSES(send("POST", REST "/mapped", NULL, "{"), 400, "Could not parse request body into json");
 }
 END_TEST
@@ -539,7 +571,8 @@ START_TEST(test_an_http_api_maps_parameters)
     apply(forms[_i], 0);
     GETS(send("GET", HTTP "/mapped?user=u&q=1", "x-mark: a b", ""), 200, "");
     HAS(t.event, "\"rawPath\":\"/new\",\"rawQueryString\":\"q=1&q=a%20b\",\"headers\":{\"x-mark\":\"user u\",");
-    t.reply = "{\"statusCode\":500,\"headers\":{\"x-why\":\"old\",\"X-Kept\":\"1\"},\"body\":\"{\\\"why\\\":\\\"so\\\"}\"}";
+    t.reply =
+        "{\"statusCode\":500,\"headers\":{\"x-why\":\"old\",\"X-Kept\":\"1\"},\"body\":\"{\\\"why\\\":\\\"so\\\"}\"}";
     GETS(get(HTTP "/mapped", NULL), 403, "X-Kept: 1\nX-Why: so\n");
     check_lacks(t.response, "old");
 }
@@ -594,30 +627,40 @@ END_TEST
 
 START_TEST(test_globals_protect_the_implicit_api)
 {
-    apply_text(FUNCTIONS "{Path: /, Method: get}}}}}\nGlobals: {Api: {Cors: \"'*'\", Auth: {DefaultAuthorizer: A, AddDefaultAuthorizerToCorsPreflight: false,"
-               " Authorizers: {A: {FunctionArn: !GetAtt Check.Arn, Identity: {Header: X-Token}}}}}}\n", 0);
+    apply_text(
+        FUNCTIONS
+        "{Path: /, Method: get}}}}}\nGlobals: {Api: {Cors: \"'*'\", Auth: {DefaultAuthorizer: A, AddDefaultAuthorizerToCorsPreflight: false,"
+        " Authorizers: {A: {FunctionArn: !GetAtt Check.Arn, Identity: {Header: X-Token}}}}}}\n",
+        0);
     REFUSES(get("/_aws/execute-api/serverlessrestapi/Prod/", "good"), 401, "");
     GETS(send("GET", "/_aws/execute-api/serverlessrestapi/Prod/", "x-token: good", ""), 200, "");
-    REFUSES(send("OPTIONS", "/_aws/execute-api/serverlessrestapi/Prod/", NULL, ""), 200, "Access-Control-Allow-Origin: *");
+    REFUSES(send("OPTIONS", "/_aws/execute-api/serverlessrestapi/Prod/", NULL, ""), 200,
+            "Access-Control-Allow-Origin: *");
 }
 END_TEST
 
 START_TEST(test_a_gateway_response_can_use_the_context_of_a_denial)
 {
-    apply_text(FUNCTIONS "{Path: /, Method: get}}}}}\nGlobals: {Api: {Auth: {DefaultAuthorizer: A, Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}},"
-               " GatewayResponses: {ACCESS_DENIED: {ResponseTemplates: {text/plain: 'not for $context.authorizer.plan'}}}}}\n", 0);
+    apply_text(
+        FUNCTIONS
+        "{Path: /, Method: get}}}}}\nGlobals: {Api: {Auth: {DefaultAuthorizer: A, Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}},"
+        " GatewayResponses: {ACCESS_DENIED: {ResponseTemplates: {text/plain: 'not for $context.authorizer.plan'}}}}}\n",
+        0);
     REFUSES(get("/_aws/execute-api/serverlessrestapi/Prod/", "evil"), 403, "not for gold");
 }
 END_TEST
 
 START_TEST(test_the_auth_of_an_event_finds_its_route_in_another_spelling)
 {
-    apply_text(FUNCTIONS "{RestApiId: !Ref Rest, Path: /a/, Method: get, Auth: {Authorizer: A}}},\n"
-               "    F: {Type: HttpApi, Properties: {ApiId: !Ref Http, Path: /a, Method: x-amazon-apigateway-any-method, Auth: {Authorizer: A}}}}}}\n"
-               "  Rest: {Type: 'AWS::Serverless::Api', Properties: {StageName: dev, Auth: {Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}},\n"
-               "    DefinitionBody: {openapi: 3.0.1, paths: {/a: {get: {" PROXY "}}}}}}\n"
-               "  Http: {Type: 'AWS::Serverless::HttpApi', Properties: {Auth: {Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}},\n"
-               "    DefinitionBody: {openapi: 3.0.1, paths: {/a: {x-amazon-apigateway-any-method: {" PROXY "}}}}}}\n", 0);
+    apply_text(
+        FUNCTIONS
+        "{RestApiId: !Ref Rest, Path: /a/, Method: get, Auth: {Authorizer: A}}},\n"
+        "    F: {Type: HttpApi, Properties: {ApiId: !Ref Http, Path: /a, Method: x-amazon-apigateway-any-method, Auth: {Authorizer: A}}}}}}\n"
+        "  Rest: {Type: 'AWS::Serverless::Api', Properties: {StageName: dev, Auth: {Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}},\n"
+        "    DefinitionBody: {openapi: 3.0.1, paths: {/a: {get: {" PROXY "}}}}}}\n"
+        "  Http: {Type: 'AWS::Serverless::HttpApi', Properties: {Auth: {Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}},\n"
+        "    DefinitionBody: {openapi: 3.0.1, paths: {/a: {x-amazon-apigateway-any-method: {" PROXY "}}}}}}\n",
+        0);
     REFUSES(get(REST "/a", "evil"), 403, "");
     REFUSES(get(HTTP "/a", "evil"), 403, "");
 }
@@ -625,12 +668,16 @@ END_TEST
 
 START_TEST(test_a_protection_that_another_resource_adds_is_not_lost)
 {
-    apply_text(FUNCTIONS "{RestApiId: !Ref Rest, Path: '/{name}', Method: get, Auth: {ApiKeyRequired: true}}}}}}\n"
-               "  Rest: {Type: 'AWS::Serverless::Api', Properties: {StageName: dev, DefinitionBody: {paths: {'/{id}': {get: {" PROXY "}}}}}}\n"
-               "  Domain: {Type: 'AWS::ApiGateway::DomainName', Properties: {DomainName: a.example, MutualTlsAuthentication: {TruststoreUri: 's3://a/b'}}}\n"
-               "  Mapping: {Type: 'AWS::ApiGateway::BasePathMapping', Properties: {RestApiId: !Ref Rest, DomainName: a.example}}\n"
-               "  Http: {Type: 'AWS::ApiGatewayV2::Api', Properties: {ProtocolType: HTTP, Target: !GetAtt Backend.Arn}}\n"
-               "  Overrides: {Type: 'AWS::ApiGatewayV2::ApiGatewayManagedOverrides', Properties: {ApiId: !Ref Http, Route: {AuthorizationType: AWS_IAM}}}\n", 0);
+    apply_text(
+        FUNCTIONS
+        "{RestApiId: !Ref Rest, Path: '/{name}', Method: get, Auth: {ApiKeyRequired: true}}}}}}\n"
+        "  Rest: {Type: 'AWS::Serverless::Api', Properties: {StageName: dev, DefinitionBody: {paths: {'/{id}': {get: {" PROXY
+        "}}}}}}\n"
+        "  Domain: {Type: 'AWS::ApiGateway::DomainName', Properties: {DomainName: a.example, MutualTlsAuthentication: {TruststoreUri: 's3://a/b'}}}\n"
+        "  Mapping: {Type: 'AWS::ApiGateway::BasePathMapping', Properties: {RestApiId: !Ref Rest, DomainName: a.example}}\n"
+        "  Http: {Type: 'AWS::ApiGatewayV2::Api', Properties: {ProtocolType: HTTP, Target: !GetAtt Backend.Arn}}\n"
+        "  Overrides: {Type: 'AWS::ApiGatewayV2::ApiGatewayManagedOverrides', Properties: {ApiId: !Ref Http, Route: {AuthorizationType: AWS_IAM}}}\n",
+        0);
     HAS(t.warnings, "this Auth has no effect, because the API's definition has no integration for GET /{name}");
     REFUSES(get(REST "/a", NULL), 501, "mutual TLS");
     REFUSES(get(HTTP "/a", NULL), 501, "IAM authorization");
@@ -639,15 +686,19 @@ END_TEST
 
 START_TEST(test_sam_auth_and_request_bodies_apply_to_an_openapi_3_body)
 {
-    apply_text(FUNCTIONS "{RestApiId: !Ref Rest, Path: /b, Method: post, Auth: {Authorizer: NONE}}}}}}\n"
-               "  Rest: {Type: 'AWS::Serverless::Api', Properties: {StageName: dev, Auth: {DefaultAuthorizer: A, AddDefaultAuthorizerToCorsPreflight: false,\n"
-               "    Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}}, GatewayResponses: {BAD_REQUEST_BODY: {StatusCode: 422, ResponseTemplates:\n"
-               "      {application/json: '[\"$context.error.validationErrorString\"]'}}},\n"
-               "    DefinitionBody: {openapi: 3.0.1, x-amazon-apigateway-request-validator: v, x-amazon-apigateway-request-validators: {v: {validateRequestBody: true}},\n"
-               "      components: {requestBodies: {B: {content: {application/json: {schema: {$ref: '#/components/schemas/S'}}}}}, schemas: {S: {required: [a]}}},\n"
-               "      paths: {/a: {get: {" PROXY "}}, /b: {post: {requestBody: {$ref: '#/components/requestBodies/B'}, " PROXY "}},\n"
-               "        '/{proxy+}': {options: {x-amazon-apigateway-integration: {type: mock, requestTemplates: {application/json: '{\"statusCode\":200}'},\n"
-               "          responses: {default: {statusCode: 204}}}}}}}}}\n", 0);
+    apply_text(
+        FUNCTIONS
+        "{RestApiId: !Ref Rest, Path: /b, Method: post, Auth: {Authorizer: NONE}}}}}}\n"
+        "  Rest: {Type: 'AWS::Serverless::Api', Properties: {StageName: dev, Auth: {DefaultAuthorizer: A, AddDefaultAuthorizerToCorsPreflight: false,\n"
+        "    Authorizers: {A: {FunctionArn: !GetAtt Check.Arn}}}, GatewayResponses: {BAD_REQUEST_BODY: {StatusCode: 422, ResponseTemplates:\n"
+        "      {application/json: '[\"$context.error.validationErrorString\"]'}}},\n"
+        "    DefinitionBody: {openapi: 3.0.1, x-amazon-apigateway-request-validator: v, x-amazon-apigateway-request-validators: {v: {validateRequestBody: true}},\n"
+        "      components: {requestBodies: {B: {content: {application/json: {schema: {$ref: '#/components/schemas/S'}}}}}, schemas: {S: {required: [a]}}},\n"
+        "      paths: {/a: {get: {" PROXY "}}, /b: {post: {requestBody: {$ref: '#/components/requestBodies/B'}, " PROXY
+        "}},\n"
+        "        '/{proxy+}': {options: {x-amazon-apigateway-integration: {type: mock, requestTemplates: {application/json: '{\"statusCode\":200}'},\n"
+        "          responses: {default: {statusCode: 204}}}}}}}}}\n",
+        0);
     REFUSES(get(REST "/a", NULL), 401, "");
     GETS(get(REST "/a", "good"), 200, "");
     REFUSES(send("POST", REST "/b", NULL, "{}"), 422, "\\\"a\\\"");
@@ -658,7 +709,8 @@ END_TEST
 
 START_TEST(test_a_load_balancer_that_authenticates_is_501)
 {
-    static const char text[] = FUNCTIONS "{Path: /, Method: get}}}}}\n"
+    static const char text[] = FUNCTIONS
+        "{Path: /, Method: get}}}}}\n"
         "  Group: {Type: 'AWS::ElasticLoadBalancingV2::TargetGroup', Properties: {Targets: [{Id: !GetAtt Backend.Arn}]}}\n"
         "  Rule: {Type: 'AWS::ElasticLoadBalancingV2::ListenerRule', Properties: {Actions: [{Type: forward, TargetGroupArn: !Ref Group}, {Type: authenticate-oidc}]}}\n";
 
@@ -676,13 +728,20 @@ START_TEST(test_running_out_of_memory_opens_nothing_and_leaks_nothing)
         const char *method, *target, *header, *body;
         int is_refused;
     } requests[] = {
-        { "GET", REST "/token/1", "Authorization: evil", "", 1 },      { "GET", REST "/token/2", "Authorization: narrow", "", 1 },
-        { "GET", HTTP "/simple", "Authorization: evil", "", 1 },       { "GET", HTTP "/jwt", "Authorization: e30.e30.", "", 1 },
-        { "GET", REST "/key", "x-api-key: wrong", "", 1 },             { "POST", REST "/valid?a=1", NULL, "{\"year\":2020}", 1 },
-        { "POST", REST "/valid?a=1&b=1", NULL, "{\"year\":1}", 1 },    { "POST", REST "/request?user=u", NULL, "", 0 },
-        { "POST", REST "/mapped?q=1", NULL, "{\"name\":1}", 0 },       { "POST", REST "/async", "X-Mark: Event", "{}", 0 },
-        { "GET", REST "/mock?q=1", NULL, "", 0 },                      { "POST", REST "/table", NULL, "{}", 0 },
-        { "GET", HTTP "/mapped?user=u", "X-Mark: m", "", 0 },          { "POST", HTTP "/queue", "X-Mark: m", "{}", 0 },
+        { "GET", REST "/token/1", "Authorization: evil", "", 1 },
+        { "GET", REST "/token/2", "Authorization: narrow", "", 1 },
+        { "GET", HTTP "/simple", "Authorization: evil", "", 1 },
+        { "GET", HTTP "/jwt", "Authorization: e30.e30.", "", 1 },
+        { "GET", REST "/key", "x-api-key: wrong", "", 1 },
+        { "POST", REST "/valid?a=1", NULL, "{\"year\":2020}", 1 },
+        { "POST", REST "/valid?a=1&b=1", NULL, "{\"year\":1}", 1 },
+        { "POST", REST "/request?user=u", NULL, "", 0 },
+        { "POST", REST "/mapped?q=1", NULL, "{\"name\":1}", 0 },
+        { "POST", REST "/async", "X-Mark: Event", "{}", 0 },
+        { "GET", REST "/mock?q=1", NULL, "", 0 },
+        { "POST", REST "/table", NULL, "{}", 0 },
+        { "GET", HTTP "/mapped?user=u", "X-Mark: m", "", 0 },
+        { "POST", HTTP "/queue", "X-Mark: m", "{}", 0 },
     };
     int64_t n;
     size_t i;
@@ -692,8 +751,8 @@ START_TEST(test_running_out_of_memory_opens_nothing_and_leaks_nothing)
         for (n = 0; n == 0 || t.memory.left < 0; n++) {
             t.memory.left = n;
             send(requests[i].method, requests[i].target, requests[i].header, requests[i].body);
-            ck_assert_msg(t.response[0] && (!requests[i].is_refused || (t.response[0] >= '4' && !t.event[0])), "%s, block %d: %s",
-                          requests[i].target, (int)n, t.response);
+            ck_assert_msg(t.response[0] && (!requests[i].is_refused || (t.response[0] >= '4' && !t.event[0])),
+                          "%s, block %d: %s", requests[i].target, (int)n, t.response);
         }
     t.memory.left = -1;
 }

@@ -114,8 +114,8 @@ static const char *problems(void)
 
     t.problems[0] = '\0';
     for (i = 0; (p = li_project_get_problem(t.project, i)) != NULL; i++)
-        snprintf(t.problems + strlen(t.problems), sizeof t.problems - strlen(t.problems), "%s:%u: %s: %s\n", p->file, p->line,
-                 p->is_error ? "error" : "warning", p->text);
+        snprintf(t.problems + strlen(t.problems), sizeof t.problems - strlen(t.problems), "%s:%u: %s: %s\n", p->file,
+                 p->line, p->is_error ? "error" : "warning", p->text);
     return shorten(t.problems);
 }
 
@@ -137,7 +137,8 @@ static void load(const char *template)
 {
     if (template)
         save("template.yaml", template);
-    ck_assert_msg(read_at("") == LI_OK && li_project_apply(t.project, t.stack, &t.apply, &t.err) == LI_OK, "%s\n%s", t.err.text, problems());
+    ck_assert_msg(read_at("") == LI_OK && li_project_apply(t.project, t.stack, &t.apply, &t.err) == LI_OK, "%s\n%s",
+                  t.err.text, problems());
     describe(t.stack);
 }
 
@@ -159,13 +160,16 @@ static const char *member(const char *id, const char *name)
 static void take_response(void *user, const li_api_response *response)
 {
     (void)user;
-    snprintf(t.response, sizeof t.response, "%d %.*s", (int)response->status, (int)response->body.len, response->body.ptr);
+    snprintf(t.response, sizeof t.response, "%d %.*s", (int)response->status, (int)response->body.len,
+             response->body.ptr);
 }
 
 static const char *post(const char *prefix, const char *path, const char *body)
 {
     char target[300];
-    li_api_request request = { .size = sizeof request, .method = li_z("POST"), .body = li_z(body), .flags = LI_API_OF_HOST };
+    li_api_request request = {
+        .size = sizeof request, .method = li_z("POST"), .body = li_z(body), .flags = LI_API_OF_HOST
+    };
 
     snprintf(target, sizeof target, "%s%s", prefix, path);
     request.target = li_z(target);
@@ -180,7 +184,8 @@ static int32_t note_event(li_invocation *invocation, void *environment, void *na
     const char *payload = li_invocation_get_payload(invocation, &len);
 
     (void)environment;
-    snprintf(t.events + strlen(t.events), sizeof t.events - strlen(t.events), "%s got %.*s\n", (const char *)name, (int)len, payload);
+    snprintf(t.events + strlen(t.events), sizeof t.events - strlen(t.events), "%s got %.*s\n", (const char *)name,
+             (int)len, payload);
     li_invocation_respond(invocation, "\"done\"", LI_Z);
     return LI_DONE;
 }
@@ -190,10 +195,12 @@ static void listen_as(const char *name)
     ck_assert_int_eq(li_handler_register(t.engine, name, LI_Z, note_event, NULL, NULL, (void *)(uintptr_t)name), LI_OK);
 }
 
-static li_status other_service(void *user, const char *service, const char *operation, const char *input, const li_writer *output, li_error *err)
+static li_status other_service(void *user, const char *service, const char *operation, const char *input,
+                               const li_writer *output, li_error *err)
 {
-    static const char response[] = "{\"TableDescription\":{\"LatestStreamArn\":\"arn:aws:dynamodb:us-east-1:123456789012:table/Orders/stream/1\"},"
-                                   "\"Parameter\":{\"Value\":\"from SSM\"}}";
+    static const char response[] =
+        "{\"TableDescription\":{\"LatestStreamArn\":\"arn:aws:dynamodb:us-east-1:123456789012:table/Orders/stream/1\"},"
+        "\"Parameter\":{\"Value\":\"from SSM\"}}";
 
     (void)user, (void)service, (void)err;
     snprintf(t.requests + strlen(t.requests), sizeof t.requests - strlen(t.requests), "%s ", operation);
@@ -205,15 +212,21 @@ static li_status other_service(void *user, const char *service, const char *oper
 START_TEST(test_a_folder_leads_to_its_template)
 {
     static const char *const cases[][2] = {
-        { "template.yaml", "" }, { "template.yml", "" }, { "template.json", "" }, { "other.yaml", "other.yaml" },
-        { "cdk.out/A.template.json", "" }, { "cdk.out/A.template.json", "cdk.out" },
-        { ".serverless/cloudformation-template-update-stack.json", "" }, { ".serverless/cloudformation-template-update-stack.json", ".serverless" },
+        { "template.yaml", "" },
+        { "template.yml", "" },
+        { "template.json", "" },
+        { "other.yaml", "other.yaml" },
+        { "cdk.out/A.template.json", "" },
+        { "cdk.out/A.template.json", "cdk.out" },
+        { ".serverless/cloudformation-template-update-stack.json", "" },
+        { ".serverless/cloudformation-template-update-stack.json", ".serverless" },
     };
 
     save(cases[_i][0], QUEUE_JSON("Q", "\"q\"") "}");
     ck_assert_int_eq(read_at(cases[_i][1]), LI_OK);
     ck_assert_str_eq(li_project_get_path(t.project, 0) + strlen(t.folder) + 1, cases[_i][0]);
-    ck_assert(li_project_get_template(t.project, 0) && !li_project_get_template(t.project, 1) && !li_project_get_path(t.project, 1));
+    ck_assert(li_project_get_template(t.project, 0) && !li_project_get_template(t.project, 1) &&
+              !li_project_get_path(t.project, 1));
     describe(NULL);
     ck_assert_str_eq(member("Q", "Name"), "q");
     ck_assert_str_eq(member("Q", "IsCreated"), "false");
@@ -235,7 +248,8 @@ END_TEST
 
 START_TEST(test_errors_are_described_with_their_lines)
 {
-    save("template.yaml", "Parameters: {Stage: {Type: String}}\n" HEAD FUNCTION("A", "Description: !Ref Stage") FUNCTION("B", "Timeout: !Ref Nothing"));
+    save("template.yaml", "Parameters: {Stage: {Type: String}}\n" HEAD FUNCTION("A", "Description: !Ref Stage")
+                              FUNCTION("B", "Timeout: !Ref Nothing"));
     ck_assert_int_eq(read_at(""), LI_E_INVALID);
     HAS(t.err.text, "template.yaml:1: ");
     HAS(problems(), "pass the parameter Stage=VALUE");
@@ -254,9 +268,10 @@ START_TEST(test_an_undeclared_parameter_is_an_error_that_lists_the_declared_ones
     save("template.yaml", STAGE HEAD FUNCTION("A", ""));
     save("samconfig.toml", "[default.deploy.parameters]\nparameter_overrides = \"Old=1\"\n");
     ck_assert_int_eq(read_at(""), LI_E_INVALID);
-    ck_assert_str_eq(problems(), "~/samconfig.toml:0: warning: the template has no parameter \"Old\"; it has: Stage, Note\n"
-                                 "~/template.yaml:0: error: the template has no parameter \"Stag\"; it has: Stage, Note\n");
-    save("template.yaml", "Resources: [\n");     /* its parameters are not known, so only its syntax is reported */
+    ck_assert_str_eq(problems(),
+                     "~/samconfig.toml:0: warning: the template has no parameter \"Old\"; it has: Stage, Note\n"
+                     "~/template.yaml:0: error: the template has no parameter \"Stag\"; it has: Stage, Note\n");
+    save("template.yaml", "Resources: [\n"); /* its parameters are not known, so only its syntax is reported */
     ck_assert_int_eq(read_at(""), LI_E_INVALID);
     ck_assert(!strstr(problems(), "Stag"));
 }
@@ -266,8 +281,11 @@ START_TEST(test_the_caller_takes_precedence_over_samconfig)
 {
     size_t n = 0;
 
-    save("samconfig.yaml", "default:\n  global:\n    parameters: {region: eu-west-1, env_vars: .env, parameter_overrides: Stage=qa Note=hello}\n");
-    save(".env", "\xef\xbb\xbf" "AA=file\r\nBB=file\r\n");
+    save(
+        "samconfig.yaml",
+        "default:\n  global:\n    parameters: {region: eu-west-1, env_vars: .env, parameter_overrides: Stage=qa Note=hello}\n");
+    save(".env", "\xef\xbb\xbf"
+                 "AA=file\r\nBB=file\r\n");
     t.options.parameters = (const char *[]){ "Stage=test" };
     t.options.n_parameters = 1;
     t.apply.variables = "{\"Parameters\":{\"BB\":\"caller\"}}";
@@ -291,10 +309,16 @@ START_TEST(test_the_stacks_of_cdk_share_exports_parameters_and_assets)
 {
     t.options.parameters = (const char *[]){ "Name=shared" };
     t.options.n_parameters = 1;
-    save("cdk.out/A.template.json", "{\"Resources\":{\"F\":{\"Type\":\"AWS::Lambda::Function\",\"Properties\":{\"Handler\":\"a.b\",\"Runtime\":"
-                                    "\"nodejs22.x\",\"Description\":{\"Fn::ImportValue\":\"Queue\"},\"Code\":{\"S3Bucket\":\"b\",\"S3Key\":\"12ab.zip\"}}}}}");
-    save("cdk.out/B.template.json", QUEUE_JSON("Q", "{\"Ref\":\"Name\"}") ",\"Parameters\":{\"Name\":{\"Type\":\"String\"}},\"Outputs\":{\"O\":"
-                                    "{\"Value\":{\"Fn::GetAtt\":[\"Q\",\"QueueName\"]},\"Export\":{\"Name\":\"Queue\"}}}}");
+    save(
+        "cdk.out/A.template.json",
+        "{\"Resources\":{\"F\":{\"Type\":\"AWS::Lambda::Function\",\"Properties\":{\"Handler\":\"a.b\",\"Runtime\":"
+        "\"nodejs22.x\",\"Description\":{\"Fn::ImportValue\":\"Queue\"},\"Code\":{\"S3Bucket\":\"b\",\"S3Key\":\"12ab.zip\"}}}}}");
+    save(
+        "cdk.out/B.template.json",
+        QUEUE_JSON(
+            "Q",
+            "{\"Ref\":\"Name\"}") ",\"Parameters\":{\"Name\":{\"Type\":\"String\"}},\"Outputs\":{\"O\":"
+                                  "{\"Value\":{\"Fn::GetAtt\":[\"Q\",\"QueueName\"]},\"Export\":{\"Name\":\"Queue\"}}}}");
     save("cdk.out/A.assets.json", "{\"files\":{\"12ab\":{\"source\":{\"path\":\"asset.12ab\"}}}}");
     save("cdk.out/asset.12ab/a.js", "");
     load(NULL);
@@ -314,14 +338,17 @@ START_TEST(test_the_description_says_where_each_code_is)
     save("ready.zip", "PK");
     save(".aws-sam/build/Built/boto3.py", "");
     save(".aws-sam/build/template.yaml", HEAD FUNCTION("Built", "CodeUri: Built"));
-    load(HEAD FUNCTION("Plain", "CodeUri: src, Layers: [!Ref Layer]") FUNCTION("Built", "CodeUri: src") FUNCTION("Zip", "CodeUri: ready.zip")
-         FUNCTION("Inline", "InlineCode: 'x = 1'") FUNCTION("Gone", "CodeUri: gone") FUNCTION("Stored", "CodeUri: 's3://b/k.zip'")
-         FUNCTION("Image", "PackageType: Image, ImageUri: a/b")
-         "  Bundled: {Type: 'AWS::Serverless::Function', Properties: {CodeUri: src, Runtime: nodejs22.x},\n"
-         "            Metadata: {BuildMethod: esbuild, BuildProperties: {EntryPoints: [app.ts]}}}\n"
-         "  Layer: {Type: 'AWS::Serverless::LayerVersion', Properties: {ContentUri: layer}, Metadata: {BuildMethod: python3.13}}\n");
+    load(
+        HEAD FUNCTION("Plain", "CodeUri: src, Layers: [!Ref Layer]") FUNCTION("Built", "CodeUri: src") FUNCTION(
+            "Zip", "CodeUri: ready.zip") FUNCTION("Inline", "InlineCode: 'x = 1'") FUNCTION("Gone", "CodeUri: gone")
+            FUNCTION("Stored", "CodeUri: 's3://b/k.zip'") FUNCTION(
+                "Image",
+                "PackageType: Image, ImageUri: a/b") "  Bundled: {Type: 'AWS::Serverless::Function', Properties: {CodeUri: src, Runtime: nodejs22.x},\n"
+                                                     "            Metadata: {BuildMethod: esbuild, BuildProperties: {EntryPoints: [app.ts]}}}\n"
+                                                     "  Layer: {Type: 'AWS::Serverless::LayerVersion', Properties: {ContentUri: layer}, Metadata: {BuildMethod: python3.13}}\n");
     ck_assert_str_eq(member("Plain", "Code"), "{\"Folder\":\"~/src\",\"Source\":\"~/src\"}");
-    ck_assert_str_eq(member("Built", "Code"), "{\"Folder\":\"~/src\",\"Packages\":\"~/.aws-sam/build/Built\",\"Source\":\"~/src\"}");
+    ck_assert_str_eq(member("Built", "Code"),
+                     "{\"Folder\":\"~/src\",\"Packages\":\"~/.aws-sam/build/Built\",\"Source\":\"~/src\"}");
     ck_assert_str_eq(member("Zip", "Code"), "{\"Zip\":\"~/ready.zip\"}");
     ck_assert_str_eq(member("Inline", "Code"), "{\"Inline\":\"x = 1\"}");
     ck_assert_str_eq(member("Gone", "Code"), "{\"Missing\":\"CodeUri gone: No such file or directory\"}");
@@ -330,7 +357,8 @@ START_TEST(test_the_description_says_where_each_code_is)
     ck_assert_str_eq(member("Image", "Code"), "{\"Missing\":\"Image is a container image\"}");
     HAS(member("Bundled", "Code"), "\"Source\":\"~/src\",\"Missing\":\"Bundled is not built");
     HAS(member("Bundled", "Code"), "\"BuildMethod\":\"esbuild\",\"EntryPoints\":[\"app.ts\"]");
-    ck_assert_str_eq(member("Layer", "Code"), "{\"Folder\":\"~/layer\",\"Source\":\"~/layer\",\"BuildMethod\":\"python3.13\"}");
+    ck_assert_str_eq(member("Layer", "Code"),
+                     "{\"Folder\":\"~/layer\",\"Source\":\"~/layer\",\"BuildMethod\":\"python3.13\"}");
     ck_assert_str_eq(member("Layer", "Arn"), "arn:aws:lambda:us-east-1:000000000000:layer:Layer:1");
     HAS(member("Plain", "Input"), "\"Layers\":[\"arn:aws:lambda:us-east-1:000000000000:layer:Layer:1\"]");
 }
@@ -339,8 +367,10 @@ END_TEST
 START_TEST(test_the_described_urls_reach_the_functions)
 {
     listen_as("Web");
-    load(HEAD FUNCTION("Web", "FunctionUrlConfig: {AuthType: NONE}, Events: {A: {Type: Api, Properties: {Path: '/orders/{id}', Method: post}}, "
-                              "B: {Type: HttpApi, Properties: {Path: /hello, Method: post}}, C: {Type: HttpApi}}"));
+    load(HEAD FUNCTION(
+        "Web",
+        "FunctionUrlConfig: {AuthType: NONE}, Events: {A: {Type: Api, Properties: {Path: '/orders/{id}', Method: post}}, "
+        "B: {Type: HttpApi, Properties: {Path: /hello, Method: post}}, C: {Type: HttpApi}}"));
     ck_assert_str_eq(member("ServerlessRestApi", "Routes"), "[\"POST /orders/{id}\"]");
     ck_assert_str_eq(member("ServerlessHttpApi", "Routes"), "[\"POST /hello\",\"$default\"]");
     post(member("ServerlessRestApi", "Url"), "/orders/7", "{}");
@@ -359,11 +389,13 @@ START_TEST(test_the_described_names_are_those_that_the_template_gives_to_functio
     size_t i;
 
     t.options.endpoint = "example.test:1";
-    load(HEAD FUNCTION("F", "EventInvokeConfig: {DestinationConfig: {OnFailure: {Type: SQS}}}") RESOURCE("Q", "SQS::Queue", "FifoQueue: true")
-         RESOURCE("T", "SNS::Topic", "") RESOURCE("B", "Events::EventBus", "Name: b") RESOURCE("K", "Kinesis::Stream", "ShardCount: 1")
-         RESOURCE("S", "S3::Bucket", "") RESOURCE("R", "IAM::Role", "") TABLE
-         "Outputs: {F: {Value: !GetAtt F.Arn}, Q: {Value: !GetAtt Q.Arn}, T: {Value: !Ref T}, B: {Value: !GetAtt B.Arn}, K: {Value: !GetAtt K.Arn},\n"
-         "  Orders: {Value: !GetAtt Orders.Arn}, S: {Value: !GetAtt S.Arn}, Url: {Value: !Ref Q}, Stream: {Value: !GetAtt Orders.StreamArn}}\n");
+    load(
+        HEAD FUNCTION("F", "EventInvokeConfig: {DestinationConfig: {OnFailure: {Type: SQS}}}")
+            RESOURCE("Q", "SQS::Queue", "FifoQueue: true") RESOURCE("T", "SNS::Topic", "")
+                RESOURCE("B", "Events::EventBus", "Name: b") RESOURCE("K", "Kinesis::Stream", "ShardCount: 1")
+                    RESOURCE("S", "S3::Bucket", "") RESOURCE("R", "IAM::Role", "") TABLE
+        "Outputs: {F: {Value: !GetAtt F.Arn}, Q: {Value: !GetAtt Q.Arn}, T: {Value: !Ref T}, B: {Value: !GetAtt B.Arn}, K: {Value: !GetAtt K.Arn},\n"
+        "  Orders: {Value: !GetAtt Orders.Arn}, S: {Value: !GetAtt S.Arn}, Url: {Value: !Ref Q}, Stream: {Value: !GetAtt Orders.StreamArn}}\n");
     outputs = cJSON_GetObjectItem(t.description, "Outputs");
     for (i = 0; i < sizeof ids / sizeof ids[0]; i++)
         ck_assert_str_eq(member(ids[i], "Arn"), cJSON_GetObjectItem(outputs, ids[i])->valuestring);
@@ -378,7 +410,8 @@ START_TEST(test_the_problems_of_an_apply_replace_those_of_the_last)
 {
     int i;
 
-    save("template.yaml", HEAD RESOURCE("Q", "SQS::Queue", "VisibilityTimeout: 1") FUNCTION("F", "Timeout: 9, " EVENT("SQS", "Queue: !GetAtt Q.Arn")));
+    save("template.yaml", HEAD RESOURCE("Q", "SQS::Queue", "VisibilityTimeout: 1")
+                              FUNCTION("F", "Timeout: 9, " EVENT("SQS", "Queue: !GetAtt Q.Arn")));
     ck_assert_int_eq(read_at(""), LI_OK);
     for (i = 0; i < 2; i++) {
         ck_assert_int_eq(li_project_apply(t.project, t.stack, NULL, &t.err), LI_E_INVALID);
@@ -394,7 +427,8 @@ START_TEST(test_a_table_s_stream_and_a_queue_stay_local)
 {
     t.apply.service = _i ? other_service : NULL;
     listen_as("Audit");
-    load(HEAD TABLE RESOURCE("Q", "SQS::Queue", "") RESOURCE("K", "Kinesis::Stream", "ShardCount: 1") RESOURCE("Uploads", "S3::Bucket", ""));
+    load(HEAD TABLE RESOURCE("Q", "SQS::Queue", "") RESOURCE("K", "Kinesis::Stream", "ShardCount: 1")
+             RESOURCE("Uploads", "S3::Bucket", ""));
     ck_assert_str_eq(problems(), "");
     ck_assert_str_eq(t.requests, _i ? "CreateBucket CreateTable " : "");
     ck_assert_str_eq(member("Orders", "IsCreated"), _i ? "true" : "false");
@@ -414,20 +448,25 @@ START_TEST(test_an_upload_fires_every_kind_of_notification)
     t.apply.service = _i ? other_service : NULL;
     for (i = 0; i < 4; i++)
         listen_as(names[i]);
-    load(HEAD RESOURCE("Uploads", "S3::Bucket", "NotificationConfiguration: {EventBridgeConfiguration: {EventBridgeEnabled: true}, "
+    load(HEAD RESOURCE("Uploads", "S3::Bucket",
+                       "NotificationConfiguration: {EventBridgeConfiguration: {EventBridgeEnabled: true}, "
                        "QueueConfigurations: [{Event: 's3:ObjectCreated:Copy', Queue: !GetAtt Q.Arn}], "
                        "TopicConfigurations: [{Event: 's3:ObjectRemoved:*', Topic: !Ref T}]}")
-         RESOURCE("Q", "SQS::Queue", "") RESOURCE("T", "SNS::Topic", "") FUNCTION("Direct", EVENT("S3", "Bucket: !Ref Uploads, Events: 's3:ObjectCreated:Put'"))
-         FUNCTION("ByQueue", EVENT("SQS", "Queue: !GetAtt Q.Arn")) FUNCTION("ByTopic", EVENT("SNS", "Topic: !Ref T"))
-         FUNCTION("ByRule", EVENT("EventBridgeRule", "Pattern: {source: [aws.s3]}")));
+             RESOURCE("Q", "SQS::Queue", "") RESOURCE("T", "SNS::Topic", "")
+                 FUNCTION("Direct", EVENT("S3", "Bucket: !Ref Uploads, Events: 's3:ObjectCreated:Put'"))
+                     FUNCTION("ByQueue", EVENT("SQS", "Queue: !GetAtt Q.Arn"))
+                         FUNCTION("ByTopic", EVENT("SNS", "Topic: !Ref T"))
+                             FUNCTION("ByRule", EVENT("EventBridgeRule", "Pattern: {source: [aws.s3]}")));
     ck_assert_str_eq(problems(), "");
     post("/_lambdainvoke/occur/s3", "", "{\"bucket\":\"uploads\",\"key\":\"a.txt\"}");
     HAS(t.events, "Direct got ");
     HAS(t.events, "ByRule got ");
     ck_assert(!strstr(t.events, "ByQueue") && !strstr(t.events, "ByTopic"));
-    post("/_lambdainvoke/occur/s3", "", "{\"bucket\":\"uploads\",\"key\":\"b.txt\",\"eventName\":\"ObjectCreated:Copy\"}");
+    post("/_lambdainvoke/occur/s3", "",
+         "{\"bucket\":\"uploads\",\"key\":\"b.txt\",\"eventName\":\"ObjectCreated:Copy\"}");
     HAS(t.events, "ByQueue got ");
-    post("/_lambdainvoke/occur/s3", "", "{\"bucket\":\"uploads\",\"key\":\"a.txt\",\"eventName\":\"ObjectRemoved:Delete\"}");
+    post("/_lambdainvoke/occur/s3", "",
+         "{\"bucket\":\"uploads\",\"key\":\"a.txt\",\"eventName\":\"ObjectRemoved:Delete\"}");
     HAS(t.events, "ByTopic got ");
 }
 END_TEST
@@ -437,7 +476,10 @@ START_TEST(test_a_dynamic_reference_goes_to_the_service_or_causes_a_warning)
     t.apply.service = _i ? other_service : NULL;
     load(HEAD FUNCTION("F", "Environment: {Variables: {AA: '{{resolve:ssm:/a}}'}}"));
     HAS(member("F", "Input"), _i ? "\"AA\":\"from SSM\"" : "\"AA\":\"{{resolve:ssm:/a}}\"");
-    ck_assert_str_eq(problems(), _i ? "" : "~/template.yaml:4: warning: F: the dynamic reference {{resolve:ssm:/a}} is left unchanged: its service is not available\n");
+    ck_assert_str_eq(
+        problems(),
+        _i ? ""
+           : "~/template.yaml:4: warning: F: the dynamic reference {{resolve:ssm:/a}} is left unchanged: its service is not available\n");
 }
 END_TEST
 

@@ -20,7 +20,7 @@ static struct {
     li_apply_options options;
     li_error err;
     script script;
-    li_status service_status;    /* what the other services answer */
+    li_status service_status; /* what the other services answer */
     const char *code_version;
     char reports[2000], requests[4000], listed[8000], saved[8000], response[2000];
 } t;
@@ -36,7 +36,11 @@ static void report(void *user, int32_t level, size_t index, const li_template_ca
 
     (void)user, (void)index;
     snprintf(line, sizeof line, "%u", call ? call->line : 0);
-    add_line(t.reports, sizeof t.reports, level == LI_LOG_ERROR ? "error" : level == LI_LOG_WARN ? "warning" : "info", line, text);
+    add_line(t.reports, sizeof t.reports,
+             level == LI_LOG_ERROR  ? "error"
+             : level == LI_LOG_WARN ? "warning"
+                                    : "info",
+             line, text);
 }
 
 static void setup(void)
@@ -95,7 +99,8 @@ static const char *listed(const char *call)
 static void take_response(void *user, const li_api_response *response)
 {
     (void)user;
-    snprintf(t.response, sizeof t.response, "%d %.*s", (int)response->status, (int)response->body.len, response->body.ptr);
+    snprintf(t.response, sizeof t.response, "%d %.*s", (int)response->status, (int)response->body.len,
+             response->body.ptr);
 }
 
 static const char *get(const char *target)
@@ -111,7 +116,10 @@ static const char *get(const char *target)
 
 START_TEST(test_logging_and_recursion_settings_are_applied_and_reset)
 {
-    ck_assert_int_eq(apply(HEAD FUNCTION("Worker", "RecursiveLoop: Allow, LoggingConfig: {LogFormat: JSON, ApplicationLogLevel: WARN}")), LI_OK);
+    ck_assert_int_eq(
+        apply(HEAD FUNCTION("Worker",
+                            "RecursiveLoop: Allow, LoggingConfig: {LogFormat: JSON, ApplicationLogLevel: WARN}")),
+        LI_OK);
     HAS(get("/2024-08-31/functions/Worker/recursion-config"), "\"Allow\"");
     HAS(get("/2015-03-31/functions/Worker/configuration"), "\"ApplicationLogLevel\":\"WARN\"");
     ck_assert_int_eq(apply(HEAD FUNCTION("Worker", "")), LI_OK);
@@ -126,8 +134,11 @@ START_TEST(test_a_queue_and_a_route_reach_a_handler_without_a_server)
     li_local_queue *queue;
 
     ck_assert_int_eq(li_handler_register(t.engine, "app.handler", LI_Z, scripted, NULL, NULL, &t.script), LI_OK);
-    ck_assert_int_eq(apply(HEAD ORDERS WORKER FUNCTION("Hello", ROUTE)
-                           "Outputs: {Url: {Value: !Sub 'https://${ServerlessHttpApi}.execute-api.${AWS::Region}.amazonaws.com/hello'}}\n"), LI_OK);
+    ck_assert_int_eq(
+        apply(HEAD ORDERS WORKER FUNCTION(
+            "Hello",
+            ROUTE) "Outputs: {Url: {Value: !Sub 'https://${ServerlessHttpApi}.execute-api.${AWS::Region}.amazonaws.com/hello'}}\n"),
+        LI_OK);
     message.body = li_z("order");
     ck_assert_int_eq(li_local_queue_find(t.engine, "Orders", LI_Z, &queue), LI_OK);
     ck_assert_int_eq(li_local_queue_send_message(queue, &message), LI_OK);
@@ -157,12 +168,15 @@ START_TEST(test_a_removed_queue_is_reported_because_it_stays)
     li_local_send message = LI_LOCAL_SEND_INIT;
     li_local_queue *queue;
 
-    ck_assert_int_eq(apply(HEAD ORDERS "  Jobs: {Type: 'AWS::SQS::Queue', Properties: {QueueName: jobs.fifo, FifoQueue: true}}\n"), LI_OK);
+    ck_assert_int_eq(
+        apply(HEAD ORDERS "  Jobs: {Type: 'AWS::SQS::Queue', Properties: {QueueName: jobs.fifo, FifoQueue: true}}\n"),
+        LI_OK);
     message.body = message.group = message.deduplication_id = li_z("a");
     ck_assert_int_eq(li_local_queue_find(t.engine, "jobs.fifo", LI_Z, &queue), LI_OK);
     ck_assert_int_eq(li_local_queue_send_message(queue, &message), LI_OK);
     ck_assert_int_eq(apply(HEAD FUNCTION("Hello", "")), LI_OK);
-    HAS(t.reports, "warning 0 the queue jobs.fifo was removed from the template, but is not deleted because it holds 1 messages");
+    HAS(t.reports,
+        "warning 0 the queue jobs.fifo was removed from the template, but is not deleted because it holds 1 messages");
     HAS(t.reports, "info 0 the queue Orders was removed from the template, but stays until DeleteQueue deletes it");
 }
 END_TEST
@@ -182,11 +196,14 @@ START_TEST(test_a_changed_route_is_replaced_in_one_step_and_a_duplicate_is_refus
     ck_assert_uint_eq(li_trigger_each(t.engine, NULL, 0, note_id, after), 1);
     ck_assert_uint_eq(li_trigger_each(t.engine, "B", LI_Z, note_id, after), 1);
     ck_assert_str_eq(before, after);
-    ck_assert_int_eq(apply(HEAD FUNCTION("A", "") FUNCTION("B", "")
-                           "  Api: {Type: 'AWS::ApiGatewayV2::Api', Properties: {ProtocolType: HTTP, RouteKey: 'GET /a', Target: !GetAtt A.Arn}}\n"
-                           "  Same: {Type: 'AWS::ApiGatewayV2::Route', Properties: {ApiId: !Ref Api, RouteKey: 'GET /a', Target: !Sub 'integrations/${To}'}}\n"
-                           "  To: {Type: 'AWS::ApiGatewayV2::Integration', Properties: {ApiId: !Ref Api, IntegrationType: AWS_PROXY, "
-                           "IntegrationUri: !GetAtt B.Arn, PayloadFormatVersion: '2.0'}}\n"), LI_E_INVALID);
+    ck_assert_int_eq(
+        apply(HEAD FUNCTION("A", "") FUNCTION(
+            "B",
+            "") "  Api: {Type: 'AWS::ApiGatewayV2::Api', Properties: {ProtocolType: HTTP, RouteKey: 'GET /a', Target: !GetAtt A.Arn}}\n"
+                "  Same: {Type: 'AWS::ApiGatewayV2::Route', Properties: {ApiId: !Ref Api, RouteKey: 'GET /a', Target: !Sub 'integrations/${To}'}}\n"
+                "  To: {Type: 'AWS::ApiGatewayV2::Integration', Properties: {ApiId: !Ref Api, IntegrationType: AWS_PROXY, "
+                "IntegrationUri: !GetAtt B.Arn, PayloadFormatVersion: '2.0'}}\n"),
+        LI_E_INVALID);
 }
 END_TEST
 
@@ -213,7 +230,8 @@ END_TEST
 START_TEST(test_every_failed_resource_is_reported_and_nothing_is_deleted)
 {
     ck_assert_int_eq(apply(HEAD FUNCTION("Old", "")), LI_OK);
-    ck_assert_int_eq(apply(HEAD FUNCTION("A", "Environment: {Variables: {AWS_REGION: a}}") FUNCTION("B", "Environment: {Variables: {AWS_REGION: b}}")),
+    ck_assert_int_eq(apply(HEAD FUNCTION("A", "Environment: {Variables: {AWS_REGION: a}}")
+                               FUNCTION("B", "Environment: {Variables: {AWS_REGION: b}}")),
                      LI_E_INVALID);
     HAS(t.reports, "error 4 A: CreateFunction: ");
     HAS(t.reports, "error 5 B: CreateFunction: ");
@@ -229,7 +247,8 @@ static li_status save(void *self, const char *data, size_t len)
     return LI_OK;
 }
 
-static li_status give_code(void *user, const li_template_call *call, const char *input, li_stack_code *code, li_error *err)
+static li_status give_code(void *user, const li_template_call *call, const char *input, li_stack_code *code,
+                           li_error *err)
 {
     (void)user, (void)call, (void)input, (void)err;
     code->version = t.code_version;
@@ -275,25 +294,29 @@ END_TEST
 
 #define SECRET_ARN "arn:aws:secretsmanager:us-east-1:123456789012:secret:Key-AbCdEf"
 
-static li_status call_service(void *user, const char *service, const char *operation, const char *input, const li_writer *output, li_error *err)
+static li_status call_service(void *user, const char *service, const char *operation, const char *input,
+                              const li_writer *output, li_error *err)
 {
-    const char *response = strcmp(operation, "GetParameter") == 0        ? "{\"Parameter\":{\"Value\":\"a \\\"quoted\\\" colour\"}}"
+    const char *response = strcmp(operation, "GetParameter") == 0
+                               ? "{\"Parameter\":{\"Value\":\"a \\\"quoted\\\" colour\"}}"
                            : strcmp(operation, "GetRandomPassword") == 0 ? "{\"RandomPassword\":\"xyz\"}"
-                           : strcmp(operation, "GetSecretValue") == 0    ? "{\"SecretString\":\"{\\\"password\\\":\\\"xyz\\\"}\"}"
-                                                                         : "{\"ARN\":\"" SECRET_ARN "\"}";
+                           : strcmp(operation, "GetSecretValue") == 0
+                               ? "{\"SecretString\":\"{\\\"password\\\":\\\"xyz\\\"}\"}"
+                               : "{\"ARN\":\"" SECRET_ARN "\"}";
 
     (void)user, (void)err;
     add_line(t.requests, sizeof t.requests, service, operation, input);
     if (t.service_status != LI_OK)
         return t.service_status;
-    return strcmp(operation, "DescribeSecret") == 0 ? LI_E_NOT_FOUND : output->write(output->self, response, strlen(response));
+    return strcmp(operation, "DescribeSecret") == 0 ? LI_E_NOT_FOUND
+                                                    : output->write(output->self, response, strlen(response));
 }
 
-static const char with_services[] = HEAD
-    FUNCTION("F", "Environment: {Variables: {AA: 'is {{resolve:ssm:/colour}}', BB: !Sub '{{resolve:secretsmanager:${Key}:SecretString:password}}', CC: !Ref Key}}")
-    "  Uploads: {Type: 'AWS::S3::Bucket', Properties: {VersioningConfiguration: {Status: Enabled}}}\n"
-    "  Colour: {Type: 'AWS::SSM::Parameter', Properties: {Name: /colour, Type: String, Value: 7}}\n"
-    "  Key: {Type: 'AWS::SecretsManager::Secret', Properties: {GenerateSecretString: {SecretStringTemplate: '{\"user\":\"u\"}', GenerateStringKey: password}}}\n";
+static const char with_services[] = HEAD FUNCTION(
+    "F",
+    "Environment: {Variables: {AA: 'is {{resolve:ssm:/colour}}', BB: !Sub '{{resolve:secretsmanager:${Key}:SecretString:password}}', CC: !Ref Key}}") "  Uploads: {Type: 'AWS::S3::Bucket', Properties: {VersioningConfiguration: {Status: Enabled}}}\n"
+                                                                                                                                                      "  Colour: {Type: 'AWS::SSM::Parameter', Properties: {Name: /colour, Type: String, Value: 7}}\n"
+                                                                                                                                                      "  Key: {Type: 'AWS::SecretsManager::Secret', Properties: {GenerateSecretString: {SecretStringTemplate: '{\"user\":\"u\"}', GenerateStringKey: password}}}\n";
 
 START_TEST(test_buckets_parameters_and_secrets_are_created_once_and_resolved)
 {
@@ -302,8 +325,10 @@ START_TEST(test_buckets_parameters_and_secrets_are_created_once_and_resolved)
     ck_assert_str_eq(t.reports, "");
     HAS(t.requests, "s3 CreateBucket {\"Bucket\":\"uploads\"}\ns3 PutBucketVersioning ");
     HAS(t.requests, "ssm PutParameter {\"Name\":\"/colour\",\"Type\":\"String\",\"Value\":\"7\",\"Overwrite\":false}");
-    HAS(t.requests, "CreateSecret {\"Name\":\"Key\",\"SecretString\":\"{\\\"user\\\":\\\"u\\\",\\\"password\\\":\\\"xyz\\\"}\"}");
-    HAS(get("/2015-03-31/functions/F/configuration"), "{\"AA\":\"is a \\\"quoted\\\" colour\",\"BB\":\"xyz\",\"CC\":\"" SECRET_ARN "\"}");
+    HAS(t.requests,
+        "CreateSecret {\"Name\":\"Key\",\"SecretString\":\"{\\\"user\\\":\\\"u\\\",\\\"password\\\":\\\"xyz\\\"}\"}");
+    HAS(get("/2015-03-31/functions/F/configuration"),
+        "{\"AA\":\"is a \\\"quoted\\\" colour\",\"BB\":\"xyz\",\"CC\":\"" SECRET_ARN "\"}");
     ck_assert_int_eq(apply(with_services), LI_OK);
     ck_assert_str_eq(t.requests, "");
     t.options.flags = LI_APPLY_RECREATE;

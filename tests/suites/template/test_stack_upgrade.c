@@ -4,9 +4,10 @@
 
 #include "support/messaging_help.h"
 
-static const char text[] = "Resources:\n  News: {Type: 'AWS::SNS::Topic'}\n  Raw: {Type: 'AWS::SQS::Queue'}\n"
-                           "  S: {Type: 'AWS::SNS::Subscription', Properties: {TopicArn: !Ref News, Protocol: sqs, Endpoint: !GetAtt Raw.Arn,\n"
-                           "      RawMessageDelivery: true}}\n";
+static const char text[] =
+    "Resources:\n  News: {Type: 'AWS::SNS::Topic'}\n  Raw: {Type: 'AWS::SQS::Queue'}\n"
+    "  S: {Type: 'AWS::SNS::Subscription', Properties: {TopicArn: !Ref News, Protocol: sqs, Endpoint: !GetAtt Raw.Arn,\n"
+    "      RawMessageDelivery: true}}\n";
 
 static li_stack *stack;
 
@@ -33,8 +34,10 @@ START_TEST(test_a_forwarding_function_delivers_its_events_and_is_then_deleted)
     li_api_header event[] = { { li_z("X-Amz-Invocation-Type"), li_z("Event") } };
 
     add_function(w.engine, "to-Raw-raw", keep, NULL);
-    restart();                   /* the function has no handler now, so its event waits */
-    ck_assert_int_eq(ask_with("POST", "/2015-03-31/functions/to-Raw-raw/invocations", event, 1, li_z(quoted("{'Records':[{'Sns':{'Message':'waits'}}]}"))), 202);
+    restart(); /* the function has no handler now, so its event waits */
+    ck_assert_int_eq(ask_with("POST", "/2015-03-31/functions/to-Raw-raw/invocations", event, 1,
+                              li_z(quoted("{'Records':[{'Sns':{'Message':'waits'}}]}"))),
+                     202);
     apply_template();
     advance_s(&w, 120);
     ck_assert_str_eq(bodies("Raw"), "waits ");

@@ -9,8 +9,25 @@
 
 #include "support/api_help.h"
 
-static const char *const types[] = { "AlexaSkill", "Api", "CloudWatchEvent", "CloudWatchLogs", "Cognito", "DocumentDB", "DynamoDB", "EventBridgeRule", "HttpApi",
-                                     "IoTRule", "Kinesis", "MQ", "MSK", "S3", "SNS", "SQS", "Schedule", "ScheduleV2", "SelfManagedKafka" };
+static const char *const types[] = { "AlexaSkill",
+                                     "Api",
+                                     "CloudWatchEvent",
+                                     "CloudWatchLogs",
+                                     "Cognito",
+                                     "DocumentDB",
+                                     "DynamoDB",
+                                     "EventBridgeRule",
+                                     "HttpApi",
+                                     "IoTRule",
+                                     "Kinesis",
+                                     "MQ",
+                                     "MSK",
+                                     "S3",
+                                     "SNS",
+                                     "SQS",
+                                     "Schedule",
+                                     "ScheduleV2",
+                                     "SelfManagedKafka" };
 
 static li_template *read_file(const char *type, const char *more)
 {
@@ -78,8 +95,7 @@ static void list_triggers(li_engine *of, char *out, size_t size)
     ck_assert_int_eq(li_api_new(of, &options, &api), LI_OK);
     ask("GET", "/_lambdainvoke/triggers", "");
     list = cJSON_Parse(got.body);
-    cJSON_ArrayForEach(each, cJSON_GetObjectItem(list, "Triggers"))
-        cJSON_DeleteItemFromObject(each, "Id");
+    cJSON_ArrayForEach(each, cJSON_GetObjectItem(list, "Triggers")) cJSON_DeleteItemFromObject(each, "Id");
     text = cJSON_PrintUnformatted(list);
     snprintf(out, size, "%s", text);
     cJSON_free(text);
@@ -137,13 +153,14 @@ static void make_by_c(li_engine *in, const li_template *read)
         } else if (input) {
             const char *topic = cJSON_GetStringValue(cJSON_GetArrayItem(cJSON_GetObjectItem(input, "Topics"), 0));
 
-            snprintf(source, sizeof source, "%s%s%s", text_in(input, "EventSourceArn").ptr ? text_in(input, "EventSourceArn").ptr : "", topic ? "#" : "",
+            snprintf(source, sizeof source, "%s%s%s",
+                     text_in(input, "EventSourceArn").ptr ? text_in(input, "EventSourceArn").ptr : "", topic ? "#" : "",
                      topic ? topic : "");
-            mapping.source_arn = li_z(source);   /* a topic inside a cluster has its name behind it */
+            mapping.source_arn = li_z(source); /* a topic inside a cluster has its name behind it */
             mapping.function = text_in(input, "FunctionName");
             mapping.batch_size = cJSON_GetObjectItem(input, "BatchSize") ? 5 : 100;
             mapping.position = text_in(input, "StartingPosition").ptr ? LI_POSITION_LATEST : 0;
-            li_mapping_create(in, &mapping, NULL, NULL);         /* what polls elsewhere is refused, by the API, too */
+            li_mapping_create(in, &mapping, NULL, NULL); /* what polls elsewhere is refused, by the API, too */
         }
         cJSON_free(options);
         cJSON_Delete(input);
@@ -174,7 +191,8 @@ Suite *suite_template_events(void)
     Suite *suite = suite_create("template_events");
     TCase *all = tcase_create("all");
 
-    tcase_add_loop_test(all, test_trg_166_trg_207_sam_cloudformation_the_api_and_c_make_equal_triggers, 0, sizeof types / sizeof types[0]);
+    tcase_add_loop_test(all, test_trg_166_trg_207_sam_cloudformation_the_api_and_c_make_equal_triggers, 0,
+                        sizeof types / sizeof types[0]);
     suite_add_tcase(suite, all);
     return suite;
 }

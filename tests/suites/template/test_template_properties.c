@@ -9,7 +9,8 @@ static li_status read_case(const char *properties, const char *rest)
 {
     char template[1200];
 
-    snprintf(template, sizeof template, "Transform: AWS::Serverless-2016-10-31\nParameters: {P: {Type: String%s}}\nResources:\n"
+    snprintf(template, sizeof template,
+             "Transform: AWS::Serverless-2016-10-31\nParameters: {P: {Type: String%s}}\nResources:\n"
              "  F:\n    {Type: 'AWS::Serverless::Function', Properties: {Handler: a.b, Runtime: r,\n     %s}}\n%s",
              strstr(properties, "!Ref P") || strstr(rest, "!Ref P") ? "" : ", Default: p", properties, rest);
     return read_with(template, NULL, 0);
@@ -20,37 +21,58 @@ static li_status read_case(const char *properties, const char *rest)
 
 /* The function's properties, the rest of the template, and how its one warning begins. "": it has none. */
 static const char *const warned[][3] = {
-    { "FileSystemConfigs: [{Arn: a}]", "", "6:6: F: FileSystemConfigs is not supported: no file system is mounted; create " },
+    { "FileSystemConfigs: [{Arn: a}]", "",
+      "6:6: F: FileSystemConfigs is not supported: no file system is mounted; create " },
     { "", "Globals: {Function: {FileSystemConfigs: [{Arn: a}]}}", "7:22: F: FileSystemConfigs is not supported" },
-    { EVENT("HttpApi", "RouteSettings: {ThrottlingRateLimit: 1}"), "", "6:63: F: event E: ThrottlingRateLimit is not supported" },
-    { "", RESOURCE("AWS::Events::Rule", "Targets: [{Id: a, Arn: b, EcsParameters: {a: b}}]"), "8:31: R: EcsParameters is not supported" },
-    { "", RESOURCE("AWS::SQS::Queue", "VisibiltyTimeout: 1"), "8:5: R: the unknown property \"VisibiltyTimeout\" is ignored; did you mean \"VisibilityTimeout\"?" },
-    { "", RESOURCE("AWS::Lambda::Function", "PackageType: Image, Code: {ImageUri: a}"), "7:6: R: container images are not run" },
+    { EVENT("HttpApi", "RouteSettings: {ThrottlingRateLimit: 1}"), "",
+      "6:63: F: event E: ThrottlingRateLimit is not supported" },
+    { "", RESOURCE("AWS::Events::Rule", "Targets: [{Id: a, Arn: b, EcsParameters: {a: b}}]"),
+      "8:31: R: EcsParameters is not supported" },
+    { "", RESOURCE("AWS::SQS::Queue", "VisibiltyTimeout: 1"),
+      "8:5: R: the unknown property \"VisibiltyTimeout\" is ignored; did you mean \"VisibilityTimeout\"?" },
+    { "", RESOURCE("AWS::Lambda::Function", "PackageType: Image, Code: {ImageUri: a}"),
+      "7:6: R: container images are not run" },
     { "Tags: {a: b}, Tracing: Active, VpcConfig: {SubnetIds: [a]}, FileSystemConfigs: !Ref AWS::NoValue", "", "" },
     { "", RESOURCE("AWS::DynamoDB::Table", "TimeToLiveSpecification: {AttributeName: a, Enabled: false}"), "" },
-    { "", RESOURCE("AWS::SQS::Queue", "Other: 1") "  S: {Type: 'AWS::Pipes::Pipe', Condition: C}\nConditions: {C: false}", "8:5: R: the unknown" },
+    { "",
+      RESOURCE("AWS::SQS::Queue", "Other: 1") "  S: {Type: 'AWS::Pipes::Pipe', Condition: C}\nConditions: {C: false}",
+      "8:5: R: the unknown" },
 
-    { "", RESOURCE("AWS::Serverless::StateMachine", "DefinitionUri: a"), "7:3: R: state machines are not run; run it in an emulator" },
-    { "", RESOURCE("AWS::Pipes::Pipe", "Target: !GetAtt F.Arn"), "7:3: R: this AWS::Pipes::Pipe refers to the function F, but pipes are not run; connect" },
-    { "", RESOURCE("Custom::Seed", "ServiceToken: a"), "7:3: R: custom resources are not created; invoke the function directly" },
-    { "", RESOURCE("AWS::Any::Thing", "A: [!Sub '{\"a\": \"${F.Arn}:1\"}']"), "7:3: R: this AWS::Any::Thing refers to the function F, but" },
-    { "", RESOURCE("AWS::Any::Thing", "LambdaName: !Ref F"), "7:3: R: this AWS::Any::Thing refers to the function F, but" },
+    { "", RESOURCE("AWS::Serverless::StateMachine", "DefinitionUri: a"),
+      "7:3: R: state machines are not run; run it in an emulator" },
+    { "", RESOURCE("AWS::Pipes::Pipe", "Target: !GetAtt F.Arn"),
+      "7:3: R: this AWS::Pipes::Pipe refers to the function F, but pipes are not run; connect" },
+    { "", RESOURCE("Custom::Seed", "ServiceToken: a"),
+      "7:3: R: custom resources are not created; invoke the function directly" },
+    { "", RESOURCE("AWS::Any::Thing", "A: [!Sub '{\"a\": \"${F.Arn}:1\"}']"),
+      "7:3: R: this AWS::Any::Thing refers to the function F, but" },
+    { "", RESOURCE("AWS::Any::Thing", "LambdaName: !Ref F"),
+      "7:3: R: this AWS::Any::Thing refers to the function F, but" },
     { "", RESOURCE("AWS::CloudWatch::Alarm", "Dimensions: [{Name: FunctionName, Value: !Ref F}]"), "" },
     { "", RESOURCE("AWS::IAM::Policy", "Resource: !GetAtt F.Arn"), "" },
     { "", RESOURCE("AWS::KinesisFirehose::DeliveryStream", "DeliveryStreamName: a"), "" },
     { "", RESOURCE("Custom::S3AutoDeleteObjects", "ServiceToken: !GetAtt F.Arn"), "" },
     { "", RESOURCE("AWS::EC2::VPC", "") "Outputs: {A: {Value: !GetAtt R.CidrBlock}}", "" },
     { "", "  Fn::Transform: {Name: 'AWS::Include'}\n", "7:18: the resources of Fn::Transform are not created" },
-    { "Description: !GetStackOutput {StackName: a, OutputName: b}", "", "6:19: F: the output of another stack is only available in AWS" },
-    { "", RESOURCE("AWS::Serverless::GraphQLApi", "") "Outputs: {A: {Value: !Sub '${RKey.ApiKey} ${ServerlessUsagePlan}'}}", "" },
+    { "Description: !GetStackOutput {StackName: a, OutputName: b}", "",
+      "6:19: F: the output of another stack is only available in AWS" },
+    { "",
+      RESOURCE("AWS::Serverless::GraphQLApi", "") "Outputs: {A: {Value: !Sub '${RKey.ApiKey} ${ServerlessUsagePlan}'}}",
+      "" },
 
-    { "", RESOURCE("AWS::EC2::VPC", "CidrBlock: !Ref Gone"), "8:16: R: the parameter or resource \"Gone\" is not defined" },
-    { "", "  R: {Type: 'AWS::EC2::VPC', DependsOn: Gone}\n", "7:41: R: the parameter or resource \"Gone\" is not defined" },
-    { "", "Outputs: {A: {Value: !GetAtt Gone.Arn}}", "7:22: output A: the parameter or resource \"Gone\" is not defined" },
+    { "", RESOURCE("AWS::EC2::VPC", "CidrBlock: !Ref Gone"),
+      "8:16: R: the parameter or resource \"Gone\" is not defined" },
+    { "", "  R: {Type: 'AWS::EC2::VPC', DependsOn: Gone}\n",
+      "7:41: R: the parameter or resource \"Gone\" is not defined" },
+    { "", "Outputs: {A: {Value: !GetAtt Gone.Arn}}",
+      "7:22: output A: the parameter or resource \"Gone\" is not defined" },
     { "Role: !GetAtt Gone.Arn", "", "6:12: F: the parameter or resource \"Gone\" is not defined" },
-    { "VpcConfig: {SubnetIds: [!Ref P]}", "", "2:17: parameter P: it has no Default and no value, but nothing that runs here needs one" },
-    { "", RESOURCE("AWS::SecretsManager::Secret", "SecretString: !Ref P"), "2:17: parameter P: it has no Default and no value, but" },
-    { "", "  R: {Type: 'AWS::EC2::VPC', Condition: C}\nConditions: {C: !Equals [!Ref P, a]}", "2:17: parameter P: it has no Default and no value, but" },
+    { "VpcConfig: {SubnetIds: [!Ref P]}", "",
+      "2:17: parameter P: it has no Default and no value, but nothing that runs here needs one" },
+    { "", RESOURCE("AWS::SecretsManager::Secret", "SecretString: !Ref P"),
+      "2:17: parameter P: it has no Default and no value, but" },
+    { "", "  R: {Type: 'AWS::EC2::VPC', Condition: C}\nConditions: {C: !Equals [!Ref P, a]}",
+      "2:17: parameter P: it has no Default and no value, but" },
 };
 
 START_TEST(test_what_is_ignored_gets_one_warning_unless_it_is_harmless)
@@ -65,7 +87,8 @@ END_TEST
 
 static const char *const refused[][3] = {
     { "Description: !Ref Gone", "", "6:19: F: the parameter or resource \"Gone\" is not defined\n" },
-    { "Role: !Ref P, Description: !Ref P", "", "2:17: parameter P: it has no Default and no value; pass --parameter P=VALUE\n" },
+    { "Role: !Ref P, Description: !Ref P", "",
+      "2:17: parameter P: it has no Default and no value; pass --parameter P=VALUE\n" },
     { "Role: !If [C, a, b], Description: !If [C, a, b]", "Conditions: {C: !Equals [!Ref P, a]}",
       "2:17: parameter P: it has no Default and no value; pass --parameter P=VALUE\n" },
 };
@@ -80,7 +103,8 @@ END_TEST
 
 START_TEST(test_a_dead_letter_queue_is_created_before_its_function)
 {
-    ck_assert_int_eq(read_case("DeadLetterQueue: {Type: SQS, TargetArn: !GetAtt R.Arn}", RESOURCE("AWS::SQS::Queue", "")), LI_OK);
+    ck_assert_int_eq(
+        read_case("DeadLetterQueue: {Type: SQS, TargetArn: !GetAtt R.Arn}", RESOURCE("AWS::SQS::Queue", "")), LI_OK);
     ck_assert_str_eq(li_template_get_call(last, 0)->name, "CreateQueue");
 }
 END_TEST
@@ -104,18 +128,26 @@ END_TEST
 /* The function's properties, the rest of the template, a call, and a part of its input. */
 static const char *const applied[][4] = {
     { "LoggingConfig: {LogFormat: JSON}", "", "CreateFunction", "\"LoggingConfig\":{\"LogFormat\":\"JSON\"}" },
-    { "RecursiveLoop: Allow", "", "PutFunctionRecursionConfig", "{\"FunctionName\":\"F\",\"RecursiveLoop\":\"Allow\"}" },
+    { "RecursiveLoop: Allow", "", "PutFunctionRecursionConfig",
+      "{\"FunctionName\":\"F\",\"RecursiveLoop\":\"Allow\"}" },
     { EVENT("Schedule", "Schedule: rate(1 day), " RETRIES), "", "AddTrigger", OPTIONS },
     { EVENT("ScheduleV2", "ScheduleExpression: rate(1 day), " RETRIES), "", "AddTrigger", OPTIONS },
     { "", RESOURCE("AWS::Events::Rule", "Targets: [{Arn: !GetAtt F.Arn, " RETRIES "}]"), "AddTrigger", OPTIONS },
     { "", RESOURCE("AWS::Scheduler::Schedule", "Target: {Arn: !GetAtt F.Arn, " RETRIES "}"), "AddTrigger", OPTIONS },
-    { "", RESOURCE("AWS::ElasticLoadBalancingV2::TargetGroup", "Targets: [{Id: !GetAtt F.Arn}], HealthCheckEnabled: true, Matcher: {HttpCode: 204},"
-                   " HealthCheckIntervalSeconds: '40', TargetGroupAttributes: [{Key: lambda.multi_value_headers.enabled, Value: 'true'}]"),
+    { "",
+      RESOURCE(
+          "AWS::ElasticLoadBalancingV2::TargetGroup",
+          "Targets: [{Id: !GetAtt F.Arn}], HealthCheckEnabled: true, Matcher: {HttpCode: 204},"
+          " HealthCheckIntervalSeconds: '40', TargetGroupAttributes: [{Key: lambda.multi_value_headers.enabled, Value: 'true'}]"),
       "AddTrigger", "\"multiValueHeaders\":true,\"healthCheck\":true,\"healthMatcher\":\"204\",\"healthInterval\":40" },
-    { "", RESOURCE("AWS::ApiGateway::RestApi", "Body: {paths: {/: {get: {x-amazon-apigateway-integration: {type: aws, uri: !GetAtt F.Arn,"
-                   " requestTemplates: {a/b: '${AWS::Partition}:${AWS::Region}:${AWS::AccountId}:${x}'}}}}}}"),
+    { "",
+      RESOURCE("AWS::ApiGateway::RestApi",
+               "Body: {paths: {/: {get: {x-amazon-apigateway-integration: {type: aws, uri: !GetAtt F.Arn,"
+               " requestTemplates: {a/b: '${AWS::Partition}:${AWS::Region}:${AWS::AccountId}:${x}'}}}}}}"),
       "AddTrigger", "\"aws:us-east-1:000000000000:${x}\"" },
-    { "", RESOURCE("AWS::Lambda::Alias", "FunctionName: !Ref F, Name: a, ProvisionedConcurrencyConfig: {ProvisionedConcurrentExecutions: 2}"),
+    { "",
+      RESOURCE("AWS::Lambda::Alias",
+               "FunctionName: !Ref F, Name: a, ProvisionedConcurrencyConfig: {ProvisionedConcurrentExecutions: 2}"),
       "PutProvisionedConcurrencyConfig", "\"Qualifier\":\"a\",\"ProvisionedConcurrentExecutions\":2" },
 };
 

@@ -13,7 +13,8 @@ static int is_direct(const li_trigger *t)
     return lii_option_text(t, "reply").len > 0;
 }
 
-static li_status direct(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out, lii_direct_done done, void *user)
+static li_status direct(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out, lii_direct_done done,
+                        void *user)
 {
     (void)o;
     ck_assert(lii_slice_is(event, "{\"source\":\"s\"}"));
@@ -34,10 +35,21 @@ static void open_world(void)
     static const lii_service_retry retry = { &phase, 1, 0, 0, 0 };
     static const lii_kind_code code = { .is_direct = is_direct, .direct = direct };
     static const lii_field fields[] = { { .name = "reply", .label = "Reply", .max = 100 },
-                                        { .name = "invocationType", .label = "Type", .max = 100 }, { .name = NULL } };
-    static const lii_trigger_kind kind = { .name = "own", .label = "Own", .principal = "own.amazonaws.com", .source_arn = "", .type = LI_EVENT,
-                                           .flags = LII_KIND_TYPED | LII_KIND_ASKS, .retries = "", .fields = fields, .members = "source:s!",
-                                           .shape = "", .options_example = "", .retry = &retry, .code = &code };
+                                        { .name = "invocationType", .label = "Type", .max = 100 },
+                                        { .name = NULL } };
+    static const lii_trigger_kind kind = { .name = "own",
+                                           .label = "Own",
+                                           .principal = "own.amazonaws.com",
+                                           .source_arn = "",
+                                           .type = LI_EVENT,
+                                           .flags = LII_KIND_TYPED | LII_KIND_ASKS,
+                                           .retries = "",
+                                           .fields = fields,
+                                           .members = "source:s!",
+                                           .shape = "",
+                                           .options_example = "",
+                                           .retry = &retry,
+                                           .code = &code };
     static const lii_trigger_kind *const rows[] = { &kind };
     static const li_trigger_kinds kinds = { .n = 1, .rows = rows };
 

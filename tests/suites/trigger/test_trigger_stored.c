@@ -176,8 +176,8 @@ static li_trigger_info check_trigger(const char *id, const char *options)
     li_trigger_info info = { 0 };
 
     ck_assert_int_eq(li_trigger_get(w.engine, id, LI_Z, copy_trigger, &info, NULL), LI_OK);
-    ck_assert_msg(info.options_len == strlen(options) && memcmp(info.options, options, info.options_len) == 0, "%s has %.*s", id,
-                  (int)info.options_len, info.options);
+    ck_assert_msg(info.options_len == strlen(options) && memcmp(info.options, options, info.options_len) == 0,
+                  "%s has %.*s", id, (int)info.options_len, info.options);
     return info;
 }
 
@@ -218,7 +218,7 @@ START_TEST(test_trg_163_a_trigger_put_in_the_same_words_goes_on_and_in_others_is
     advance_s(&w, 180);
     put("schedule", "t", MINUTES(2));
     ck_assert_uint_eq(check_trigger("t", MINUTES(2)).deliveries, 1);
-    advance_s(&w, 60);                   /* the grid is that of before */
+    advance_s(&w, 60); /* the grid is that of before */
     ck_assert_int_eq(runs.runs, 2);
     put("schedule", "t", MINUTES(3));
     info = check_trigger("t", MINUTES(3));
@@ -241,23 +241,23 @@ START_TEST(test_rel_20_what_was_changed_of_a_trigger_stays_unless_the_program_sa
     stored_new();
     live(NULL, 1);
     put("schedule", "t", MINUTES(2));
-    add("schedule", "u", MINUTES(2));        /* as a program of 0.1 does */
+    add("schedule", "u", MINUTES(2)); /* as a program of 0.1 does */
     update("t", MINUTES(5));
     update("u", MINUTES(5));
     ck_assert_int_eq(li_trigger_set_enabled(w.engine, "t", LI_Z, 0, NULL), LI_OK);
     new_life();
-    new_life();                              /* also when it was not put between */
+    new_life(); /* also when it was not put between */
     stored_now.writes_left = 0;
     put("schedule", "t", MINUTES(2));
     put("schedule", "u", MINUTES(2));
     stored_now.writes_left = -1;
     ck_assert_int_eq(check_trigger("t", MINUTES(5)).is_enabled, 0);
     check_trigger("u", MINUTES(5));
-    put("schedule", "t", MINUTES(2));        /* again in one life: all of it, as with functions */
+    put("schedule", "t", MINUTES(2)); /* again in one life: all of it, as with functions */
     ck_assert_int_eq(check_trigger("t", MINUTES(2)).is_enabled, 1);
     update("t", MINUTES(5));
     new_life();
-    put("schedule", "t", MINUTES(3));        /* the program has changed */
+    put("schedule", "t", MINUTES(3)); /* the program has changed */
     check_trigger("t", MINUTES(3));
     world_free(&w);
     stored_end();
@@ -299,7 +299,8 @@ static struct {
     void *user;
 } late;
 
-static li_status late_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user, li_error *err)
+static li_status late_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
+                          li_error *err)
 {
     late.done = done;
     late.user = user;
@@ -361,7 +362,9 @@ static void read_line(void *user, const li_journal_line *line)
 
 START_TEST(test_trg_9_an_event_that_is_accepted_at_the_end_of_the_engine_finds_its_trigger)
 {
-    static const li_allocator_ops spoil_ops = { sizeof spoil_ops, 1, 0, "spoil", spoil_alloc, spoil_realloc, spoil_free };
+    static const li_allocator_ops spoil_ops = {
+        sizeof spoil_ops, 1, 0, "spoil", spoil_alloc, spoil_realloc, spoil_free
+    };
     li_allocator allocator = { &spoil_ops, NULL };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     int n = 0;
@@ -380,7 +383,8 @@ START_TEST(test_trg_9_an_event_that_is_accepted_at_the_end_of_the_engine_finds_i
     add_function(w.engine, "f", scripted, &runs);
     add("custom", "t", "{\"source\":\"s\"}");
     ck_assert_int_eq(li_journal_listen(w.engine, read_line, &n), LI_OK);
-    ck_assert_int_eq(li_trigger_occur(w.engine, "custom", LI_Z, "{\"source\":\"s\",\"detail\":1}", LI_Z, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_trigger_occur(w.engine, "custom", LI_Z, "{\"source\":\"s\",\"detail\":1}", LI_Z, NULL, NULL),
+                     LI_OK);
     ck_assert_int_eq(n, 0);
     ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
     ck_assert_int_eq(n, 1);
@@ -390,8 +394,9 @@ END_TEST
 /* Patterns of names are newer than some stores: what stands there goes on, and can be looked at and removed. */
 START_TEST(test_trg_196_a_stored_trigger_is_not_refused_by_a_rule_that_came_later)
 {
-    static const char text[] = "{\"kind\":\"s3\",\"function\":\"f\",\"enabled\":true,\"sequence\":1,\"created_ms\":1,\"options\":"
-                               "{\"bucket\":\"uploads \",\"events\":[\"s3:ObjectCreated:*\"],\"recursiveAck\":true}}";
+    static const char text[] =
+        "{\"kind\":\"s3\",\"function\":\"f\",\"enabled\":true,\"sequence\":1,\"created_ms\":1,\"options\":"
+        "{\"bucket\":\"uploads \",\"events\":[\"s3:ObjectCreated:*\"],\"recursiveAck\":true}}";
     li_store_change row = { { "trigger", 7 }, { "t", 1 }, { text, sizeof text - 1 }, 0, 0 };
 
     stored_new();
