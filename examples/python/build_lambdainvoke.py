@@ -15,9 +15,18 @@ SOURCES = ["single/lambdainvoke.c", "single/lambdainvoke-api.c", "single/lambdai
 PACKAGES = ["libcjson", "yaml-0.1"]
 # `make wheel-source` puts cJSON and libyaml beside this file. Otherwise the system's are used.
 IS_BUNDLED = (HERE / "third-party").is_dir()
-BUNDLED_SOURCES = ["third-party/cjson/cJSON.c", *(f"third-party/libyaml/src/{name}.c" for name in ("api", "parser", "reader", "scanner"))]
-BUNDLED_FLAGS = ["-Ithird-party/cjson", "-Ithird-party/libyaml/include", "-Ithird-party/libyaml/src", "-DCJSON_HIDE_SYMBOLS", "-DYAML_DECLARE_STATIC",
-                 "-DHAVE_CONFIG_H"]
+BUNDLED_SOURCES = [
+    "third-party/cjson/cJSON.c",
+    *(f"third-party/libyaml/src/{name}.c" for name in ("api", "parser", "reader", "scanner")),
+]
+BUNDLED_FLAGS = [
+    "-Ithird-party/cjson",
+    "-Ithird-party/libyaml/include",
+    "-Ithird-party/libyaml/src",
+    "-DCJSON_HIDE_SYMBOLS",
+    "-DYAML_DECLARE_STATIC",
+    "-DHAVE_CONFIG_H",
+]
 LINKER_FLAGS = {
     "darwin": ["-Wl,-dead_strip", "-Wl,-exported_symbol,_PyInit__lambdainvoke"],
     "win32": ["-Wl,--gc-sections", "-s", "-static", "-pthread"],
@@ -50,13 +59,17 @@ def package_flags(which: str) -> list[str]:
     if IS_BUNDLED:
         return BUNDLED_FLAGS if which == "--cflags" else []
     try:
-        return shlex.split(subprocess.run(["pkg-config", which, *PACKAGES], capture_output=True, text=True, check=True).stdout)
+        return shlex.split(
+            subprocess.run(["pkg-config", which, *PACKAGES], capture_output=True, text=True, check=True).stdout
+        )
     except (FileNotFoundError, subprocess.CalledProcessError):
-        sys.exit("lambdainvoke: building needs pkg-config, cJSON and libyaml. Install a wheel, which needs none of them, or run:\n"
-                 "  Debian, Ubuntu:  apt install pkg-config libcjson-dev libyaml-dev\n"
-                 "  Alpine:          apk add pkgconf cjson-dev yaml-dev\n"
-                 "  macOS:           brew install pkgconf cjson libyaml\n"
-                 "  Windows (MSYS2): pacman -S mingw-w64-ucrt-x86_64-{gcc,pkgconf,cjson,libyaml}")
+        sys.exit(
+            "lambdainvoke: building needs pkg-config, cJSON and libyaml. Install a wheel, which needs none of them, or run:\n"
+            "  Debian, Ubuntu:  apt install pkg-config libcjson-dev libyaml-dev\n"
+            "  Alpine:          apk add pkgconf cjson-dev yaml-dev\n"
+            "  macOS:           brew install pkgconf cjson libyaml\n"
+            "  Windows (MSYS2): pacman -S mingw-w64-ucrt-x86_64-{gcc,pkgconf,cjson,libyaml}"
+        )
 
 
 def declarations(header: str) -> str:
@@ -70,16 +83,25 @@ def declarations(header: str) -> str:
     try:
         text = subprocess.run(
             [*compiler, "-E", "-P", "-undef", "-x", "c", "-DLI_API=", "-DUINT64_C(x)=x", "-DINT64_C(x)=x", "-"],
-            input=header, capture_output=True, encoding="utf-8", check=True,
+            input=header,
+            capture_output=True,
+            encoding="utf-8",
+            check=True,
         ).stdout
     except FileNotFoundError:
-        sys.exit(f"lambdainvoke: there is no compiler ({compiler[0]}). Install one, or a wheel of lambdainvoke, which needs none.")
+        sys.exit(
+            f"lambdainvoke: there is no compiler ({compiler[0]}). Install one, or a wheel of lambdainvoke, which needs none."
+        )
     text = re.sub(r"__attribute__\s*\(\(.*?\)\)", "", text)
     for source in SOURCES:
         here.update(re.findall(r"^\w[\w *]*?\b(li_\w+)\(", (HERE / source).read_text("utf-8"), re.M))
-    text = re.sub(r"^[ \t]*\w[^;{}()]*?\b(li_\w+)\([^;{}]*\);", lambda m: m[0] if m[1] in here else "", text, flags=re.M)
+    text = re.sub(
+        r"^[ \t]*\w[^;{}()]*?\b(li_\w+)\([^;{}]*\);", lambda m: m[0] if m[1] in here else "", text, flags=re.M
+    )
     return (
-        "typedef ... pthread_cond_t;\ntypedef ... pthread_mutex_t;\n" + text + CALLBACKS
+        "typedef ... pthread_cond_t;\ntypedef ... pthread_mutex_t;\n"
+        + text
+        + CALLBACKS
         + "".join(f"#define {name} ...\n" for name in dict.fromkeys(numbers) if not name.endswith("_INIT"))
     )
 
@@ -92,7 +114,13 @@ ffi.set_source(
     define_macros=[("LII_HAVE_YAML", "1"), ("LII_WITHOUT_EXECUTOR", "1")],
     sources=SOURCES + (BUNDLED_SOURCES if IS_BUNDLED else []),
     include_dirs=["single"],
-    extra_compile_args=["-g0", "-fvisibility=hidden", "-ffunction-sections", "-fdata-sections", *package_flags("--cflags")],
+    extra_compile_args=[
+        "-g0",
+        "-fvisibility=hidden",
+        "-ffunction-sections",
+        "-fdata-sections",
+        *package_flags("--cflags"),
+    ],
     extra_link_args=[*LINKER_FLAGS, *package_flags("--libs")],
     libraries=["m"],
     py_limited_api=True,

@@ -9,6 +9,7 @@ collect_ignore = ["project"]
 @pytest.fixture
 def save(tmp_path):
     """save({"src/app.py": text}) writes files, and returns their folder."""
+
     def write(files):
         for name, text in files.items():
             (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

@@ -25,7 +25,10 @@ def app(lambda_engine: Engine) -> Iterator[App]:
 def test_an_order_passes_both_queues(app: App) -> None:
     app.queues["Incoming"].send({"id": "7"})
     app.settle()
-    assert boto3.resource("dynamodb").Table(app["Orders"].name).get_item(Key={"id": "7"})["Item"] == {"id": "7", "stage": "test"}
+    assert boto3.resource("dynamodb").Table(app["Orders"].name).get_item(Key={"id": "7"})["Item"] == {
+        "id": "7",
+        "stage": "test",
+    }
     assert [run.function for run in app.runs] == ["Intake", "Worker"]
 
 
@@ -81,8 +84,11 @@ def test_bisect(lambda_engine: Engine) -> None:
 
 def test_fan_out(lambda_engine: Engine) -> None:
     def handler(event: dict[str, Any], context: Context) -> None:
-        boto3.client("sns").publish(TopicArn=os.environ["TOPIC"], Message=json.dumps(event),
-                                    MessageAttributes={"region": {"DataType": "String", "StringValue": event["region"]}})
+        boto3.client("sns").publish(
+            TopicArn=os.environ["TOPIC"],
+            Message=json.dumps(event),
+            MessageAttributes={"region": {"DataType": "String", "StringValue": event["region"]}},
+        )
 
     topic, eu = lambda_engine.topic("orders"), lambda_engine.queue("eu")
     topic.subscribe(eu, filter={"region": ["eu"]}, raw=True)

@@ -14,12 +14,15 @@ def echo(event, context):
     return event
 
 
-@pytest.mark.parametrize("handler, said", [
-    (lambda event: event, r"takes \(event, context\), and .* takes \(event\)"),
-    (lambda event, context, more: event, r"takes \(event, context, more\)"),
-    (None, "not NoneType"),
-    ("app.handler", "not str"),
-])
+@pytest.mark.parametrize(
+    "handler, said",
+    [
+        (lambda event: event, r"takes \(event, context\), and .* takes \(event\)"),
+        (lambda event, context, more: event, r"takes \(event, context, more\)"),
+        (None, "not NoneType"),
+        ("app.handler", "not str"),
+    ],
+)
 def test_a_handler_of_another_shape_is_refused(lambda_engine, handler, said):
     with pytest.raises(TypeError, match=said):
         lambda_engine.function("orders", handler)
@@ -57,19 +60,26 @@ def cycle():
     return value
 
 
-@pytest.mark.parametrize("answer, said", [
-    ({1, 2}, "set is not JSON serializable"),
-    (float("nan"), "not JSON compliant"),
-    (cycle(), "Circular reference"),
-    ("\ud83d", r"half a surrogate pair, U\+D83D"),
-    (b"bytes", "bytes is not JSON serializable"),
-])
+@pytest.mark.parametrize(
+    "answer, said",
+    [
+        ({1, 2}, "set is not JSON serializable"),
+        (float("nan"), "not JSON compliant"),
+        (cycle(), "Circular reference"),
+        ("\ud83d", r"half a surrogate pair, U\+D83D"),
+        (b"bytes", "bytes is not JSON serializable"),
+    ],
+)
 def test_what_is_no_json(lambda_engine, answer, said):
     function = lambda_engine.function("orders", lambda event, context: answer)
     with pytest.raises(FunctionError, match=said) as caught:
         function.invoke()
     assert caught.value.document["errorType"] == "Runtime.MarshalError"
-    for give in (function.invoke, function.send, lambda_engine.queue("q").send if isinstance(answer, (set, bytes)) else function.call):
+    for give in (
+        function.invoke,
+        function.send,
+        lambda_engine.queue("q").send if isinstance(answer, (set, bytes)) else function.call,
+    ):
         with pytest.raises(Error, match=said) as refused:
             give(answer)
         assert refused.value.status == "LI_E_JSON"
@@ -78,7 +88,10 @@ def test_what_is_no_json(lambda_engine, answer, said):
 def test_exit_ends_the_runtime(lambda_engine):
     with pytest.raises(FunctionError) as caught:
         lambda_engine.function("orders", lambda event, context: sys.exit(3)).invoke()
-    assert caught.value.document["errorType"] == "Runtime.ExitError" and "exit status 3" in caught.value.document["errorMessage"]
+    assert (
+        caught.value.document["errorType"] == "Runtime.ExitError"
+        and "exit status 3" in caught.value.document["errorMessage"]
+    )
 
 
 def test_seven_megabytes(lambda_engine):
@@ -97,8 +110,16 @@ def test_calls_after_close_say_so():
     event = function.send()
     engine.close()
     engine.close()
-    for call in (function.invoke, function.send, lambda: queue.messages, lambda: queue.send(1), engine.advance, lambda: event.state,
-                 lambda: engine.function("b", echo), lambda: engine.now):
+    for call in (
+        function.invoke,
+        function.send,
+        lambda: queue.messages,
+        lambda: queue.send(1),
+        engine.advance,
+        lambda: event.state,
+        lambda: engine.function("b", echo),
+        lambda: engine.now,
+    ):
         with pytest.raises(Error, match="closed") as refused:
             call()
         assert refused.value.status == "LI_E_CLOSED"
@@ -160,14 +181,17 @@ def test_a_number_out_of_range_is_named(lambda_engine):
 
 
 def test_a_queue_is_not_its_name(lambda_engine):
-    for call in (lambda: lambda_engine.function("orders", echo).on_queue("inbox"), lambda: lambda_engine.queue("inbox", dead_letter="dead")):
+    for call in (
+        lambda: lambda_engine.function("orders", echo).on_queue("inbox"),
+        lambda: lambda_engine.queue("inbox", dead_letter="dead"),
+    ):
         with pytest.raises(TypeError, match=r"is what engine.queue\(\) gives, not '"):
             call()
 
 
 def test_a_failure_shows_the_lines_of_the_test_and_of_the_handler(lambda_engine):
     def handler(event, context):
-        return event["order"]   # there is none
+        return event["order"]  # there is none
 
     with pytest.raises(FunctionError) as caught:
         lambda_engine.function("orders", handler).invoke()
@@ -188,7 +212,7 @@ def test_two_thousand_engines_do_not_grow():
     live(200)
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     live(2000)
-    assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 4096   # KB
+    assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 4096  # KB
 
 
 def test_a_handler_on_a_worker_at_the_end_of_the_interpreter():

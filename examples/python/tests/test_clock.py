@@ -23,8 +23,17 @@ def run(engine, handler, timeout=900):
 
 def test_all_clocks_move_with_a_sleep(lambda_engine):
     def read():
-        return [time.time(), imported_time(), time.time_ns() / 1e9, datetime.datetime.now(datetime.UTC).timestamp(), imported_datetime.now().timestamp(),
-                time.monotonic(), monotonic(), time.monotonic_ns() / 1e9, time.perf_counter()]
+        return [
+            time.time(),
+            imported_time(),
+            time.time_ns() / 1e9,
+            datetime.datetime.now(datetime.UTC).timestamp(),
+            imported_datetime.now().timestamp(),
+            time.monotonic(),
+            monotonic(),
+            time.monotonic_ns() / 1e9,
+            time.perf_counter(),
+        ]
 
     def handler():
         before = read()
@@ -34,7 +43,9 @@ def test_all_clocks_move_with_a_sleep(lambda_engine):
     real_start, real_uptime = time.time(), time.monotonic()
     lambda_engine.advance(days=1)
     assert run(lambda_engine, handler).payload == [[START + 86400] * 5, [90] * 9]
-    assert abs(time.time() - real_start - (time.monotonic() - real_uptime)) < 60 and time.monotonic() - real_uptime < 86400
+    assert (
+        abs(time.time() - real_start - (time.monotonic() - real_uptime)) < 60 and time.monotonic() - real_uptime < 86400
+    )
 
 
 def test_a_sleep_that_another_module_has_bound_is_virtual(lambda_engine):
@@ -100,7 +111,9 @@ def test_timed_waits_of_the_standard_library_end(lambda_engine):
     def handler():
         with pytest.raises(queue.Empty):
             queue.Queue().get(timeout=0.01)
-        return subprocess.run([sys.executable, "-c", "print(1)"], capture_output=True, text=True, timeout=600, check=True).stdout
+        return subprocess.run(
+            [sys.executable, "-c", "print(1)"], capture_output=True, text=True, timeout=600, check=True
+        ).stdout
 
     call = run(lambda_engine, handler, timeout=1)
     assert (call.payload, call.duration_ms) == ("1\n", 0)
@@ -119,6 +132,7 @@ def test_asyncio_run_inside_a_handler_uses_virtual_time(lambda_engine):
 def test_an_async_handler_sees_the_clock_and_its_own_variables(lambda_engine):
     async def handler(event, context):
         import os
+
         await asyncio.sleep(event["s"])
         time.sleep(1)
         return [os.environ["WHO"], time.time() - START]
@@ -142,7 +156,9 @@ def test_the_tests_own_time_travel_takes_precedence(lambda_engine):
 
 
 def test_a_called_function_uses_the_time_of_its_caller(lambda_engine):
-    inner = lambda_engine.function("inner", lambda event, context: (time.sleep(event), time.time() - START)[1], timeout=5)
+    inner = lambda_engine.function(
+        "inner", lambda event, context: (time.sleep(event), time.time() - START)[1], timeout=5
+    )
 
     def handler():
         time.sleep(1)

@@ -34,11 +34,24 @@ def ignore(event, context):
 def test_the_report_of_a_failed_test_has_tracebacks_output_and_a_timeline(pytester):
     pytester.makepyfile(FAILING)
     result = pytester.runpytest_subprocess("-p", "no:cacheprovider")
-    result.stdout.fnmatch_lines([
-        "*lambdainvoke*", "worker failed at 0:00:00, and 1 more times in the same way", "  Event: *", "*line 3, in handler", "*return 1 / 0",
-        "*ZeroDivisionError: division by zero", "  Output:", "    about to divide", "Timeline*", "*0:00:00  The test sends job\\x1b[[]2J to jobs",
-        "*0:00:00  worker (cold start) failed: ZeroDivisionError*", "*0:00:30  worker failed: ZeroDivisionError*", "*test_another_one*",
-        "*fine (cold start) returned 1"])
+    result.stdout.fnmatch_lines(
+        [
+            "*lambdainvoke*",
+            "worker failed at 0:00:00, and 1 more times in the same way",
+            "  Event: *",
+            "*line 3, in handler",
+            "*return 1 / 0",
+            "*ZeroDivisionError: division by zero",
+            "  Output:",
+            "    about to divide",
+            "Timeline*",
+            "*0:00:00  The test sends job\\x1b[[]2J to jobs",
+            "*0:00:00  worker (cold start) failed: ZeroDivisionError*",
+            "*0:00:30  worker failed: ZeroDivisionError*",
+            "*test_another_one*",
+            "*fine (cold start) returned 1",
+        ]
+    )
     assert result.stdout.str().count("worker (cold start)") == 1 and "executor.py" not in result.stdout.str()
 
 
@@ -50,7 +63,9 @@ def test_without_pytest_the_report_is_a_note_of_the_exception(monkeypatch):
 
 
 def test_the_timeline_has_failures_that_no_handler_knows_of(lambda_engine):
-    lambda_engine.function("web", lambda event, context: "no status").on("apigw-rest", apiId="shop", method="GET", path="/a")
+    lambda_engine.function("web", lambda event, context: "no status").on(
+        "apigw-rest", apiId="shop", method="GET", path="/a"
+    )
     lambda_engine.occur("apigw-rest", method="GET", target="/a")
     lambda_engine.faults({"do": "crash"})
     lambda_engine.functions["web"].call()
@@ -87,8 +102,17 @@ with Engine() as engine:
     print(f.invoke({"secret": 41}), repr(f.runs[0].log))
     f.invoke()
 """
-    done = subprocess.run([sys.executable, "-c", program], input="p event['secret'] + 1\nprint('typed')\nc\nq\n", capture_output=True, text=True, check=False)
-    assert "(Pdb) 42\n(Pdb) typed\n(Pdb) {'secret': 41} 'logged\\n'" in done.stdout and done.stderr.count("FunctionError") == 0
+    done = subprocess.run(
+        [sys.executable, "-c", program],
+        input="p event['secret'] + 1\nprint('typed')\nc\nq\n",
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert (
+        "(Pdb) 42\n(Pdb) typed\n(Pdb) {'secret': 41} 'logged\\n'" in done.stdout
+        and done.stderr.count("FunctionError") == 0
+    )
 
 
 def test_a_message_that_always_fails_ends_settle_with_the_failure(lambda_engine):
@@ -102,7 +126,9 @@ def test_a_message_that_always_fails_ends_settle_with_the_failure(lambda_engine)
 def test_functions_that_feed_each_other_are_named(lambda_engine):
     streams = {name: lambda_engine.table_stream(name) for name in ("ping", "pong")}
     for name, other in (("ping", "pong"), ("pong", "ping")):
-        lambda_engine.function(name, lambda event, context, other=other: streams[other].insert({"id": "x"})).on_stream(streams[name])
+        lambda_engine.function(name, lambda event, context, other=other: streams[other].insert({"id": "x"})).on_stream(
+            streams[name]
+        )
     streams["ping"].insert({"id": "x"})
     with pytest.raises(Error, match=r"(?s)after 5010 runs.*ping has run 2506.*pong has run 2505"):
         lambda_engine.settle()
@@ -111,7 +137,9 @@ def test_functions_that_feed_each_other_are_named(lambda_engine):
 def test_a_loop_that_lambda_stops_is_reported(lambda_engine):
     queue = lambda_engine.queue("q")
     sqs = boto3.client("sqs")
-    lambda_engine.function("again", lambda event, context: sqs.send_message(QueueUrl=queue.url, MessageBody="m")).on_queue(queue)
+    lambda_engine.function(
+        "again", lambda event, context: sqs.send_message(QueueUrl=queue.url, MessageBody="m")
+    ).on_queue(queue)
     queue.send("m")
     with pytest.raises(Error, match=r"(?s)recursive loop.*again has run 16 times"):
         lambda_engine.settle()
@@ -127,7 +155,10 @@ def test_a_function_that_is_never_invoked_ends_settle(lambda_engine):
 
 def test_a_large_input_and_a_schedule_are_no_loop(lambda_engine):
     queue = lambda_engine.queue("q")
-    worker, tick = lambda_engine.function("worker", ignore).on_queue(queue, batch=1), lambda_engine.function("tick", ignore).on_schedule("rate(1 minute)")
+    worker, tick = (
+        lambda_engine.function("worker", ignore).on_queue(queue, batch=1),
+        lambda_engine.function("tick", ignore).on_schedule("rate(1 minute)"),
+    )
     queue.send(*range(6000))
     lambda_engine.settle()
     assert (len(worker.runs), len(tick.runs)) == (6000, 0)

@@ -27,7 +27,12 @@ def ignore(event, context):
 
 @pytest.fixture
 def app(lambda_engine):
-    return lambda_engine.load(PROJECT, parameters={"Stage": "test"}, handlers={"Worker": lambda event, context: os.environ["STAGE"]}, env={"STAGE": "own"})
+    return lambda_engine.load(
+        PROJECT,
+        parameters={"Stage": "test"},
+        handlers={"Worker": lambda event, context: os.environ["STAGE"]},
+        env={"STAGE": "own"},
+    )
 
 
 def test_a_fake_replaces_a_function_and_nothing_needs_moto(app):
@@ -52,10 +57,19 @@ def test_wrong_names_list_the_valid_ones(app, lambda_engine):
         (lambda: app.http.get("orders"), "must begin with a slash"),
         (lambda: app.http.get("/orders").headers["etag"], "no header 'etag'.* content-type"),
         (lambda: lambda_engine.table_stream("t", view="ALL"), "KEYS_ONLY, NEW_AND_OLD_IMAGES"),
-        (lambda: lambda_engine.function("f", ignore, durable={"Timeout": 1}), "ExecutionTimeout, RetentionPeriodInDays"),
-        (lambda: lambda_engine.function("f", "main.handler", code=PROJECT + "/src/api"), "called 'main'; the valid ones are: app$"),
+        (
+            lambda: lambda_engine.function("f", ignore, durable={"Timeout": 1}),
+            "ExecutionTimeout, RetentionPeriodInDays",
+        ),
+        (
+            lambda: lambda_engine.function("f", "main.handler", code=PROJECT + "/src/api"),
+            "called 'main'; the valid ones are: app$",
+        ),
         (lambda: lambda_engine.function("f", "app.handler", code="nowhere"), "nowhere is not a folder"),
-        (lambda: lambda_engine.function("f", ignore).on_stream(lambda_engine.stream("s"), start="OLDEST"), "LATEST, TRIM_HORIZON"),
+        (
+            lambda: lambda_engine.function("f", ignore).on_stream(lambda_engine.stream("s"), start="OLDEST"),
+            "LATEST, TRIM_HORIZON",
+        ),
         (lambda: lambda_engine.queue("q.fifo").send("m"), "needs a group"),
     ]:
         with pytest.raises(Error, match=said) as caught:
@@ -65,11 +79,14 @@ def test_wrong_names_list_the_valid_ones(app, lambda_engine):
         app.http.post("/orders", data="x")
 
 
-@pytest.mark.parametrize("options, said", [
-    ({"parameters": {"Stage": "test", "Stgae": "x"}}, "Stgae.*Stage"),
-    ({"parameters": {"Stage": "dev"}}, r"template.yaml:\d+:.*Stage"),
-    ({"parameters": {"Stage": "test"}, "handlers": {"Wroker": ignore}}, "no function 'Wroker'.*Transform, Worker"),
-])
+@pytest.mark.parametrize(
+    "options, said",
+    [
+        ({"parameters": {"Stage": "test", "Stgae": "x"}}, "Stgae.*Stage"),
+        ({"parameters": {"Stage": "dev"}}, r"template.yaml:\d+:.*Stage"),
+        ({"parameters": {"Stage": "test"}, "handlers": {"Wroker": ignore}}, "no function 'Wroker'.*Transform, Worker"),
+    ],
+)
 def test_wrong_options_create_nothing(lambda_engine, options, said):
     with pytest.raises(Error, match=said):
         lambda_engine.load(PROJECT, **options)
@@ -77,7 +94,13 @@ def test_wrong_options_create_nothing(lambda_engine, options, said):
 
 
 def test_all_errors_of_a_template_come_with_their_lines(lambda_engine, save):
-    folder = save({"template.yaml": HEAD + function("A", InlineCode="x", Timeout=0) + function("B", InlineCode="x", Environment={"Variables": {"A": {"Ref": "Gone"}}})})
+    folder = save(
+        {
+            "template.yaml": HEAD
+            + function("A", InlineCode="x", Timeout=0)
+            + function("B", InlineCode="x", Environment={"Variables": {"A": {"Ref": "Gone"}}})
+        }
+    )
     with pytest.raises(Error, match=r"(?s)template.yaml:\d+:.*(Timeout|Gone)"):
         lambda_engine.load(folder)
     with pytest.raises(Error, match="missing.yaml does not exist in the current directory"):
@@ -85,7 +108,15 @@ def test_all_errors_of_a_template_come_with_their_lines(lambda_engine, save):
 
 
 def test_a_function_in_another_language_needs_a_fake(lambda_engine, save):
-    app = lambda_engine.load(save({"template.yaml": HEAD + function("Other", InlineCode="x", Runtime="nodejs22.x") + function("Lost", CodeUri="gone")}))
+    app = lambda_engine.load(
+        save(
+            {
+                "template.yaml": HEAD
+                + function("Other", InlineCode="x", Runtime="nodejs22.x")
+                + function("Lost", CodeUri="gone")
+            }
+        )
+    )
     assert [one.logical_id for one in app.skipped] == ["Other", "Lost"]
     app["Other"].send()
     with pytest.raises(Error, match=r"Other was invoked, but cannot run: it runs on nodejs22.x.*handlers=\{'Other'"):
@@ -94,8 +125,19 @@ def test_a_function_in_another_language_needs_a_fake(lambda_engine, save):
 
 def test_inline_code_a_zip_file_and_a_layer_that_sam_would_build(lambda_engine, save):
     layer = "  Layer: {Type: AWS::Serverless::LayerVersion, Properties: {ContentUri: shared}, Metadata: {BuildMethod: python3.13}}\n"
-    folder = save({"shared/greeting.py": "TEXT = 'héllo'", "template.yaml": HEAD + layer + function("Zipped", CodeUri="code.zip") + function(
-        "Inline", InlineCode="import greeting\nhandler = lambda event, context: greeting.TEXT", Layers=[{"Ref": "Layer"}])})
+    folder = save(
+        {
+            "shared/greeting.py": "TEXT = 'héllo'",
+            "template.yaml": HEAD
+            + layer
+            + function("Zipped", CodeUri="code.zip")
+            + function(
+                "Inline",
+                InlineCode="import greeting\nhandler = lambda event, context: greeting.TEXT",
+                Layers=[{"Ref": "Layer"}],
+            ),
+        }
+    )
     with zipfile.ZipFile(folder / "code.zip", "w") as package:
         package.writestr("index.py", "handler = lambda event, context: 'zipped'")
     app = lambda_engine.load(folder)
@@ -104,15 +146,50 @@ def test_inline_code_a_zip_file_and_a_layer_that_sam_would_build(lambda_engine, 
 
 def test_cdk_out_with_two_stacks(lambda_engine, save):
     code = {"S3Bucket": "assets", "S3Key": "a" * 64 + ".zip"}
-    app = lambda_engine.load(save({
-        "cdk.out/Data.template.json": json.dumps({"Resources": {"Jobs1A2B3C4D": {"Type": "AWS::SQS::Queue", "Metadata": {"aws:cdk:path": "Data/Jobs/Resource"}}}, "Outputs": {
-            "Arn": {"Value": {"Fn::GetAtt": ["Jobs1A2B3C4D", "Arn"]}, "Export": {"Name": "Data:Jobs"}}}}),
-        "cdk.out/Work.template.json": json.dumps({"Resources": {
-            "Worker5E6F7A8B": {"Type": "AWS::Lambda::Function", "Properties": {"Code": code, "Handler": "index.handler", "Runtime": "python3.13", "Role": "r"}},
-            "Source": {"Type": "AWS::Lambda::EventSourceMapping",
-                       "Properties": {"FunctionName": {"Ref": "Worker5E6F7A8B"}, "EventSourceArn": {"Fn::ImportValue": "Data:Jobs"}}}}}),
-        "cdk.out/Work.assets.json": json.dumps({"files": {"a" * 64: {"source": {"path": "asset.a"}}}}),
-        "cdk.out/asset.a/index.py": "handler = lambda event, context: 'done'"}) / "cdk.out")
+    app = lambda_engine.load(
+        save(
+            {
+                "cdk.out/Data.template.json": json.dumps(
+                    {
+                        "Resources": {
+                            "Jobs1A2B3C4D": {
+                                "Type": "AWS::SQS::Queue",
+                                "Metadata": {"aws:cdk:path": "Data/Jobs/Resource"},
+                            }
+                        },
+                        "Outputs": {
+                            "Arn": {"Value": {"Fn::GetAtt": ["Jobs1A2B3C4D", "Arn"]}, "Export": {"Name": "Data:Jobs"}}
+                        },
+                    }
+                ),
+                "cdk.out/Work.template.json": json.dumps(
+                    {
+                        "Resources": {
+                            "Worker5E6F7A8B": {
+                                "Type": "AWS::Lambda::Function",
+                                "Properties": {
+                                    "Code": code,
+                                    "Handler": "index.handler",
+                                    "Runtime": "python3.13",
+                                    "Role": "r",
+                                },
+                            },
+                            "Source": {
+                                "Type": "AWS::Lambda::EventSourceMapping",
+                                "Properties": {
+                                    "FunctionName": {"Ref": "Worker5E6F7A8B"},
+                                    "EventSourceArn": {"Fn::ImportValue": "Data:Jobs"},
+                                },
+                            },
+                        }
+                    }
+                ),
+                "cdk.out/Work.assets.json": json.dumps({"files": {"a" * 64: {"source": {"path": "asset.a"}}}}),
+                "cdk.out/asset.a/index.py": "handler = lambda event, context: 'done'",
+            }
+        )
+        / "cdk.out"
+    )
     app.queues["Jobs"].send("job")
     app.settle()
     assert [run.result for run in app.functions["Worker"].runs] == ["done"]
@@ -122,11 +199,21 @@ def test_each_request_finds_its_api(lambda_engine, save):
     def route(kind, path):
         return {"E": {"Type": kind, "Properties": {"Path": path, "Method": "any"}}}
 
-    app = lambda_engine.load(save({"template.yaml": HEAD + function("Rest", InlineCode=ECHO, Events=route("Api", "/old/{id}"))
-                                   + function("Http", InlineCode=ECHO, Events=route("HttpApi", "/new/{rest+}"))
-                                   + function("Url", InlineCode=ECHO, FunctionUrlConfig={"AuthType": "NONE"})}))
+    app = lambda_engine.load(
+        save(
+            {
+                "template.yaml": HEAD
+                + function("Rest", InlineCode=ECHO, Events=route("Api", "/old/{id}"))
+                + function("Http", InlineCode=ECHO, Events=route("HttpApi", "/new/{rest+}"))
+                + function("Url", InlineCode=ECHO, FunctionUrlConfig={"AuthType": "NONE"})
+            }
+        )
+    )
     event = app.http.get("/old/7?a=1", query={"b": ["x y", "&"]}).json()
-    assert (event["pathParameters"], event["multiValueQueryStringParameters"]) == ({"id": "7"}, {"a": ["1"], "b": ["x y", "&"]})
+    assert (event["pathParameters"], event["multiValueQueryStringParameters"]) == (
+        {"id": "7"},
+        {"a": ["1"], "b": ["x y", "&"]},
+    )
     event = app.http.put("/new/a/é", body=b"\xff", headers={"Cookie": "a=1"}).json()
     assert (event["cookies"], event["body"], event["isBase64Encoded"]) == (["a=1"], "/w==", True)
     assert app["Url"].http.delete("/x").json()["rawPath"] == "/x"
@@ -136,10 +223,21 @@ def test_each_request_finds_its_api(lambda_engine, save):
 
 def test_samconfig_gives_the_region_and_moto_has_the_parameters(save, monkeypatch):
     monkeypatch.delenv("AWS_DEFAULT_REGION", raising=False)
-    folder = save({"samconfig.toml": 'version = 0.1\n[default.deploy.parameters]\nregion = "eu-west-1"\n', "template.yaml": HEAD + """\
+    folder = save(
+        {
+            "samconfig.toml": 'version = 0.1\n[default.deploy.parameters]\nregion = "eu-west-1"\n',
+            "template.yaml": HEAD
+            + """\
   Files: {Type: AWS::S3::Bucket}
   Color: {Type: AWS::SSM::Parameter, Properties: {Name: color, Type: String, Value: red}}
-""" + function("F", InlineCode="import os\nhandler = lambda event, context: os.environ['COLOR']", Environment={"Variables": {"COLOR": "{{resolve:ssm:color}}"}})})
+"""
+            + function(
+                "F",
+                InlineCode="import os\nhandler = lambda event, context: os.environ['COLOR']",
+                Environment={"Variables": {"COLOR": "{{resolve:ssm:color}}"}},
+            ),
+        }
+    )
     with Engine() as engine:
         engine.set("env.idle_ms", 1000)
         with mock_aws():
@@ -179,13 +277,18 @@ def test_executions_wait_for_their_callbacks_and_can_be_read_after_their_retenti
     with pytest.raises(Error, match="already been answered"):
         good.callback("approval").succeed()
     lambda_engine.advance(days=30)
-    assert [(one.name, one.status, one.result) for one in f.executions] == [("good", "SUCCEEDED", "yes"), (bad.name, "FAILED", None)]
+    assert [(one.name, one.status, one.result) for one in f.executions] == [
+        ("good", "SUCCEEDED", "yes"),
+        (bad.name, "FAILED", None),
+    ]
     assert "refused" in bad.error["ErrorMessage"] and "refused" in lambda_engine.report()
 
 
 def test_tenants_have_their_own_module_state(lambda_engine, tmp_path):
     code = "seen = []\ndef handler(event, context):\n    seen.append(context.tenant_id)\n    return seen"
-    (tmp_path / "template.yaml").write_text(HEAD + function("F", InlineCode=code, TenancyConfig={"TenantIsolationMode": "PER_TENANT"}))
+    (tmp_path / "template.yaml").write_text(
+        HEAD + function("F", InlineCode=code, TenancyConfig={"TenantIsolationMode": "PER_TENANT"})
+    )
     isolated = lambda_engine.load(tmp_path).functions["F"]
     assert isolated.invoke(tenant="a") == ["a"]
     isolated.send(tenant="b")

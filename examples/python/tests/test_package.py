@@ -18,7 +18,10 @@ def test_an_answer_or_the_error_document_of_aws(lambda_engine):
     def declined(event, context):
         raise ValueError("no such card")
 
-    assert lambda_engine.function("echo", echo).invoke({"n": 9007199254740993, "é": [None, 1.5]}) == {"n": 9007199254740993, "é": [None, 1.5]}
+    assert lambda_engine.function("echo", echo).invoke({"n": 9007199254740993, "é": [None, 1.5]}) == {
+        "n": 9007199254740993,
+        "é": [None, 1.5],
+    }
     with pytest.raises(FunctionError, match="ValueError: no such card") as caught:
         lambda_engine.function("declined", declined).invoke()
     document = caught.value.document
@@ -34,7 +37,11 @@ def test_what_is_printed_and_logged_is_in_the_log(lambda_engine, capsys):
 
     call = lambda_engine.function("orders", handler).call({"order": 7})
     assert call.payload == call.request_id
-    assert "charging 7\n" in call.log and f"\t{call.request_id}\tthe card is old\n" in call.log and "[WARNING]\t" in call.log
+    assert (
+        "charging 7\n" in call.log
+        and f"\t{call.request_id}\tthe card is old\n" in call.log
+        and "[WARNING]\t" in call.log
+    )
     print("outside")
     assert capsys.readouterr().out == "outside\n"
 
@@ -45,11 +52,19 @@ def test_the_context_is_that_of_aws_and_can_be_kept(lambda_engine):
     def handler(event, context):
         time.sleep(1)
         kept.append(context)
-        return [context.function_name, context.function_version, context.memory_limit_in_mb, context.get_remaining_time_in_millis()]
+        return [
+            context.function_name,
+            context.function_version,
+            context.memory_limit_in_mb,
+            context.get_remaining_time_in_millis(),
+        ]
 
     call = lambda_engine.function("orders", handler, memory=256).call()
     assert call.payload == ["orders", "$LATEST", "256", 2000] and call.duration_ms == 1000
-    assert kept[0].aws_request_id == call.request_id and kept[0].invoked_function_arn == "arn:aws:lambda:us-east-1:000000000000:function:orders"
+    assert (
+        kept[0].aws_request_id == call.request_id
+        and kept[0].invoked_function_arn == "arn:aws:lambda:us-east-1:000000000000:function:orders"
+    )
 
 
 def test_something_happens_at_a_service(lambda_engine):
@@ -61,7 +76,9 @@ def test_something_happens_at_a_service(lambda_engine):
 
 
 def test_a_service_that_waits_gets_the_answer(lambda_engine):
-    lambda_engine.function("web", lambda event, context: {"statusCode": 201, "body": event["path"]}).on("apigw-rest", apiId="shop", method="ANY", path="/{proxy+}")
+    lambda_engine.function("web", lambda event, context: {"statusCode": 201, "body": event["path"]}).on(
+        "apigw-rest", apiId="shop", method="ANY", path="/{proxy+}"
+    )
     answer = lambda_engine.occur("apigw-rest", method="GET", target="/orders")
     assert (answer.status, answer.body) == (201, "/orders")
 
@@ -82,6 +99,7 @@ def test_a_sleep_that_was_imported_by_name_is_declared_too(lambda_engine):
 
 
 # ---- async def
+
 
 def test_async_handlers_wait_in_virtual_time(lambda_engine):
     order = []
@@ -121,6 +139,7 @@ def test_a_future_that_never_comes_times_out(lambda_engine):
 
 
 # ---- real time
+
 
 def test_workers_run_at_once_and_a_time_out_ends_the_wait():
     with Engine(workers=2) as engine:

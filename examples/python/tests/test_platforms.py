@@ -14,7 +14,10 @@ NOW = "from datetime import datetime\nhandler = lambda event, context: f'{dateti
 
 
 def project(zone, folder="."):
-    event = {"Type": "ScheduleV2", "Properties": {"ScheduleExpression": "cron(0 9 * * ? *)", "ScheduleExpressionTimezone": zone}}
+    event = {
+        "Type": "ScheduleV2",
+        "Properties": {"ScheduleExpression": "cron(0 9 * * ? *)", "ScheduleExpressionTimezone": zone},
+    }
     properties = {"Runtime": "python3.13", "Handler": "app.handler", "CodeUri": "größe", "Events": {"Daily": event}}
     template = HEAD + json.dumps({"Type": "AWS::Serverless::Function", "Properties": properties}, ensure_ascii=False)
     return {f"{folder}/template.yaml": template, f"{folder}/größe/app.py": NOW}
@@ -32,7 +35,10 @@ def test_a_schedule_follows_its_time_zone_and_the_handler_sees_utc(save):
 
 
 def test_a_path_may_have_any_characters(save):
-    assert times_of_runs(save(project("UTC", "日本 語")) / "日本 語" / "template.yaml") == ["03-28 09:00", "03-29 09:00"]
+    assert times_of_runs(save(project("UTC", "日本 語")) / "日本 語" / "template.yaml") == [
+        "03-28 09:00",
+        "03-29 09:00",
+    ]
 
 
 def test_an_unknown_time_zone_is_refused(save):

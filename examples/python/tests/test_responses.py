@@ -11,19 +11,22 @@ def first_fails(event):
     return {"batchItemFailures": [{"itemIdentifier": r["messageId"]} for r in event["Records"] if r["body"] == "a"]}
 
 
-@pytest.mark.parametrize("respond, partial, left", [
-    (lambda event: "ok", None, []),
-    (lambda event: [1], None, []),
-    (lambda event: True, None, []),
-    (lambda event: b"\xff", None, []),
-    (lambda event: {"statusCode": 200}, None, []),
-    (first_fails, None, ["a"]),
-    (lambda event: {"batchItemFailures": [{"itemIdentifier": "unknown"}]}, None, ["a", "b"]),
-    (lambda event: "ok", True, ["a", "b"]),
-    (first_fails, True, ["a"]),
-    (lambda event: "ok", False, []),
-    (first_fails, False, []),
-])
+@pytest.mark.parametrize(
+    "respond, partial, left",
+    [
+        (lambda event: "ok", None, []),
+        (lambda event: [1], None, []),
+        (lambda event: True, None, []),
+        (lambda event: b"\xff", None, []),
+        (lambda event: {"statusCode": 200}, None, []),
+        (first_fails, None, ["a"]),
+        (lambda event: {"batchItemFailures": [{"itemIdentifier": "unknown"}]}, None, ["a", "b"]),
+        (lambda event: "ok", True, ["a", "b"]),
+        (first_fails, True, ["a"]),
+        (lambda event: "ok", False, []),
+        (first_fails, False, []),
+    ],
+)
 def test_which_messages_stay(lambda_engine, respond, partial, left):
     inbox = lambda_engine.queue("inbox")
     inbox.send("a", "b")
@@ -34,12 +37,16 @@ def test_which_messages_stay(lambda_engine, respond, partial, left):
 
 def test_partial_is_a_boolean(lambda_engine):
     with pytest.raises(TypeError, match="partial must be True or False, but is 'no'"):
-        lambda_engine.function("orders", lambda event, context: None).on_queue(lambda_engine.queue("inbox"), partial="no")
+        lambda_engine.function("orders", lambda event, context: None).on_queue(
+            lambda_engine.queue("inbox"), partial="no"
+        )
 
 
 def test_a_message_has_the_md5_of_its_body(lambda_engine):
     sums, inbox = [], lambda_engine.queue("inbox")
-    lambda_engine.function("orders", lambda event, context: sums.append(event["Records"][0]["md5OfBody"])).on_queue(inbox)
+    lambda_engine.function("orders", lambda event, context: sums.append(event["Records"][0]["md5OfBody"])).on_queue(
+        inbox
+    )
     inbox.send("Köln")
     lambda_engine.advance(minutes=1)
     assert sums == [hashlib.md5("Köln".encode()).hexdigest()]

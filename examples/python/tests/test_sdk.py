@@ -43,7 +43,9 @@ def moto():
 
 def test_a_client_from_import_time_reaches_a_queue(lambda_engine, no_sockets):
     queue = lambda_engine.queue("q")
-    lambda_engine.function("f", lambda event, context: EARLY_CLIENT.send_message(QueueUrl=queue.url, MessageBody="m")["MessageId"]).invoke()
+    lambda_engine.function(
+        "f", lambda event, context: EARLY_CLIENT.send_message(QueueUrl=queue.url, MessageBody="m")["MessageId"]
+    ).invoke()
     assert queue.messages == ["m"]
 
 
@@ -62,7 +64,9 @@ def test_the_services_of_the_engine_need_neither_moto_nor_credentials(lambda_eng
         session.client("sqs").get_queue_url(QueueName="missing")
 
 
-@pytest.mark.parametrize("service, operation", [("dynamodb", "list_tables"), ("s3", "list_buckets"), ("events", "list_rules")])
+@pytest.mark.parametrize(
+    "service, operation", [("dynamodb", "list_tables"), ("s3", "list_buckets"), ("events", "list_rules")]
+)
 def test_a_request_that_nobody_answers_is_an_error(lambda_engine, no_sockets, service, operation):
     call = lambda_engine.function("f", lambda event, context: getattr(boto3.client(service), operation)()).call()
     assert "was not sent to AWS" in call.error["errorMessage"] and "mock_aws" in call.error["errorMessage"]
@@ -115,7 +119,11 @@ def test_a_handler_invokes_others_from_its_threads(lambda_engine):
 def test_a_long_poll_takes_virtual_time(lambda_engine):
     queue = lambda_engine.queue("q")
     sqs = boto3.client("sqs")
-    call = lambda_engine.function("f", lambda event, context: sqs.receive_message(QueueUrl=queue.url, WaitTimeSeconds=20).get("Messages"), timeout=30).call()
+    call = lambda_engine.function(
+        "f",
+        lambda event, context: sqs.receive_message(QueueUrl=queue.url, WaitTimeSeconds=20).get("Messages"),
+        timeout=30,
+    ).call()
     assert (call.payload, call.duration_ms) == (None, 20000)
     queue.send("late", delay=15)
     assert sqs.receive_message(QueueUrl=queue.url, WaitTimeSeconds=20)["Messages"][0]["Body"] == "late"
@@ -128,49 +136,86 @@ def test_exactly_one_of_moto_and_the_engine_acts(lambda_engine, moto, no_sockets
     sqs.send_message(QueueUrl=ours.url, MessageBody="to the engine")
     EARLY_CLIENT.send_message(QueueUrl=theirs, MessageBody="to moto")
     assert ours.messages == ["to the engine"] and ours.arn == "arn:aws:sqs:us-east-1:123456789012:same"
-    assert [message["Body"] for message in sqs.receive_message(QueueUrl=theirs, MaxNumberOfMessages=10)["Messages"]] == ["to moto"]
+    assert [
+        message["Body"] for message in sqs.receive_message(QueueUrl=theirs, MaxNumberOfMessages=10)["Messages"]
+    ] == ["to moto"]
 
 
 def test_each_kind_of_write_to_a_table_gives_the_records_of_dynamodb(lambda_engine, moto):
     f = lambda_engine.function("f", ignore).on_stream(lambda_engine.table_stream("items"))
     table = boto3.resource("dynamodb").create_table(
-        TableName="items", BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
-        AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}], StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
+        TableName="items",
+        BillingMode="PAY_PER_REQUEST",
+        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
+        StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
+    )
     client = table.meta.client
-    for _ in range(2):      # the second update changes nothing
+    for _ in range(2):  # the second update changes nothing
         table.update_item(Key={"id": "a"}, UpdateExpression="SET n = :n", ExpressionAttributeValues={":n": 1})
     table.update_item(Key={"id": "a"}, UpdateExpression="ADD n :n", ExpressionAttributeValues={":n": 1})
     with table.batch_writer() as batch:
         batch.put_item({"id": "b"})
         batch.put_item({"id": "c", "data": b"\0\xff", "tags": {"x"}})
     with pytest.raises(client.exceptions.TransactionCanceledException):
-        client.transact_write_items(TransactItems=[{"Put": {"TableName": "items", "Item": {"id": "never"}}},
-                                                   {"Put": {"TableName": "items", "Item": {"id": "a"}, "ConditionExpression": "attribute_not_exists(id)"}}])
-    client.transact_write_items(TransactItems=[{"Delete": {"TableName": "items", "Key": {"id": name}}} for name in ("b", "missing")])
+        client.transact_write_items(
+            TransactItems=[
+                {"Put": {"TableName": "items", "Item": {"id": "never"}}},
+                {"Put": {"TableName": "items", "Item": {"id": "a"}, "ConditionExpression": "attribute_not_exists(id)"}},
+            ]
+        )
+    client.transact_write_items(
+        TransactItems=[{"Delete": {"TableName": "items", "Key": {"id": name}}} for name in ("b", "missing")]
+    )
     lambda_engine.settle()
-    assert [(record["eventName"], body) for run in f.runs for record, body in zip(run.event["Records"], run.bodies, strict=True)] == [
-        ("INSERT", {"id": "a", "n": 1}), ("MODIFY", {"id": "a", "n": 2}), ("INSERT", {"id": "b"}),
-        ("INSERT", {"id": "c", "data": b"\0\xff", "tags": {"x"}}), ("REMOVE", {"id": "b"})]
+    assert [
+        (record["eventName"], body)
+        for run in f.runs
+        for record, body in zip(run.event["Records"], run.bodies, strict=True)
+    ] == [
+        ("INSERT", {"id": "a", "n": 1}),
+        ("MODIFY", {"id": "a", "n": 2}),
+        ("INSERT", {"id": "b"}),
+        ("INSERT", {"id": "c", "data": b"\0\xff", "tags": {"x"}}),
+        ("REMOVE", {"id": "b"}),
+    ]
     assert f.runs[0].event["Records"][1]["dynamodb"]["OldImage"]["n"] == {"N": "1"}
 
 
 def test_each_kind_of_write_to_a_bucket_is_an_event(lambda_engine, moto):
-    f = lambda_engine.function("f", ignore).on("s3", bucket="files", events=["s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:ObjectTagging:*"])
+    f = lambda_engine.function("f", ignore).on(
+        "s3", bucket="files", events=["s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:ObjectTagging:*"]
+    )
     s3 = boto3.client("s3")
     s3.create_bucket(Bucket="files")
     s3.put_object(Bucket="files", Key="a b", Body=b"hi")
     s3.copy_object(Bucket="files", Key="copy", CopySource="files/a b")
     requests.put(s3.generate_presigned_url("put_object", {"Bucket": "files", "Key": "signed"}), data=b"x", timeout=60)
-    upload = {"Bucket": "files", "Key": "parts", "UploadId": s3.create_multipart_upload(Bucket="files", Key="parts")["UploadId"]}
-    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"x")["ETag"]}]})
+    upload = {
+        "Bucket": "files",
+        "Key": "parts",
+        "UploadId": s3.create_multipart_upload(Bucket="files", Key="parts")["UploadId"],
+    }
+    s3.complete_multipart_upload(
+        **upload,
+        MultipartUpload={
+            "Parts": [{"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"x")["ETag"]}]
+        },
+    )
     s3.put_object_tagging(Bucket="files", Key="copy", Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
     s3.delete_objects(Bucket="files", Delete={"Objects": [{"Key": "copy"}]})
     s3.put_bucket_versioning(Bucket="files", VersioningConfiguration={"Status": "Enabled"})
     s3.delete_object(Bucket="files", Key="signed")
     lambda_engine.settle()
     assert [(run.event["Records"][0]["eventName"], *run.bodies) for run in f.runs] == [
-        ("ObjectCreated:Put", "a+b"), ("ObjectCreated:Copy", "copy"), ("ObjectCreated:Put", "signed"), ("ObjectCreated:CompleteMultipartUpload", "parts"),
-        ("ObjectTagging:Put", "copy"), ("ObjectRemoved:Delete", "copy"), ("ObjectRemoved:DeleteMarkerCreated", "signed")]
+        ("ObjectCreated:Put", "a+b"),
+        ("ObjectCreated:Copy", "copy"),
+        ("ObjectCreated:Put", "signed"),
+        ("ObjectCreated:CompleteMultipartUpload", "parts"),
+        ("ObjectTagging:Put", "copy"),
+        ("ObjectRemoved:Delete", "copy"),
+        ("ObjectRemoved:DeleteMarkerCreated", "signed"),
+    ]
     uploaded = f.runs[0].event["Records"][0]["s3"]["object"]
     assert (uploaded["size"], uploaded["eTag"]) == (2, "49f68a5c8493ec2c0bf489821c21fc3b")
 

@@ -1,4 +1,5 @@
 """Reads the stream of the orders table, and publishes each new status to a topic."""
+
 import json
 import os
 from typing import Any

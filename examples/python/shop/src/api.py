@@ -1,4 +1,5 @@
 """The routes of the API: place an order, show it, and sign for its delivery."""
+
 import json
 import os
 import re
@@ -25,7 +26,9 @@ def place(customer: str, body: str) -> Json:
     except (ValueError, KeyError, TypeError):
         is_valid = False
     if not is_valid:
-        return respond(400, {"message": f"an order needs an id of digits and an item, which is {' or '.join(orders.PRICES)}"})
+        return respond(
+            400, {"message": f"an order needs an id of digits and an item, which is {' or '.join(orders.PRICES)}"}
+        )
     order = {"id": f"{customer}-{request['id']}", "customer": customer, "item": request["item"]}
     sqs.send_message(QueueUrl=os.environ["INCOMING_QUEUE"], MessageBody=json.dumps(order))
     return respond(202, {"id": order["id"]}, location=f"/orders/{order['id']}")

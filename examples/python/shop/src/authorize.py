@@ -1,4 +1,5 @@
 """The API's Lambda authorizer: looks up the bearer token, and passes its customer on to the route."""
+
 import os
 from typing import Any
 

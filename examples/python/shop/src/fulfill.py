@@ -1,4 +1,5 @@
 """A durable function that follows one order: it takes the payment, waits for the workshop, ships, and waits for a signature."""
+
 from typing import Any
 
 import orders

@@ -1,4 +1,5 @@
 """The table of orders, which the handlers share. A status goes from PLACED to PAID to SHIPPED, and then to DELIVERED or LOST."""
+
 import os
 
 import boto3

@@ -1,4 +1,5 @@
 """Runs on a schedule, and stores how many orders have each status."""
+
 import os
 from collections import Counter
 from typing import Any

@@ -1,4 +1,5 @@
 """Runs one scenario twice, on lambdainvoked and in this process, and compares everything that a client can see."""
+
 import http.client
 import json
 import re
@@ -29,7 +30,11 @@ def wait_until(shop, condition):
 
 def scenario(shop):
     """Ada orders a chair and a table, and signs only for the chair. Returns what happened in 36 days."""
-    sqs, lambda_, dynamodb = shop.aws(boto3.client, "sqs"), shop.aws(boto3.client, "lambda"), shop.aws(boto3.resource, "dynamodb")
+    sqs, lambda_, dynamodb = (
+        shop.aws(boto3.client, "sqs"),
+        shop.aws(boto3.client, "lambda"),
+        shop.aws(boto3.resource, "dynamodb"),
+    )
 
     def receive(queue, count):
         url, bodies = sqs.get_queue_url(QueueName=queue)["QueueUrl"], []
@@ -63,16 +68,22 @@ def scenario(shop):
     histories = {
         execution["DurableExecutionName"]: [
             (event["EventType"], event.get("Name"))
-            for event in lambda_.get_durable_execution_history(DurableExecutionArn=execution["DurableExecutionArn"])["Events"]
+            for event in lambda_.get_durable_execution_history(DurableExecutionArn=execution["DurableExecutionArn"])[
+                "Events"
+            ]
         ]
-        for execution in lambda_.list_durable_executions_by_function(FunctionName="Fulfill", Qualifier="1")["DurableExecutions"]
+        for execution in lambda_.list_durable_executions_by_function(FunctionName="Fulfill", Qualifier="1")[
+            "DurableExecutions"
+        ]
     }
     return {
         "responses": responses,
         "dead letters": dead_letters,
         "mails": [json.loads(mail) for mail in mails],
         "histories": histories,
-        "orders": {order["id"]: {**order, "callback": "random"} for order in dynamodb.Table("orders-dev").scan()["Items"]},
+        "orders": {
+            order["id"]: {**order, "callback": "random"} for order in dynamodb.Table("orders-dev").scan()["Items"]
+        },
         "reports": {report["day"]: report["orders"] for report in dynamodb.Table("Reports").scan()["Items"]},
     }
 
@@ -86,7 +97,11 @@ def in_process():
             response = app.http.request(method, path, json=body, headers={"Authorization": f"Bearer {token}"})
             return response.status, response.headers.get("location"), response.json()
 
-        yield SimpleNamespace(request=request, advance=lambda seconds: app.advance(seconds=seconds), aws=lambda create, service: create(service))
+        yield SimpleNamespace(
+            request=request,
+            advance=lambda seconds: app.advance(seconds=seconds),
+            aws=lambda create, service: create(service),
+        )
 
 
 def send(address, method, path, body, **headers):
@@ -98,12 +113,30 @@ def send(address, method, path, body, **headers):
 
 @contextmanager
 def on_server(emulator, log):
-    command = ["lambdainvoked", "--template", SHOP, "--strict", "--emulator", emulator, "--clock", "virtual", "--admin",
-               "--listen", "127.0.0.1:0", "--api-listen", "127.0.0.1:0",
-               "--set", f"env.idle_ms={100 * DAY * 1000}"]      # the processes stay warm, which halves the time
+    command = [
+        "lambdainvoked",
+        "--template",
+        SHOP,
+        "--strict",
+        "--emulator",
+        emulator,
+        "--clock",
+        "virtual",
+        "--admin",
+        "--listen",
+        "127.0.0.1:0",
+        "--api-listen",
+        "127.0.0.1:0",
+        "--set",
+        f"env.idle_ms={100 * DAY * 1000}",
+    ]  # the processes stay warm, which halves the time
     with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=output) as process:
         try:
-            while not (started := re.search(r"listens on http://([\d.:]+).*^Url = http://(\S+)\n", log.read_text(), re.S | re.M)):
+            while not (
+                started := re.search(
+                    r"listens on http://([\d.:]+).*^Url = http://(\S+)\n", log.read_text(), re.S | re.M
+                )
+            ):
                 assert process.poll() is None, "the server did not start"
                 time.sleep(0.02)
             server, api = started.groups()
@@ -112,19 +145,28 @@ def on_server(emulator, log):
                 assert send(server, "POST", "/_lambdainvoke/clock", {"advance_ms": seconds * 1000})[0] == 200
 
             yield SimpleNamespace(
-                request=lambda method, path, token, body=None: send(api, method, path, body, Authorization=f"Bearer {token}"),
+                request=lambda method, path, token, body=None: send(
+                    api, method, path, body, Authorization=f"Bearer {token}"
+                ),
                 advance=advance,
-                aws=lambda create, service: create(service, endpoint_url=f"http://{server}", region_name="us-east-1",
-                                                   aws_access_key_id="test", aws_secret_access_key="test"),
+                aws=lambda create, service: create(
+                    service,
+                    endpoint_url=f"http://{server}",
+                    region_name="us-east-1",
+                    aws_access_key_id="test",
+                    aws_secret_access_key="test",
+                ),
             )
         finally:
             process.terminate()
-            print(log.read_text())      # pytest shows it if the test fails
+            print(log.read_text())  # pytest shows it if the test fails
 
 
 @contextmanager
 def moto_server():
-    server = pytest.importorskip("moto.server", reason="moto[server] is not installed").ThreadedMotoServer("127.0.0.1", 0, verbose=False)
+    server = pytest.importorskip("moto.server", reason="moto[server] is not installed").ThreadedMotoServer(
+        "127.0.0.1", 0, verbose=False
+    )
     server.start()
     try:
         yield "http://{}:{}".format(*server.get_host_and_port())
@@ -141,6 +183,10 @@ def test_the_server_and_the_package_give_the_same_results(tmp_path):
         served = scenario(shop)
     assert served == local
     assert [status for status, _, _ in local["responses"]] == [403, 400, 202, 202, 409, 202, 200, 200, 404]
-    assert [(mail["id"], mail["status"]) for mail in local["mails"]] == [("ada-1", "SHIPPED"), ("ada-2", "SHIPPED"), ("ada-2", "LOST")]
+    assert [(mail["id"], mail["status"]) for mail in local["mails"]] == [
+        ("ada-1", "SHIPPED"),
+        ("ada-2", "SHIPPED"),
+        ("ada-2", "LOST"),
+    ]
     assert local["reports"]["2026-02-02"] == {"DELIVERED": 1, "SHIPPED": 1}
     assert sorted(local["histories"]) == ["ada-1", "ada-2"]

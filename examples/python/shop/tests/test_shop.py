@@ -1,4 +1,5 @@
 """Tests the whole shop in one process. The template provides the wiring, moto has the tables, and the clock is virtual."""
+
 from pathlib import Path
 
 import boto3
@@ -48,7 +49,9 @@ def test_an_order_is_shipped_after_three_weeks_and_signed_for(app):
 def test_an_order_without_a_signature_is_lost_and_each_monday_reports_it(app):
     app.http.post("/orders", json=CHAIR, headers=ADA)
     app.advance(days=40)
-    assert app.queues["Mail"].messages == [{"id": "ada-7", "customer": "ada", "status": "LOST"}]    # the first mail has expired
+    assert app.queues["Mail"].messages == [
+        {"id": "ada-7", "customer": "ada", "status": "LOST"}
+    ]  # the first mail has expired
     reports = sorted(table(app, "Reports").scan()["Items"], key=lambda report: report["day"])
     assert [report["orders"] for report in reports] == [{"PAID": 1}] * 3 + [{"SHIPPED": 1}] * 2 + [{"LOST": 1}]
 

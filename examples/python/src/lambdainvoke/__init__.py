@@ -13,7 +13,9 @@ try:
     from ._lambdainvoke import ffi, lib
 except ImportError as error:
     if "libcjson" in str(error) or "libyaml" in str(error):
-        error.add_note("lambdainvoke needs the libraries cJSON and libyaml. On Debian and Ubuntu: apt install libcjson1 libyaml-0-2")
+        error.add_note(
+            "lambdainvoke needs the libraries cJSON and libyaml. On Debian and Ubuntu: apt install libcjson1 libyaml-0-2"
+        )
     raise
 
 from .activity import TimedOut
@@ -29,5 +31,31 @@ from .sources import Bus, Stream, TableStream, Topic
 from .things import Attempt, Event, Queue, Resource
 
 __version__: str = ffi.string(lib.li_version()).decode()
-__all__ = ["Answer", "App", "Attempt", "Bus", "Call", "Callback", "Context", "Engine", "Error", "Event", "Execution", "Function", "FunctionError", "Http",
-           "NotFound", "Queue", "Resource", "Response", "Run", "Skipped", "Stream", "TableStream", "TimedOut", "Topic", "ffi", "lib"]
+__all__ = [
+    "Answer",
+    "App",
+    "Attempt",
+    "Bus",
+    "Call",
+    "Callback",
+    "Context",
+    "Engine",
+    "Error",
+    "Event",
+    "Execution",
+    "Function",
+    "FunctionError",
+    "Http",
+    "NotFound",
+    "Queue",
+    "Resource",
+    "Response",
+    "Run",
+    "Skipped",
+    "Stream",
+    "TableStream",
+    "TimedOut",
+    "Topic",
+    "ffi",
+    "lib",
+]

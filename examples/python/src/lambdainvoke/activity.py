@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from .environment import Environment
 
 __tracebackhide__ = True
-LOG_LIMIT = 262144      # characters of output that a run keeps
+LOG_LIMIT = 262144  # characters of output that a run keeps
 
 
 class TimedOut(BaseException):
@@ -28,16 +28,20 @@ class Activity:
     duration when the handler returns.
     """
 
-    def __init__(self, environment: Environment, request_id: str, limit_ns: int, forward: Callable[[bytes], object]) -> None:
+    def __init__(
+        self, environment: Environment, request_id: str, limit_ns: int, forward: Callable[[bytes], object]
+    ) -> None:
         caller = current()
         self.environment = environment
         self.request_id = request_id
         self.limit_ns = limit_ns
         self.caller = caller if caller and caller.activity.environment.engine is environment.engine else None
         self.start_ns = self.caller.ahead_of_engine_ns if self.caller else 0
-        self.used_ns = 0                    # by the strand that is furthest ahead
+        self.used_ns = 0  # by the strand that is furthest ahead
         self.is_over = False
-        self.calling = threading.RLock()    # held during a synchronous call of another function, because the process has one environment
+        self.calling = (
+            threading.RLock()
+        )  # held during a synchronous call of another function, because the process has one environment
         self._forward = forward
         self._line = ""
         self._log: list[str] = []
@@ -54,7 +58,7 @@ class Activity:
         if self.is_over:
             return
         if self._n_logged < LOG_LIMIT:
-            self._log.append(text[:LOG_LIMIT - self._n_logged])
+            self._log.append(text[: LOG_LIMIT - self._n_logged])
             self._n_logged += len(text)
         self._forward(text.encode(errors="backslashreplace"))
 
@@ -104,7 +108,7 @@ def current() -> Strand | None:
     return None if strand is None or strand.activity.is_over else strand
 
 
-open_engines: list[weakref.ref[Engine]] = []    # oldest first
+open_engines: list[weakref.ref[Engine]] = []  # oldest first
 
 
 def list_engines() -> list[Engine]:

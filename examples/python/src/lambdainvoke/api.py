@@ -59,15 +59,24 @@ class Response:
         try:
             return loads(self.body)
         except ValueError:
-            raise Error("LI_E_JSON", f"the response with status {self.status} is not JSON: {self.text[:200]!r}") from None
+            raise Error(
+                "LI_E_JSON", f"the response with status {self.status} is not JSON: {self.text[:200]!r}"
+            ) from None
 
     def __repr__(self) -> str:
         return f"<Response {self.status} {self.text[:200]!r}>"
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_responded(user: Any, response: Any) -> None:
-    pairs = [(bytes_of(h.name).decode(), bytes_of(h.value).decode(errors="replace")) for h in response.headers[0:response.n_headers]] if response.n_headers else []
+    pairs = (
+        [
+            (bytes_of(h.name).decode(), bytes_of(h.value).decode(errors="replace"))
+            for h in response.headers[0 : response.n_headers]
+        ]
+        if response.n_headers
+        else []
+    )
     ffi.from_handle(user).append(Response(response.status, Headers(pairs), bytes_of(response.body)))
 
 
@@ -78,7 +87,9 @@ def send(engine: Engine, method: str, target: str, headers: Sequence[tuple[str, 
     for place, (name, value) in zip(listed, headers, strict=True):
         set_text(place.name, name.encode(), keep)
         set_text(place.value, value if isinstance(value, bytes) else value.encode(), keep)
-    request = ffi.new("li_api_request *", {"size": ffi.sizeof("li_api_request"), "headers": listed, "n_headers": len(headers)})
+    request = ffi.new(
+        "li_api_request *", {"size": ffi.sizeof("li_api_request"), "headers": listed, "n_headers": len(headers)}
+    )
     set_text(request.method, method.encode(), keep)
     set_text(request.target, target.encode(), keep)
     set_text(request.body, body, keep)
@@ -87,7 +98,10 @@ def send(engine: Engine, method: str, target: str, headers: Sequence[tuple[str, 
     check(lib.li_api_handle(engine._get_api(), request, lib.lambdainvoke_responded, handle))
     engine._raise_failure()
     if not responses and current() is not None and not engine._is_real:
-        raise Error("LI_E_WOULD_BLOCK", "a handler cannot wait for an `async def` handler or a durable execution; use InvocationType='Event'")
+        raise Error(
+            "LI_E_WOULD_BLOCK",
+            "a handler cannot wait for an `async def` handler or a durable execution; use InvocationType='Event'",
+        )
     engine._until(lambda: bool(responses))
     engine._let_go(handle)
     return responses[0]
@@ -102,8 +116,15 @@ class RequestOptions(TypedDict, total=False):
 
 def _matches(route: str, method: str, path: str) -> bool:
     wanted, _, pattern = route.partition(" ")
-    expression = "/".join(".+" if part.endswith("+}") else "[^/]+" if part.startswith("{") else re.escape(part) for part in pattern.split("/"))
-    return route == "$default" or (wanted in (method, "ANY", "*") or method == "OPTIONS") and bool(re.fullmatch(expression + "/?", path))
+    expression = "/".join(
+        ".+" if part.endswith("+}") else "[^/]+" if part.startswith("{") else re.escape(part)
+        for part in pattern.split("/")
+    )
+    return (
+        route == "$default"
+        or (wanted in (method, "ANY", "*") or method == "OPTIONS")
+        and bool(re.fullmatch(expression + "/?", path))
+    )
 
 
 class Http:
@@ -130,15 +151,25 @@ class Http:
             raise TypeError(f"body must be text or bytes, not {type(body).__name__}; pass other values as json")
         body = body.encode() if isinstance(body, str) else body
         given = {name: str(value) for name, value in options.get("headers", {}).items()}
-        standard = {"Host": "localhost", "User-Agent": "lambdainvoke", "Accept": "*/*", **({"Content-Length": str(len(body))} if body else {}),
-                    **({"Content-Type": "application/json"} if "json" in options else {})}
-        headers = [*((name, value) for name, value in standard.items() if name.lower() not in map(str.lower, given)), *given.items()]
+        standard = {
+            "Host": "localhost",
+            "User-Agent": "lambdainvoke",
+            "Accept": "*/*",
+            **({"Content-Length": str(len(body))} if body else {}),
+            **({"Content-Type": "application/json"} if "json" in options else {}),
+        }
+        headers = [
+            *((name, value) for name, value in standard.items() if name.lower() not in map(str.lower, given)),
+            *given.items(),
+        ]
         query = urlencode(options.get("query", {}), doseq=True, quote_via=quote)
         target = quote(path, safe="/?&=%:@+,;!$'()*[]~") + (query and "&?"["?" not in path] + query)
         api, engine = self._choose(method.upper(), path.partition("?")[0]), self._engine
         engine._note_input(f"{method.upper()} {target} is sent to {api.logical_id}")
         response = send(engine, method.upper(), api._prefix + target, headers, body)
-        engine._note(f"{api.logical_id} responds with {response.status} {response.body[:200].decode(errors='replace')}".rstrip())
+        engine._note(
+            f"{api.logical_id} responds with {response.status} {response.body[:200].decode(errors='replace')}".rstrip()
+        )
         return response
 
     def get(self, path: str, **options: Unpack[RequestOptions]) -> Response:
@@ -175,10 +206,21 @@ class AnyApi(Http):
 
     def _choose(self, method: str, path: str) -> Http:
         if not self._apis:
-            raise Error("LI_E_NOT_FOUND", "the template has no HTTP or REST API and no function URL; app.skipped lists what is not supported")
-        matching = self._apis if len(self._apis) == 1 else [api for api in self._apis if any(_matches(route, method, path) for route in api.routes)]
+            raise Error(
+                "LI_E_NOT_FOUND",
+                "the template has no HTTP or REST API and no function URL; app.skipped lists what is not supported",
+            )
+        matching = (
+            self._apis
+            if len(self._apis) == 1
+            else [api for api in self._apis if any(_matches(route, method, path) for route in api.routes)]
+        )
         if not matching:
             raise NotFound("route", f"{method} {path}", self.routes)
         if len(matching) > 1:
-            raise Error("LI_E_CONFLICT", f"several APIs have a route for {method} {path}; use " + " or ".join(f"app.apis[{api.logical_id!r}]" for api in matching))
+            raise Error(
+                "LI_E_CONFLICT",
+                f"several APIs have a route for {method} {path}; use "
+                + " or ".join(f"app.apis[{api.logical_id!r}]" for api in matching),
+            )
         return matching[0]

@@ -26,7 +26,13 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 __tracebackhide__ = True
-_EXISTS = ("ResourceInUseException", "BucketAlreadyOwnedByYou", "BucketAlreadyExists", "ParameterAlreadyExists", "ResourceExistsException")
+_EXISTS = (
+    "ResourceInUseException",
+    "BucketAlreadyOwnedByYou",
+    "BucketAlreadyExists",
+    "ParameterAlreadyExists",
+    "ResourceExistsException",
+)
 
 
 class Skipped(NamedTuple):
@@ -39,21 +45,29 @@ class Skipped(NamedTuple):
 
 # ---- reading and applying a project
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_write(pieces: Any, data: Any, size: int) -> int:
     ffi.from_handle(pieces).append(ffi.unpack(data, size))
     return 0
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_service(services: Any, service: Any, operation: Any, members: Any, output: Any, detail: Any) -> int:
     if text_of(service) not in moto.Services.NAMES:
         return int(lib.LI_E_NOTSUP)
     try:
-        data = json.dumps(ffi.from_handle(services).call(text_of(service), text_of(operation), json.loads(text_of(members))), default=str).encode()
+        data = json.dumps(
+            ffi.from_handle(services).call(text_of(service), text_of(operation), json.loads(text_of(members))),
+            default=str,
+        ).encode()
     except Exception as error:
-        detail.text = str(error).encode()[:len(detail.text) - 1]
-        return int(lib.LI_E_CONFLICT if getattr(error, "response", {}).get("Error", {}).get("Code") in _EXISTS else lib.LI_E_INVALID)
+        detail.text = str(error).encode()[: len(detail.text) - 1]
+        return int(
+            lib.LI_E_CONFLICT
+            if getattr(error, "response", {}).get("Error", {}).get("Code") in _EXISTS
+            else lib.LI_E_INVALID
+        )
     return int(output.write(output.self, data, len(data)))
 
 
@@ -66,7 +80,11 @@ class _Project:
     """A li_project. Its methods raise the errors of the template."""
 
     def __init__(self, path: str, keep: list[Any], **members: Any) -> None:
-        options, out, detail = new_struct("li_project_options"), ffi.new("li_project **"), ffi.new("li_error *", {"size": ffi.sizeof("li_error")})
+        options, out, detail = (
+            new_struct("li_project_options"),
+            ffi.new("li_project **"),
+            ffi.new("li_error *", {"size": ffi.sizeof("li_error")}),
+        )
         for name, value in members.items():
             keep.append(ffi.new("char[]", value.encode()) if isinstance(value, str) else value)
             setattr(options, name, keep[-1])
@@ -75,7 +93,11 @@ class _Project:
         self._check(status, detail)
 
     def _check(self, status: int, detail: Any) -> None:
-        errors = [_format_problem(problem) for problem in self.describe(ffi.NULL)["Problems"] if problem["IsError"]] if status and self.handle else []
+        errors = (
+            [_format_problem(problem) for problem in self.describe(ffi.NULL)["Problems"] if problem["IsError"]]
+            if status and self.handle
+            else []
+        )
         if errors:
             raise Error("LI_E_INVALID", "\n".join(errors))
         check(status, detail)
@@ -130,10 +152,18 @@ def _find_fakes(handlers: Mapping[str, Handler], resources: list[dict[str, Any]]
 
 # ---- the application
 
+
 class App:
     """The resources of a loaded template, by their logical IDs. app["Orders"] finds a resource of any type."""
 
-    def __init__(self, engine: Engine, path: str, parameters: Mapping[str, Any], handlers: Mapping[str, Handler], env: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        engine: Engine,
+        path: str,
+        parameters: Mapping[str, Any],
+        handlers: Mapping[str, Handler],
+        env: Mapping[str, str],
+    ) -> None:
         self.engine = engine
         self.functions: Named[Function] = Named("function")
         self.queues: Named[Queue] = Named("queue")
@@ -144,11 +174,18 @@ class App:
         self.apis: Named[Http] = Named("API")
         self.outputs: Named[str] = Named("output")
         self._all: Named[Any] = Named("resource")
-        self._layers: dict[str, dict[str, Any]] = {}    # their code, by their ARNs
-        self._unpacked: dict[str, str] = {}             # temporary folders, by the zip file or inline code in them
+        self._layers: dict[str, dict[str, Any]] = {}  # their code, by their ARNs
+        self._unpacked: dict[str, str] = {}  # temporary folders, by the zip file or inline code in them
         self._variables = need_variables(env)
         texts = [ffi.new("char[]", f"{name}={_format_parameter(value)}".encode()) for name, value in parameters.items()]
-        project = _Project(path, [], account=engine.account, region=engine.region, parameters=ffi.new("char *[]", texts), n_parameters=len(texts))
+        project = _Project(
+            path,
+            [],
+            account=engine.account,
+            region=engine.region,
+            parameters=ffi.new("char *[]", texts),
+            n_parameters=len(texts),
+        )
         fakes = _find_fakes(handlers, project.describe(ffi.NULL)["Resources"]) if handlers else {}
         described = project.apply(engine)
         self.skipped = [Skipped(one["LogicalId"], one["Type"], one["Reason"]) for one in described["Skipped"]]
@@ -156,11 +193,26 @@ class App:
         self.outputs.update(described["Outputs"])
         for resource in described["Resources"]:
             self._add(resource, fakes.get(resource["LogicalId"]))
-        for names in (self._all, self.functions, self.queues, self.topics, self.buses, self.streams, self.tables, self.apis):
+        for names in (
+            self._all,
+            self.functions,
+            self.queues,
+            self.topics,
+            self.buses,
+            self.streams,
+            self.tables,
+            self.apis,
+        ):
             _add_construct_names(names)
         self.buses.setdefault("default", engine.bus())
-        self.http: Http = AnyApi(engine, list(self.apis.values()) or [one._http for one in self.functions.values() if one._http])
-        engine._history.notes += [f"Skipped: {one.logical_id}: {one.reason}" for one in self.skipped if not one.type.startswith(("AWS::IAM::", "AWS::Logs::LogGroup"))]
+        self.http: Http = AnyApi(
+            engine, list(self.apis.values()) or [one._http for one in self.functions.values() if one._http]
+        )
+        engine._history.notes += [
+            f"Skipped: {one.logical_id}: {one.reason}"
+            for one in self.skipped
+            if not one.type.startswith(("AWS::IAM::", "AWS::Logs::LogGroup"))
+        ]
         engine._history.notes += [f"Warning: {text}" for text in self.warnings]
 
     def _add(self, resource: dict[str, Any], fake: Handler | None) -> None:
@@ -170,12 +222,20 @@ class App:
         if kind == "function":
             made, group = self._make_function(resource, fake), self.functions
         elif kind == "api" and resource["Input"].get("Kind") == "apigw-ws":
-            self.skipped.append(Skipped(logical_id, "AWS::ApiGatewayV2::Api", "WebSocket APIs need the server, lambdainvoked"))
+            self.skipped.append(
+                Skipped(logical_id, "AWS::ApiGatewayV2::Api", "WebSocket APIs need the server, lambdainvoked")
+            )
             return
         elif kind == "api":
             made, group = Http(engine, logical_id, resource["Url"], resource.get("Routes", [])), self.apis
         elif kind in ("queue", "topic", "bus", "stream") or "StreamArn" in resource:
-            groups: dict[str, Named[Any]] = {"queue": self.queues, "topic": self.topics, "bus": self.buses, "stream": self.streams, "table": self.tables}
+            groups: dict[str, Named[Any]] = {
+                "queue": self.queues,
+                "topic": self.topics,
+                "bus": self.buses,
+                "stream": self.streams,
+                "table": self.tables,
+            }
             made, group = engine._adopt(kind, name), groups[kind]
         else:
             made = Resource(engine, name, resource.get("Arn", ""))
@@ -184,7 +244,9 @@ class App:
         elif kind == "bucket":
             engine._watch_buckets()
         if resource.get("IsCreated") is False and not moto.is_active():
-            self.skipped.append(Skipped(logical_id, kind, f"the {kind} is created only if load() is called inside moto's mock_aws()"))
+            self.skipped.append(
+                Skipped(logical_id, kind, f"the {kind} is created only if load() is called inside moto's mock_aws()")
+            )
         made.logical_id = logical_id
         for names in (self._all, group):
             if names is not None:
@@ -192,12 +254,20 @@ class App:
 
     def _make_function(self, resource: dict[str, Any], fake: Handler | None) -> Function:
         logical_id, settings, code = resource["LogicalId"], resource["Input"], resource["Code"]
-        function = Function(self.engine, resource["Name"], fake, None if fake else lambda attributes: self._locate(code, attributes))
+        function = Function(
+            self.engine, resource["Name"], fake, None if fake else lambda attributes: self._locate(code, attributes)
+        )
         function._more_variables = self._variables
         if "Url" in resource:
             function._http = Http(self.engine, logical_id, resource["Url"], ["$default"])
         runtime = settings.get("Runtime", "a container image")
-        reason = "" if fake else f"it runs on {runtime}, not on Python" if not runtime.startswith("python") else code.get("Missing", "")
+        reason = (
+            ""
+            if fake
+            else f"it runs on {runtime}, not on Python"
+            if not runtime.startswith("python")
+            else code.get("Missing", "")
+        )
         if reason:
             self.skipped.append(Skipped(logical_id, "AWS::Lambda::Function", reason))
             function._unusable = f"{logical_id} was invoked, but cannot run: {reason.rstrip('.')}. Replace it with load(..., handlers={{{logical_id!r}: fake}})."
@@ -228,7 +298,9 @@ class App:
         for named in reversed(attributes.get("Layers", [])):
             layer = self._layers.get(named["Arn"] if isinstance(named, dict) else named, {})
             folder, source = self._find_folder(layer), layer.get("Source")
-            if source and layer.get("BuildMethod", "").startswith("python"):    # `sam build` puts the source below python/
+            if source and layer.get("BuildMethod", "").startswith(
+                "python"
+            ):  # `sam build` puts the source below python/
                 paths.append(source)
             paths += [path for place in (folder, layer.get("Packages")) if place for path in find_layer_paths(place)]
         return Code(self._find_folder(code, attributes.get("Handler", "")), tuple(paths), code.get("Packages", ""))

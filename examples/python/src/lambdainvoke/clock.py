@@ -20,14 +20,16 @@ from ._lambdainvoke import ffi, lib
 from .activity import Strand, current, running
 
 __tracebackhide__ = True
-UPTIME_NS = 10**15          # the monotonic clock's first reading; code often takes 0 to mean "long ago"
+UPTIME_NS = 10**15  # the monotonic clock's first reading; code often takes 0 to mean "long ago"
 SPIN_READINGS = 100_000
 # These modules time real waits, which would never end on a clock that stands still.
-_REAL_TIME_MODULES = frozenset({"threading", "queue", "subprocess", "selectors", "socket", "concurrent", "multiprocessing", "asyncio", "urllib3"})
+_REAL_TIME_MODULES = frozenset(
+    {"threading", "queue", "subprocess", "selectors", "socket", "concurrent", "multiprocessing", "asyncio", "urllib3"}
+)
 # These only take timestamps, however often they read the clock.
 _STAMPING_MODULES = frozenset({"moto", "botocore", "logging", "uuid"})
 
-real: dict[str, Any] = {}   # the functions of the time module that are redirected, by their names
+real: dict[str, Any] = {}  # the functions of the time module that are redirected, by their names
 
 
 def _package_of(frame: Any) -> str:
@@ -58,7 +60,7 @@ def _monotonic_ns(strand: Strand) -> int:
 def _sleep(seconds: Any) -> None:
     strand = _virtual_strand(sys._getframe().f_back)
     if strand is None or strand.is_background or not seconds > 0:
-        real["sleep"](seconds)      # it also refuses a bad argument
+        real["sleep"](seconds)  # it also refuses a bad argument
     if strand is not None and seconds > 0:
         strand.pass_time(max(1, round(seconds * 1e9)))
 
@@ -104,7 +106,9 @@ def _start_as_strand(thread: Any) -> None:
     _start_thread(thread)
 
 
-def _submit_as_strand(pool: ThreadPoolExecutor, work: Callable[..., Any], /, *args: Any, **keywords: Any) -> Future[Any]:
+def _submit_as_strand(
+    pool: ThreadPoolExecutor, work: Callable[..., Any], /, *args: Any, **keywords: Any
+) -> Future[Any]:
     """The task begins at the time of its parent, and whoever takes its result has waited for it."""
     parent = current()
     if parent is None:
@@ -122,10 +126,11 @@ def _submit_as_strand(pool: ThreadPoolExecutor, work: Callable[..., Any], /, *ar
                 waiter.slept_ns = max(waiter.slept_ns, strand.slept_ns)
 
     future.result = wait_for_result
-    return future   # type: ignore[no-any-return]
+    return future  # type: ignore[no-any-return]
 
 
 # ---- asyncio.run() inside a handler
+
 
 class CountingLoop(asyncio.SelectorEventLoop):
     """An event loop that knows whether it waits for anything other than its timers."""
@@ -136,7 +141,7 @@ class CountingLoop(asyncio.SelectorEventLoop):
         self._descriptors = selector.get_map()
         self._n_own = len(self._descriptors)
 
-    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:   # type: ignore[override]
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
         future = super().run_in_executor(executor, func, *args)
         self._n_threads += 1
 
@@ -157,7 +162,7 @@ class _HandlerLoop(CountingLoop):
         selector: Any = selectors.DefaultSelector()
         self._select, selector.select = selector.select, self._wait
         super().__init__(selector)
-        self._clock_resolution = 1e-6   # more than the rounding of a reading
+        self._clock_resolution = 1e-6  # more than the rounding of a reading
 
     def time(self) -> float:
         strand = _virtual_strand()
@@ -167,7 +172,9 @@ class _HandlerLoop(CountingLoop):
         strand = _virtual_strand()
         if strand is None or not timeout:
             return self._select(timeout)
-        events = self._select(timeout if strand.is_background or self._is_closing_threads or self.waits_outside() else 0)
+        events = self._select(
+            timeout if strand.is_background or self._is_closing_threads or self.waits_outside() else 0
+        )
         if not events:
             strand.pass_time(round(timeout * 1e9))
         return events
@@ -179,6 +186,7 @@ class _HandlerLoop(CountingLoop):
 
 
 # ---- installing
+
 
 def _find_loop_policy() -> Any:
     """The class that asyncio.run() asks for its loop. Python 3.14 has put an underscore before the name."""
@@ -207,9 +215,9 @@ def install() -> None:
     if datetime.datetime.__name__ != "FakeDatetime" and not time_machine.escape_hatch.is_travelling():
         _Hooks.wall_minus_monotonic_ns = time.time_ns() - real["monotonic_ns"]()
         _Hooks.travel = time_machine.travel(0, tick=False)
-        _Hooks.travel.start().time_ns = _wall_ns    # type: ignore[method-assign]
+        _Hooks.travel.start().time_ns = _wall_ns  # type: ignore[method-assign]
     lib.lambdainvoke_redirect(1)
-    threading.Thread.start, ThreadPoolExecutor.submit = _start_as_strand, _submit_as_strand   # type: ignore[assignment, method-assign]
+    threading.Thread.start, ThreadPoolExecutor.submit = _start_as_strand, _submit_as_strand  # type: ignore[assignment, method-assign]
     if _Hooks.policy:
         _Hooks.loop_factory, _Hooks.policy._loop_factory = _Hooks.policy._loop_factory, _HandlerLoop
 
@@ -217,7 +225,7 @@ def install() -> None:
 def uninstall() -> None:
     if _Hooks.policy:
         _Hooks.policy._loop_factory = _Hooks.loop_factory
-    threading.Thread.start, ThreadPoolExecutor.submit = _start_thread, _submit   # type: ignore[method-assign]
+    threading.Thread.start, ThreadPoolExecutor.submit = _start_thread, _submit  # type: ignore[method-assign]
     lib.lambdainvoke_redirect(0)
     if _Hooks.travel is not None:
         _Hooks.travel.stop()

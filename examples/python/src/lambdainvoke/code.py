@@ -29,24 +29,36 @@ class Code(NamedTuple):
     """Where the code of a function is."""
 
     folder: str
-    layers: tuple[str, ...] = ()    # folders for the module path; earlier ones take precedence
-    packages: str = ""              # dependencies from `sam build`; those of the test's own environment take precedence
+    layers: tuple[str, ...] = ()  # folders for the module path; earlier ones take precedence
+    packages: str = ""  # dependencies from `sam build`; those of the test's own environment take precedence
 
 
 def find_layer_paths(folder: str) -> list[str]:
     """The folders of a layer that Lambda puts on the module path."""
     python = Path(folder, "python")
-    return [*map(str, sorted(python.glob("lib/python3*/site-packages"), reverse=True)), str(python)] if python.is_dir() else []
+    return (
+        [*map(str, sorted(python.glob("lib/python3*/site-packages"), reverse=True)), str(python)]
+        if python.is_dir()
+        else []
+    )
 
 
 def list_modules(folder: str) -> list[str]:
     paths = (path.relative_to(folder) for pattern in ("*.py", "*/*.py") for path in Path(folder).glob(pattern))
-    return [".".join(path.with_suffix("").parts) for path in sorted(paths, key=lambda path: (len(path.parts), path)) if path.stem != "__init__"][:30]
+    return [
+        ".".join(path.with_suffix("").parts)
+        for path in sorted(paths, key=lambda path: (len(path.parts), path))
+        if path.stem != "__init__"
+    ][:30]
 
 
 def has_module(folders: Iterable[str], module: str) -> bool:
     relative = module.replace(".", "/")
-    return any(os.path.exists(os.path.join(folder, relative + end)) for folder in folders for end in (".py", ".pyc", "/__init__.py"))
+    return any(
+        os.path.exists(os.path.join(folder, relative + end))
+        for folder in folders
+        for end in (".py", ".pyc", "/__init__.py")
+    )
 
 
 def _list_own_names(folder: str) -> dict[str, bool]:
@@ -78,14 +90,24 @@ class Modules:
         self._own: dict[str, ModuleType] = {}
         self._hidden: dict[str, ModuleType] = {}
         self._path: list[str] = []
-        self._added: list[str] = []     # by the handler itself
+        self._added: list[str] = []  # by the handler itself
         self._n_modules = 0
 
     def _take(self) -> dict[str, ModuleType]:
         """Remove the modules that have a name of ours. A folder without __init__.py gives way to a real module of that name."""
-        tops = {name for name, is_namespace in self._names.items()
-                if name in sys.modules and not (is_namespace and (getattr(sys.modules[name], "__file__", None) or name in sys.builtin_module_names))}
-        return {name: sys.modules.pop(name) for name in list(sys.modules) if name.partition(".")[0] in tops} if tops else {}
+        tops = {
+            name
+            for name, is_namespace in self._names.items()
+            if name in sys.modules
+            and not (
+                is_namespace and (getattr(sys.modules[name], "__file__", None) or name in sys.builtin_module_names)
+            )
+        }
+        return (
+            {name: sys.modules.pop(name) for name in list(sys.modules) if name.partition(".")[0] in tops}
+            if tops
+            else {}
+        )
 
     def enter(self) -> None:
         self._path = sys.path[:]
@@ -113,19 +135,34 @@ class Modules:
         """The texts begin as those of AWS's runtime."""
         path, _, name = handler.rpartition(".")
         if not path:
-            raise RuntimeFault("Runtime.MalformedHandlerName", f"Bad handler '{handler}': it must have the form MODULE.FUNCTION, such as app.handler")
+            raise RuntimeFault(
+                "Runtime.MalformedHandlerName",
+                f"Bad handler '{handler}': it must have the form MODULE.FUNCTION, such as app.handler",
+            )
         try:
             module = importlib.import_module(path.replace("/", "."))
         except ImportError as error:
-            advice = ("Install it where the tests run." if has_module(self._front, path) else
-                      f"The modules in {self._code.folder} are: {', '.join(list_modules(self._code.folder)) or 'none'}.")
-            raise RuntimeFault("Runtime.ImportModuleError", f"Unable to import module '{path}': {error}. {advice}") from error
+            advice = (
+                "Install it where the tests run."
+                if has_module(self._front, path)
+                else f"The modules in {self._code.folder} are: {', '.join(list_modules(self._code.folder)) or 'none'}."
+            )
+            raise RuntimeFault(
+                "Runtime.ImportModuleError", f"Unable to import module '{path}': {error}. {advice}"
+            ) from error
         except SyntaxError as error:
             raise RuntimeFault("Runtime.UserCodeSyntaxError", f"Syntax error in module '{path}': {error}") from error
         if not callable(getattr(module, name, None)):
-            own = [key for key, value in vars(module).items() if inspect.isfunction(value) and value.__module__ == module.__name__]
-            raise RuntimeFault("Runtime.HandlerNotFound", f"Handler '{name}' missing on module '{path}'. Its functions are: {', '.join(own) or 'none'}.")
-        return getattr(module, name)    # type: ignore[no-any-return]
+            own = [
+                key
+                for key, value in vars(module).items()
+                if inspect.isfunction(value) and value.__module__ == module.__name__
+            ]
+            raise RuntimeFault(
+                "Runtime.HandlerNotFound",
+                f"Handler '{name}' missing on module '{path}'. Its functions are: {', '.join(own) or 'none'}.",
+            )
+        return getattr(module, name)  # type: ignore[no-any-return]
 
 
 def need_code(name: str, handler: str, code: str | os.PathLike[str], layers: Iterable[str | os.PathLike[str]]) -> Code:
@@ -136,10 +173,15 @@ def need_code(name: str, handler: str, code: str | os.PathLike[str], layers: Ite
     for path in (folder, *layer_folders):
         if not os.path.isdir(path):
             raise Error("LI_E_NOT_FOUND", f"{name}: {path} is not a folder")
-    found = Code(folder, tuple(path for layer in reversed(layer_folders) for path in find_layer_paths(layer) or [layer]))
+    found = Code(
+        folder, tuple(path for layer in reversed(layer_folders) for path in find_layer_paths(layer) or [layer])
+    )
     module = handler.rpartition(".")[0]
     if not module:
-        raise Error("LI_E_INVALID", f"{name}: the handler must have the form MODULE.FUNCTION, such as app.handler, but is {handler!r}")
+        raise Error(
+            "LI_E_INVALID",
+            f"{name}: the handler must have the form MODULE.FUNCTION, such as app.handler, but is {handler!r}",
+        )
     if not has_module([folder, *found.layers], module):
         raise NotFound(f"module in {folder} called", module, list_modules(folder))
     return found

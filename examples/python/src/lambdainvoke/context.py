@@ -41,13 +41,15 @@ class Context:
         client_context = text_of(lib.li_invocation_get_client_context(invocation, ffi.NULL))
         if client_context:
             self._read_client_context(read(client_context))
-        self._invocation = invocation   # valid until the activity is over
+        self._invocation = invocation  # valid until the activity is over
         self._activity = activity
 
     def _read_client_context(self, given: dict[str, Any]) -> None:
         w3c, client = given.pop("w3c", None), given.get("client")
         if isinstance(w3c, dict):
-            self._w3c = {name: w3c[name] for name in ("traceparent", "tracestate", "baggage") if isinstance(w3c.get(name), str)}
+            self._w3c = {
+                name: w3c[name] for name in ("traceparent", "tracestate", "baggage") if isinstance(w3c.get(name), str)
+            }
         if isinstance(client, dict):
             given["client"] = _Client(client)
         self.client_context = SimpleNamespace(**{"custom": None, "client": None, "env": None, **given})

@@ -18,15 +18,15 @@ __tracebackhide__ = True
 
 
 class HistoryEvent(NamedTuple):
-    type: str       # such as StepSucceeded
-    name: str       # of the operation
+    type: str  # such as StepSucceeded
+    name: str  # of the operation
     at: datetime
     payload: Any
     error: Any
     id: str
     parent_id: str
     sub_type: str
-    target: str     # a callback's ID, or an invoked function
+    target: str  # a callback's ID, or an invoked function
 
 
 class _State(NamedTuple):
@@ -39,17 +39,28 @@ def _value_of(piece: Any) -> Any:
     return read_or_text(bytes_of(piece)) if piece.len else None
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_told(found: Any, info: Any) -> None:
     state = _State(text_of(lib.li_durable_status_name(info.status)), _value_of(info.result), _value_of(info.error))
     ffi.from_handle(found)[bytes_of(info.arn).decode()] = state
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_history(events: Any, event: Any) -> int:
-    name, *rest = (bytes_of(text).decode(errors="replace") for text in (event.name, event.id, event.parent_id, event.sub_type, event.target))
-    ffi.from_handle(events).append(HistoryEvent(text_of(lib.li_durable_event_name(event.kind)), name, datetime.fromtimestamp(event.time_ms / 1000, timezone.utc),
-                                                _value_of(event.payload), _value_of(event.error), *rest))
+    name, *rest = (
+        bytes_of(text).decode(errors="replace")
+        for text in (event.name, event.id, event.parent_id, event.sub_type, event.target)
+    )
+    ffi.from_handle(events).append(
+        HistoryEvent(
+            text_of(lib.li_durable_event_name(event.kind)),
+            name,
+            datetime.fromtimestamp(event.time_ms / 1000, timezone.utc),
+            _value_of(event.payload),
+            _value_of(event.error),
+            *rest,
+        )
+    )
     return 0
 
 
@@ -63,8 +74,14 @@ class Callback:
 
     def _answer(self, how: int, data: bytes) -> None:
         detail = self._engine._new_detail()
-        status = lib.li_durable_answer(self._engine._open(), self.id.encode(), len(self.id), how, data or ffi.NULL, len(data), detail)
-        check(status, detail, texts={lib.LI_E_STATE: f"the callback {self.name!r} has already been answered or has timed out"})
+        status = lib.li_durable_answer(
+            self._engine._open(), self.id.encode(), len(self.id), how, data or ffi.NULL, len(data), detail
+        )
+        check(
+            status,
+            detail,
+            texts={lib.LI_E_STATE: f"the callback {self.name!r} has already been answered or has timed out"},
+        )
 
     def succeed(self, result: Any = None) -> None:
         """Text is sent as it is, and everything else as JSON."""
@@ -93,8 +110,18 @@ class Execution:
             return self._ended[0]
         found: dict[str, _State] = {}
         detail = self._engine._new_detail()
-        check(lib.li_durable_get(self._engine._open(), self.arn.encode(), len(self.arn), lib.lambdainvoke_told, ffi.new_handle(found), detail), detail)
-        state, = found.values()
+        check(
+            lib.li_durable_get(
+                self._engine._open(),
+                self.arn.encode(),
+                len(self.arn),
+                lib.lambdainvoke_told,
+                ffi.new_handle(found),
+                detail,
+            ),
+            detail,
+        )
+        (state,) = found.values()
         if state.status not in ("RUNNING", "PAUSING", "PAUSED"):
             self._ended = (state, self.history)
         return state
@@ -119,7 +146,17 @@ class Execution:
             return list(self._ended[1])
         events: list[HistoryEvent] = []
         detail = self._engine._new_detail()
-        check(lib.li_durable_history(self._engine._open(), self.arn.encode(), len(self.arn), lib.lambdainvoke_history, ffi.new_handle(events), detail), detail)
+        check(
+            lib.li_durable_history(
+                self._engine._open(),
+                self.arn.encode(),
+                len(self.arn),
+                lib.lambdainvoke_history,
+                ffi.new_handle(events),
+                detail,
+            ),
+            detail,
+        )
         return events
 
     @property
@@ -136,8 +173,12 @@ class Execution:
             self._engine.advance()
         history = self.history
         waits = {event.id: event.name for event in history if event.sub_type == "WaitForCallback"}
-        closed = {event.id for event in history if event.type in ("CallbackSucceeded", "CallbackFailed", "CallbackTimedOut")}
-        started = [(waits.get(event.parent_id) or event.name, event) for event in history if event.type == "CallbackStarted"]
+        closed = {
+            event.id for event in history if event.type in ("CallbackSucceeded", "CallbackFailed", "CallbackTimedOut")
+        }
+        started = [
+            (waits.get(event.parent_id) or event.name, event) for event in history if event.type == "CallbackStarted"
+        ]
         named = sorted((event for own, event in started if own == name), key=lambda event: event.id in closed)
         if not named:
             error = NotFound("callback", name, {own for own, _ in started})
@@ -164,7 +205,17 @@ class Executions:
     def read(self) -> list[Execution]:
         """Also saves those that have ended, before the engine deletes them."""
         found: dict[str, _State] = {}
-        check(lib.li_durable_each(self._engine._open(), self._function, len(self._function), 1, lib.lambdainvoke_told, ffi.new_handle(found), ffi.NULL))
+        check(
+            lib.li_durable_each(
+                self._engine._open(),
+                self._function,
+                len(self._function),
+                1,
+                lib.lambdainvoke_told,
+                ffi.new_handle(found),
+                ffi.NULL,
+            )
+        )
         for arn, state in found.items():
             execution = self.get(arn)
             if state.status != "RUNNING":

@@ -31,12 +31,16 @@ from .things import Queue, need_json, need_number, need_queue, new_struct, set_t
 from .waiting import Loop
 from .zones import ZONES
 
-__tracebackhide__ = True        # pytest shows the line of the test
+__tracebackhide__ = True  # pytest shows the line of the test
 _engines: weakref.WeakSet[Engine] = weakref.WeakSet()
-_left_running: list[Any] = []   # engines whose handlers did not end in time: their memory is still in use
+_left_running: list[Any] = []  # engines whose handlers did not end in time: their memory is still in use
 _DAY_NS = 86400 * 10**9
-_VIEWS = {"NEW_AND_OLD_IMAGES": lib.LI_VIEW_NEW_AND_OLD_IMAGES, "NEW_IMAGE": lib.LI_VIEW_NEW_IMAGE, "OLD_IMAGE": lib.LI_VIEW_OLD_IMAGE,
-          "KEYS_ONLY": lib.LI_VIEW_KEYS_ONLY}
+_VIEWS = {
+    "NEW_AND_OLD_IMAGES": lib.LI_VIEW_NEW_AND_OLD_IMAGES,
+    "NEW_IMAGE": lib.LI_VIEW_NEW_IMAGE,
+    "OLD_IMAGE": lib.LI_VIEW_OLD_IMAGE,
+    "KEYS_ONLY": lib.LI_VIEW_KEYS_ONLY,
+}
 
 
 class Answer(NamedTuple):
@@ -57,7 +61,9 @@ class Engine:
     account   default: moto's account if moto is active when the engine is first used, or else 000000000000
     """
 
-    def __init__(self, *, workers: int = 0, start: datetime | None = None, region: str | None = None, account: str | None = None) -> None:
+    def __init__(
+        self, *, workers: int = 0, start: datetime | None = None, region: str | None = None, account: str | None = None
+    ) -> None:
         self._engine = self._clock = self._api = ffi.NULL
         self.functions: Named[Function] = Named("function")
         self.queues: Named[Queue] = Named("queue")
@@ -71,12 +77,12 @@ class Engine:
         self._failure: BaseException | None = None
         self._loop: Loop | None = None
         self._settling: Settling | None = None
-        self._held: dict[int, Any] = {}   # what the library holds of us, by its address
-        self._cleanups = ExitStack()      # runs after the engine is freed
+        self._held: dict[int, Any] = {}  # what the library holds of us, by its address
+        self._cleanups = ExitStack()  # runs after the engine is freed
         self._numbers = itertools.count(1)
-        self._n_inputs = 0                # since the last settle()
-        self._retention_ns = 0            # the shortest of any durable function; 0 without durable functions
-        self._uploads: list[dict[str, Any]] | None = None   # see _take_upload; None: moto's buckets are not watched
+        self._n_inputs = 0  # since the last settle()
+        self._retention_ns = 0  # the shortest of any durable function; 0 without durable functions
+        self._uploads: list[dict[str, Any]] | None = None  # see _take_upload; None: moto's buckets are not watched
         self._postponed: list[Callable[[Engine], None]] = []
         self._results: list[Any] = []
         self._left = ffi.new("uint64_t *")
@@ -104,18 +110,37 @@ class Engine:
         if self._clock == ffi.NULL:
             raise Error("LI_E_CLOSED", "the engine is closed")
         keep: list[Any] = []
-        options, engine, detail, user = new_struct("li_engine_options"), ffi.new("li_engine **"), self._detail, self._hold(self)
+        options, engine, detail, user = (
+            new_struct("li_engine_options"),
+            ffi.new("li_engine **"),
+            self._detail,
+            self._hold(self),
+        )
         self._logger = ffi.new("li_logger *", [_LOGGER_OPS, user])
-        options.clock, options.codec, options.logger, options.zones = self._clock, lib.li_codec_builtin(), self._logger, ZONES
+        options.clock, options.codec, options.logger, options.zones = (
+            self._clock,
+            lib.li_codec_builtin(),
+            self._logger,
+            ZONES,
+        )
         set_text(options.region, (self._region or "us-east-1").encode(), keep)
-        set_text(options.account, (self._account or (moto.get_account() if moto.is_active() else "000000000000")).encode(), keep)
+        set_text(
+            options.account,
+            (self._account or (moto.get_account() if moto.is_active() else "000000000000")).encode(),
+            keep,
+        )
         try:
             check(lib.li_engine_new(engine, options, detail), detail)
             self._engine = engine[0]
             check(lib.li_services_add(self._engine, detail), detail)
             check(lib.li_durable_add(self._engine, detail), detail)
             check(lib.li_config_set(self._engine, b"durable.shift_times", 0, detail), detail)
-            check(lib.li_executor_register(self._engine, b"proc", 4, ffi.new("li_executor *", [executor.OPS, user]), detail), detail)
+            check(
+                lib.li_executor_register(
+                    self._engine, b"proc", 4, ffi.new("li_executor *", [executor.OPS, user]), detail
+                ),
+                detail,
+            )
             check(lib.li_trigger_listen(self._engine, lib.lambdainvoke_heard, user))
             if self._is_real:
                 check(lib.li_engine_start(self._engine, self._workers, detail), detail)
@@ -147,8 +172,14 @@ class Engine:
 
     # ---- what is in it
 
-    def load(self, path: str | PathLike[str] = ".", *, parameters: Mapping[str, Any] | None = None, handlers: Mapping[str, Handler] | None = None,
-             env: Mapping[str, str] | None = None) -> App:
+    def load(
+        self,
+        path: str | PathLike[str] = ".",
+        *,
+        parameters: Mapping[str, Any] | None = None,
+        handlers: Mapping[str, Handler] | None = None,
+        env: Mapping[str, str] | None = None,
+    ) -> App:
         """Create the resources of a template, of cdk.out, or of the project in a folder. No handler is imported before its first run.
 
         parameters   the template's parameters; they take precedence over samconfig
@@ -159,7 +190,10 @@ class Engine:
         self._need_virtual_clock("load()")
         path = os.fspath(path)
         if not os.path.exists(path):
-            raise Error("LI_E_NOT_FOUND", f"{path} does not exist" + ("" if os.path.isabs(path) else f" in the current directory, {os.getcwd()}"))
+            raise Error(
+                "LI_E_NOT_FOUND",
+                f"{path} does not exist" + ("" if os.path.isabs(path) else f" in the current directory, {os.getcwd()}"),
+            )
         if self._engine == ffi.NULL:
             self._region = self._region or os.environ.get("AWS_DEFAULT_REGION") or find_region(path)
         for name in ("AWS_DEFAULT_REGION", "AWS_REGION"):
@@ -167,10 +201,24 @@ class Engine:
         self._is_loaded = True
         return App(self, path, parameters or {}, handlers or {}, env or {})
 
-    def function(self, name: str, handler: Handler | str, *, timeout: float = 3, memory: int = 128, concurrency: int | None = None,
-                 retries: int | None = None, max_age: float | None = None, on_success: Destination | None = None,
-                 on_failure: Destination | None = None, dead_letter: Queue | Topic | str | None = None, env: Mapping[str, str] | None = None,
-                 code: str | PathLike[str] | None = None, layers: Sequence[str | PathLike[str]] = (), durable: bool | Mapping[str, int] = False) -> Function:
+    def function(
+        self,
+        name: str,
+        handler: Handler | str,
+        *,
+        timeout: float = 3,
+        memory: int = 128,
+        concurrency: int | None = None,
+        retries: int | None = None,
+        max_age: float | None = None,
+        on_success: Destination | None = None,
+        on_failure: Destination | None = None,
+        dead_letter: Queue | Topic | str | None = None,
+        env: Mapping[str, str] | None = None,
+        code: str | PathLike[str] | None = None,
+        layers: Sequence[str | PathLike[str]] = (),
+        durable: bool | Mapping[str, int] = False,
+    ) -> Function:
         """Create a function, or replace the one of this name. Times are in seconds.
 
         handler   a function object, or with `code` a name such as "app.handler", which each cold start imports from that folder
@@ -184,7 +232,9 @@ class Engine:
             function = Function(self, name, None, lambda _: found)
             attributes |= {"Handler": handler, "Runtime": "python{}.{}".format(*sys.version_info)}
         elif code is not None or layers:
-            raise TypeError(f"{name}: layers= needs code=, and code= needs a handler that is a name, such as 'app.handler'")
+            raise TypeError(
+                f"{name}: layers= needs code=, and code= needs a handler that is a name, such as 'app.handler'"
+            )
         else:
             need_handler(name, handler)
             function = Function(self, name, handler, None)  # type: ignore[arg-type]
@@ -210,7 +260,12 @@ class Engine:
         check(lib.li_function_register(self._open(), spec, ffi.NULL, detail), detail)
         self._add_function(function, attributes.get("DurableConfig"))
         if on_success is not None or on_failure is not None or retries is not None or max_age is not None:
-            check(lib.li_event_config_put(self._engine, function._name, len(function._name), ffi.NULL, 0, config, ffi.NULL, detail), detail)
+            check(
+                lib.li_event_config_put(
+                    self._engine, function._name, len(function._name), ffi.NULL, 0, config, ffi.NULL, detail
+                ),
+                detail,
+            )
         return function
 
     def _add_function(self, function: Function, durable_config: Mapping[str, int] | None) -> None:
@@ -223,19 +278,36 @@ class Engine:
             retention_ns = int(durable_config.get("RetentionPeriodInDays", 14)) * _DAY_NS
             self._retention_ns = min(self._retention_ns or retention_ns, retention_ns)
 
-    def queue(self, name: str, *, max_receives: int = 0, dead_letter: Queue | None = None, visibility: float = 30, delay: float = 0,
-              content_deduplication: bool = False) -> Queue:
+    def queue(
+        self,
+        name: str,
+        *,
+        max_receives: int = 0,
+        dead_letter: Queue | None = None,
+        visibility: float = 30,
+        delay: float = 0,
+        content_deduplication: bool = False,
+    ) -> Queue:
         """Create a queue, which is a FIFO queue if its name ends in .fifo. After max_receives receives, a message moves to dead_letter."""
         options = new_struct("li_local_queue_options")
-        options.visibility_timeout_ms, options.delay_ms = need_number(visibility, "visibility", 1000), need_number(delay, "delay", 1000)
+        options.visibility_timeout_ms, options.delay_ms = (
+            need_number(visibility, "visibility", 1000),
+            need_number(delay, "delay", 1000),
+        )
         options.max_receive_count = need_number(max_receives, "max_receives")
         options.is_fifo, options.is_content_based = name.endswith(".fifo"), content_deduplication
         texts = {"dead_letter_queue": need_queue(dead_letter, "dead_letter").name} if dead_letter is not None else {}
-        return self._create("queue", lambda *args: lib.li_local_queue_new(args[0], args[1], ffi.NULL, args[2]), options, name=name, **texts)  # type: ignore[no-any-return]
+        return self._create(
+            "queue",
+            lambda *args: lib.li_local_queue_new(args[0], args[1], ffi.NULL, args[2]),
+            options,
+            name=name,
+            **texts,
+        )  # type: ignore[no-any-return]
 
     def topic(self, name: str) -> Topic:
         """Create an SNS topic, which is a FIFO topic if its name ends in .fifo."""
-        return self._create("topic", lib.li_local_topic_new, new_struct("li_local_topic_options"), name=name)   # type: ignore[no-any-return]
+        return self._create("topic", lib.li_local_topic_new, new_struct("li_local_topic_options"), name=name)  # type: ignore[no-any-return]
 
     def bus(self, name: str = "default") -> Bus:
         """Get an EventBridge bus, and create it if necessary. Add rules with function.on("events", ...)."""
@@ -247,9 +319,13 @@ class Engine:
         """Create a Kinesis stream."""
         options = new_struct("li_local_stream_options")
         options.n_shards = need_number(shards, "shards")
-        return self._create("stream", lambda *args: lib.li_local_stream_new(args[0], args[1], ffi.NULL, args[2]), options, name=name)  # type: ignore[no-any-return]
+        return self._create(
+            "stream", lambda *args: lib.li_local_stream_new(args[0], args[1], ffi.NULL, args[2]), options, name=name
+        )  # type: ignore[no-any-return]
 
-    def table_stream(self, name: str, *, keys: str | Sequence[str] = "id", view: str = "NEW_AND_OLD_IMAGES") -> TableStream:
+    def table_stream(
+        self, name: str, *, keys: str | Sequence[str] = "id", view: str = "NEW_AND_OLD_IMAGES"
+    ) -> TableStream:
         """Create the stream of a DynamoDB table. keys names the partition key, and the sort key if there is one. If moto has a table of this
         name with a stream, each write to it adds a record."""
         keys = [keys] if isinstance(keys, str) else list(keys)
@@ -259,8 +335,13 @@ class Engine:
             raise Error("LI_E_INVALID", f"keys must name a partition key and at most one sort key, but is {keys!r}")
         options = new_struct("li_local_table_options")
         options.view_type = _VIEWS[view]
-        return self._create("table", lambda *args: lib.li_local_table_new(args[0], args[1], ffi.NULL, args[2]), options, name=name,   # type: ignore[no-any-return]
-                            **dict(zip(("partition_key", "sort_key"), keys, strict=False)))
+        return self._create(
+            "table",
+            lambda *args: lib.li_local_table_new(args[0], args[1], ffi.NULL, args[2]),
+            options,
+            name=name,  # type: ignore[no-any-return]
+            **dict(zip(("partition_key", "sort_key"), keys, strict=False)),
+        )
 
     def _create(self, kind: str, create: Callable[..., int], options: Any, **texts: str) -> Any:
         keep: list[Any] = []
@@ -276,8 +357,11 @@ class Engine:
             return self.topics.setdefault(name, Topic(self, name, f"{self._arn('sns')}:{name}"))
         if kind == "bus":
             return self.buses.setdefault(name, Bus(self, name, f"{self._arn('events')}:event-bus/{name}"))
-        rows: dict[str, Any] = {"queue": (self.queues, Queue, lib.li_local_queue_find), "stream": (self.streams, Stream, lib.li_local_stream_get),
-                                "table": (self.tables, TableStream, lib.li_local_table_get)}
+        rows: dict[str, Any] = {
+            "queue": (self.queues, Queue, lib.li_local_queue_find),
+            "stream": (self.streams, Stream, lib.li_local_stream_get),
+            "table": (self.tables, TableStream, lib.li_local_table_get),
+        }
         group, make, find = rows[kind]
         handle = ffi.new("li_local_queue **" if kind == "queue" else "li_local_stream **")
         check(find(self._engine, name.encode(), len(name.encode()), handle))
@@ -300,13 +384,27 @@ class Engine:
     def occur(self, kind: str, **what: Any) -> Answer:
         """Something happened at a source, as occur("s3", bucket="uploads", key="cat.jpg"): its triggers invoke their functions."""
         if kind == "s3" and self._uploads:
-            self._uploads = [one for one in self._uploads if (one["bucket"], one["key"]) != (what.get("bucket"), what.get("key"))]
+            self._uploads = [
+                one for one in self._uploads if (one["bucket"], one["key"]) != (what.get("bucket"), what.get("key"))
+            ]
         answers: list[Answer] = []
         handle = self._hold(answers)
         data, detail = need_json(what, "what happened"), self._new_detail()
         self._open()
         self._note_input(f"There is an event in {kind}: {data[:300].decode(errors='replace')}")
-        check(lib.li_trigger_occur_begin(self._engine, kind.encode(), len(kind.encode()), data, len(data), lib.lambdainvoke_answered, handle, detail), detail)
+        check(
+            lib.li_trigger_occur_begin(
+                self._engine,
+                kind.encode(),
+                len(kind.encode()),
+                data,
+                len(data),
+                lib.lambdainvoke_answered,
+                handle,
+                detail,
+            ),
+            detail,
+        )
         self._until(lambda: bool(answers))
         self._let_go(handle)
         return answers[0]
@@ -333,7 +431,9 @@ class Engine:
             data, detail = need_json({"faults": faults}, "the plan"), self._new_detail()
             check(lib.li_faults_apply(self._engine, data, len(data), detail), detail)
 
-    def replay(self, history: str | PathLike[str] | dict[str, Any] | list[dict[str, Any]], handler: Callable[[Any, Any], Any]) -> None:
+    def replay(
+        self, history: str | PathLike[str] | dict[str, Any] | list[dict[str, Any]], handler: Callable[[Any, Any], Any]
+    ) -> None:
         """Try the history of a durable execution on the handler of today, which has to make the same calls again. No step runs.
 
         history   a file of `aws lambda get-durable-execution-history --include-execution-data`, or what is in it: an answer, its pages, or their events
@@ -374,7 +474,13 @@ class Engine:
         return datetime.fromtimestamp(self._now_ms() / 1000, timezone.utc)
 
     def _now_ms(self) -> int:
-        return int(lib.li_engine_now_ms(self._engine) if self._engine else lib.li_clock_wall_ms(self._clock) if self._clock else 0)
+        return int(
+            lib.li_engine_now_ms(self._engine)
+            if self._engine
+            else lib.li_clock_wall_ms(self._clock)
+            if self._clock
+            else 0
+        )
 
     def _elapsed_ns(self) -> int:
         return int(lib.li_clock_now_ns(self._clock)) if self._clock else 0
@@ -398,7 +504,9 @@ class Engine:
         """
         self._need_virtual_clock("settle()")
         need_no_handler("settle()")
-        most = MAX_RUNS + RUNS_FOR_EACH_INPUT * self._n_inputs if max_runs is None else need_number(max_runs, "max_runs")
+        most = (
+            MAX_RUNS + RUNS_FOR_EACH_INPUT * self._n_inputs if max_runs is None else need_number(max_runs, "max_runs")
+        )
         self._settling = Settling(self, most)
         try:
             self._settling.run()
@@ -442,7 +550,11 @@ class Engine:
 
     def _step(self) -> None:
         """Move the clock to the next timer."""
-        due = [ns for ns in (lib.li_engine_next_deadline(self._engine), self._loop.next_ns() if self._loop else None) if ns not in (None, lib.LI_NEVER)]
+        due = [
+            ns
+            for ns in (lib.li_engine_next_deadline(self._engine), self._loop.next_ns() if self._loop else None)
+            if ns not in (None, lib.LI_NEVER)
+        ]
         if not due:
             raise Error("LI_E_WOULD_BLOCK", "the invocation would never finish: no timer or event is pending")
         self._pass(max(0, min(due) - self._elapsed_ns()))
@@ -460,19 +572,30 @@ class Engine:
     def _wait_for_call(self, function: Function, payload: bytes, options: Any) -> Call:
         answers: list[Any] = []
         handle = self._hold(answers)
-        check(lib.li_invoke_begin(self._open(), function._name, len(function._name), payload, len(payload), options, lib.lambdainvoke_done, handle))
+        check(
+            lib.li_invoke_begin(
+                self._open(),
+                function._name,
+                len(function._name),
+                payload,
+                len(payload),
+                options,
+                lib.lambdainvoke_done,
+                handle,
+            )
+        )
         self._raise_failure()
         self._until(lambda: bool(answers))
         self._let_go(handle)
         if isinstance(answers[0], Error):
             raise answers[0]
-        return answers[0]   # type: ignore[no-any-return]
+        return answers[0]  # type: ignore[no-any-return]
 
     # ---- its end
 
     def close(self) -> None:
         """End it with all that is in it. Handlers that wait are cancelled; those that run on workers have a second to end."""
-        failure, self._failure = self._failure, GeneratorExit()   # no handler begins any more
+        failure, self._failure = self._failure, GeneratorExit()  # no handler begins any more
         _engines.discard(self)
         try:
             self._free()
@@ -485,10 +608,12 @@ class Engine:
     def _free(self) -> None:
         if self._loop is not None and not self._loop.is_closed():
             self._loop.end()
-        is_stopped = not self._is_real or not self._engine or lib.li_engine_stop(self._engine, 1000, ffi.NULL, ffi.NULL) == 0
+        is_stopped = (
+            not self._is_real or not self._engine or lib.li_engine_stop(self._engine, 1000, ffi.NULL, ffi.NULL) == 0
+        )
         if self._engine and not self._is_real:
             lib.li_local_queue_end_polls(self._engine)
-            lib.li_engine_run_until_idle(self._engine, ffi.NULL)   # what was cancelled just now ends
+            lib.li_engine_run_until_idle(self._engine, ffi.NULL)  # what was cancelled just now ends
         engine, clock, api = self._engine, self._clock, self._api
         self._engine = self._clock = self._api = ffi.NULL
         status = (lib.li_api_free(api) or lib.li_engine_free(engine)) if is_stopped else lib.LI_E_BUSY
@@ -504,7 +629,9 @@ class Engine:
     def __exit__(self, kind: Any, error: BaseException | None, *_: Any) -> None:
         if kind is not None:
             self._failure = None
-        if isinstance(error, Exception) and self._history.runs and "PYTEST_CURRENT_TEST" not in os.environ:   # pytest has the plugin
+        if (
+            isinstance(error, Exception) and self._history.runs and "PYTEST_CURRENT_TEST" not in os.environ
+        ):  # pytest has the plugin
             error.add_note("\n" + self.report())
         self.close()
 
@@ -564,7 +691,8 @@ def _need_durable_config(durable: bool | Mapping[str, int]) -> dict[str, int]:
 
 # ---- what the library calls
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_done(user: Any, status: int, result: Any, detail: Any) -> None:
     try:
         check(status, detail)
@@ -573,13 +701,13 @@ def lambdainvoke_done(user: Any, status: int, result: Any, detail: Any) -> None:
         ffi.from_handle(user).append(error)
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_answered(user: Any, answer: Any) -> None:
     body = read_or_text(ffi.unpack(answer.body, answer.body_len)) if answer.body != ffi.NULL else None
     ffi.from_handle(user).append(Answer(ffi.string(answer.verdict).decode(), answer.status, body, answer.n_matched))
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_logged(user: Any, level: int, text: Any, size: int) -> None:
     engine = ffi.from_handle(user)
     if level <= lib.LI_LOG_WARN and engine._engine:
@@ -587,8 +715,16 @@ def lambdainvoke_logged(user: Any, level: int, text: Any, size: int) -> None:
 
 
 _LOGGER_NAME = ffi.new("char[]", b"timeline")
-_LOGGER_OPS = ffi.new("li_logger_ops *", [ffi.sizeof("li_logger_ops"), 1, lib.LI_LOGGER_NO_HANDLERS | lib.LI_LOGGER_FAILURES, _LOGGER_NAME,
-                                          lib.lambdainvoke_logged])
+_LOGGER_OPS = ffi.new(
+    "li_logger_ops *",
+    [
+        ffi.sizeof("li_logger_ops"),
+        1,
+        lib.LI_LOGGER_NO_HANDLERS | lib.LI_LOGGER_FAILURES,
+        _LOGGER_NAME,
+        lib.lambdainvoke_logged,
+    ],
+)
 
 
 @atexit.register

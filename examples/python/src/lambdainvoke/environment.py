@@ -20,10 +20,12 @@ if TYPE_CHECKING:
 
 __tracebackhide__ = True
 _LEVELS = {"TRACE": 1, "DEBUG": 10, "INFO": 20, "WARN": 30, "ERROR": 40, "FATAL": 50}
-_POWERTOOLS_MODULES = [f"aws_lambda_powertools.{name}" for name in ("logging.logger", "metrics.provider.cold_start", "tracing.tracer")]
+_POWERTOOLS_MODULES = [
+    f"aws_lambda_powertools.{name}" for name in ("logging.logger", "metrics.provider.cold_start", "tracing.tracer")
+]
 _CREDENTIALS = {"AWS_ACCESS_KEY_ID": "testing", "AWS_SECRET_ACCESS_KEY": "testing", "AWS_SESSION_TOKEN": "testing"}
 
-if sys.platform == "win32":     # the time module has no tzset there, but the C library reads TZ=UTC all the same
+if sys.platform == "win32":  # the time module has no tzset there, but the C library reads TZ=UTC all the same
     import ctypes
 
     _tzset = ctypes.cdll.ucrtbase._tzset
@@ -33,7 +35,7 @@ else:
 
 class _Process:
     lock = threading.Lock()
-    n_inside = 0                        # activities whose code runs now
+    n_inside = 0  # activities whose code runs now
     present: Environment | None = None
 
 
@@ -61,16 +63,20 @@ def _put_variables(variables: dict[Any, Any]) -> None:
 class Environment:
     """`with environment:` runs code in it."""
 
-    def __init__(self, function: Function, attributes: dict[str, Any], lambda_variables: dict[str, str], timeout_ns: int) -> None:
+    def __init__(
+        self, function: Function, attributes: dict[str, Any], lambda_variables: dict[str, str], timeout_ns: int
+    ) -> None:
         self.function = function
         self.engine = function._engine
         self.has_json_logs = lambda_variables.get("AWS_LAMBDA_LOG_FORMAT") == "JSON"
         self.timeout_ns = timeout_ns
-        self.trace = ""                         # of the current invocation
+        self.trace = ""  # of the current invocation
         self._attributes = attributes
         self.lambda_variables = lambda_variables
         self._outer: list[Environment | None] = []
-        self._defaults = _encode({"AWS_REGION": self.engine.region, "AWS_XRAY_SDK_ENABLED": "false", **lambda_variables})
+        self._defaults = _encode(
+            {"AWS_REGION": self.engine.region, "AWS_XRAY_SDK_ENABLED": "false", **lambda_variables}
+        )
         self._saved: dict[Any, Any] = {}
         self._outside: Any = None
         self.reset()
@@ -82,8 +88,12 @@ class Environment:
         self.init_log = ""
         self.init_error: BaseException | None = None
         self._modules: Modules | None = None
-        self._variables = _encode({**self._attributes.get("Environment", {}).get("Variables", {}), **self.function._more_variables})
-        self._logging = output.Logging(_LEVELS.get(self.lambda_variables.get("AWS_LAMBDA_LOG_LEVEL", ""), logging.WARNING))
+        self._variables = _encode(
+            {**self._attributes.get("Environment", {}).get("Variables", {}), **self.function._more_variables}
+        )
+        self._logging = output.Logging(
+            _LEVELS.get(self.lambda_variables.get("AWS_LAMBDA_LOG_LEVEL", ""), logging.WARNING)
+        )
         self._folder = ""
 
     def prepare(self) -> None:
@@ -92,13 +102,16 @@ class Environment:
             code = self.function._locate(self._attributes)
             self._modules, self._folder = Modules(code), code.folder
             own = {"LAMBDA_TASK_ROOT": code.folder, "_HANDLER": self._attributes["Handler"], "TZ": "UTC"}
-            self._variables = _encode({**({} if "AWS_ACCESS_KEY_ID" in os.environ else _CREDENTIALS), **own, **self.lambda_variables}) | self._variables
+            self._variables = (
+                _encode({**({} if "AWS_ACCESS_KEY_ID" in os.environ else _CREDENTIALS), **own, **self.lambda_variables})
+                | self._variables
+            )
 
     def load(self) -> None:
         if self._modules is None:
             self.handler = self.function._handler
         else:
-            sdk.install()       # botocore may be only in the function's own folders
+            sdk.install()  # botocore may be only in the function's own folders
             self.handler = self._modules.import_handler(self._attributes["Handler"])
 
     def begin_run(self, trace: str) -> None:
@@ -150,7 +163,7 @@ class Environment:
             self._logging.leave()
             self._folder = os.getcwd()
             os.chdir(folder)
-            for name, _ in _stored.items() ^ before.items():    # the handler has changed it
+            for name, _ in _stored.items() ^ before.items():  # the handler has changed it
                 self._saved.setdefault(name, before.get(name))
                 self._variables[name] = _stored.get(name)
         _put_variables(self._saved)

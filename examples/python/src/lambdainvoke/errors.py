@@ -6,7 +6,7 @@ from typing import Any, Iterable, TypeVar
 
 from ._lambdainvoke import ffi, lib
 
-__tracebackhide__ = True    # pytest shows the line of the test
+__tracebackhide__ = True  # pytest shows the line of the test
 
 
 class Error(Exception):
@@ -24,9 +24,12 @@ class NotFound(Error, KeyError):
     def __init__(self, what: str, name: object, valid: Iterable[str]) -> None:
         names = sorted(valid)
         listed = ", ".join(names[:50]) + (f" and {len(names) - 50} more" if len(names) > 50 else "")
-        super().__init__("LI_E_NOT_FOUND", f"there is no {what} {name!r}; " + (f"the valid ones are: {listed}" if names else "there are none"))
+        super().__init__(
+            "LI_E_NOT_FOUND",
+            f"there is no {what} {name!r}; " + (f"the valid ones are: {listed}" if names else "there are none"),
+        )
 
-    __str__ = Exception.__str__     # KeyError would quote it
+    __str__ = Exception.__str__  # KeyError would quote it
 
 
 T = TypeVar("T")
@@ -50,13 +53,17 @@ class FunctionError(Exception):
     """The handler failed: `document` is what its caller gets, `log` the end of what it wrote, and `__cause__` its exception."""
 
     def __init__(self, document: Any, log: str) -> None:
-        kind, message = (document.get("errorType"), document.get("errorMessage")) if isinstance(document, dict) else (None, document)
+        kind, message = (
+            (document.get("errorType"), document.get("errorMessage"))
+            if isinstance(document, dict)
+            else (None, document)
+        )
         super().__init__(f"{kind}: {message}" if kind else str(message))
         self.document = document
         self.log = log
         trace = document.get("stackTrace") if isinstance(document, dict) else None
         if isinstance(trace, list) and trace:
-            self.add_note(str(trace[-1]).rstrip())   # where the handler failed
+            self.add_note(str(trace[-1]).rstrip())  # where the handler failed
 
 
 def new_detail() -> Any:
@@ -75,4 +82,8 @@ def check(status: int, detail: Any = None, texts: dict[int, str] | None = None) 
     if detail:
         detail.text[0] = b"\0"
         detail.detail = 0
-    raise Error(ffi.string(lib.li_status_name(status)).decode(), (texts or {}).get(status) or text or ffi.string(lib.li_strerror(status)).decode(), number)
+    raise Error(
+        ffi.string(lib.li_status_name(status)).decode(),
+        (texts or {}).get(status) or text or ffi.string(lib.li_strerror(status)).decode(),
+        number,
+    )

@@ -23,7 +23,7 @@ from .text import NotJson, read, text_of
 if TYPE_CHECKING:
     from .engine import Engine
 
-__tracebackhide__ = True    # pytest shows the line of the test, and that of the handler
+__tracebackhide__ = True  # pytest shows the line of the test, and that of the handler
 INIT_LIMIT_NS = 10 * 10**9
 
 
@@ -31,7 +31,11 @@ def _is_for_the_test(error: BaseException) -> bool:
     """A failed assertion, Ctrl-C, and leaving pdb or pytest end the test instead of becoming a function error."""
     if isinstance(error, (TimedOut, SystemExit)):
         return False
-    return isinstance(error, AssertionError) or not isinstance(error, Exception) or type(error).__module__ in ("bdb", "_pytest.outcomes")
+    return (
+        isinstance(error, AssertionError)
+        or not isinstance(error, Exception)
+        or type(error).__module__ in ("bdb", "_pytest.outcomes")
+    )
 
 
 def _describe(error: BaseException, request_id: str) -> dict[str, Any]:
@@ -41,10 +45,16 @@ def _describe(error: BaseException, request_id: str) -> dict[str, Any]:
         kind, message, frames = "Runtime.MarshalError", f"Unable to marshal response: {message}", []
     elif isinstance(error, RuntimeFault):
         kind = error.kind
-    return {"errorMessage": message, "errorType": kind, "requestId": request_id, "stackTrace": traceback.format_list(frames)}
+    return {
+        "errorMessage": message,
+        "errorType": kind,
+        "requestId": request_id,
+        "stackTrace": traceback.format_list(frames),
+    }
 
 
 # ---- a cold start
+
 
 def _list_lambda_variables(init: Any, info: Any, attributes: dict[str, Any], engine: Engine) -> dict[str, str]:
     name, version = text_of(info.name), text_of(info.full_version)
@@ -59,7 +69,10 @@ def _list_lambda_variables(init: Any, info: Any, attributes: dict[str, Any], eng
     if "Runtime" in attributes:
         variables["AWS_EXECUTION_ENV"] = f"AWS_Lambda_{attributes['Runtime']}"
     if info.log_format == lib.LI_LOG_FORMAT_JSON:
-        variables |= {"AWS_LAMBDA_LOG_FORMAT": "JSON", "AWS_LAMBDA_LOG_LEVEL": text_of(lib.li_level_name(info.application_log_level)) or "INFO"}
+        variables |= {
+            "AWS_LAMBDA_LOG_FORMAT": "JSON",
+            "AWS_LAMBDA_LOG_LEVEL": text_of(lib.li_level_name(info.application_log_level)) or "INFO",
+        }
     return variables
 
 
@@ -91,13 +104,16 @@ def _init(engine: Engine, init: Any, out: Any) -> int:
     function = engine.functions[text_of(info.name)]
     if function._unusable:
         raise Error("LI_E_NOTSUP", function._unusable)
-    environment = Environment(function, attributes, _list_lambda_variables(init, info, attributes, engine), info.timeout_ms * 1_000_000)
+    environment = Environment(
+        function, attributes, _list_lambda_variables(init, info, attributes, engine), info.timeout_ms * 1_000_000
+    )
     lib.li_init_simulate(init, _load(environment, lambda data: lib.li_init_log(init, data, len(data))))
     out[0] = engine._hold(environment)
     return int(lib.LI_DONE)
 
 
 # ---- an invocation
+
 
 class _Invocation:
     """One run of a handler, from its event to its response."""
@@ -108,8 +124,13 @@ class _Invocation:
         payload = lib.li_invocation_get_payload(handle, size)
         self.payload = ffi.unpack(payload, size[0]).decode()
         self.activity = Activity(environment, request_id, environment.timeout_ns, self._log)
-        self.run = Run(environment.function.logical_id, self.payload, request_id,
-                       self.engine._now_ms() + self.activity.start_ns // 1_000_000, environment.is_cold)
+        self.run = Run(
+            environment.function.logical_id,
+            self.payload,
+            request_id,
+            self.engine._now_ms() + self.activity.start_ns // 1_000_000,
+            environment.is_cold,
+        )
 
     def _log(self, data: bytes) -> None:
         lib.li_invocation_log(self.handle, data, len(data))
@@ -144,7 +165,7 @@ class _Invocation:
 
         def done(task: asyncio.Future[Any]) -> None:
             if self.activity.used_ns and not task.cancelled() and not lib.li_invocation_is_cancelled(handle):
-                ns, self.activity.used_ns = self.activity.used_ns, 0     # of time.sleep, which blocks
+                ns, self.activity.used_ns = self.activity.used_ns, 0  # of time.sleep, which blocks
                 watch(asyncio.sleep(ns / 1e9), lambda _: done(task))
                 return
             try:
@@ -157,7 +178,13 @@ class _Invocation:
                 self._end(None, data, is_pending=True)
 
         def watch(what: Any, then: Any) -> None:
-            loop.start(what, strand, lambda: bool(lib.li_invocation_is_cancelled(handle)), lambda: lib.li_invocation_hold_clock(handle, 0), then)
+            loop.start(
+                what,
+                strand,
+                lambda: bool(lib.li_invocation_is_cancelled(handle)),
+                lambda: lib.li_invocation_hold_clock(handle, 0),
+                then,
+            )
 
         lib.li_invocation_hold_clock(handle, 1)
         watch(work, done)
@@ -167,14 +194,22 @@ class _Invocation:
         """The time of a function that another handler has called is charged to that caller, which gets its response at once."""
         activity, environment, run = self.activity, self.environment, self.run
         run.log, environment.init_log = environment.init_log + activity.end(), ""
-        if activity.used_ns > activity.limit_ns and not (error and (isinstance(error, TimedOut) or _is_for_the_test(error))):
-            error = TimedOut()      # one of its threads has slept too long
+        if activity.used_ns > activity.limit_ns and not (
+            error and (isinstance(error, TimedOut) or _is_for_the_test(error))
+        ):
+            error = TimedOut()  # one of its threads has slept too long
         if not activity.caller and not is_pending:
             lib.li_invocation_simulate(self.handle, activity.used_ns)
         elif activity.caller:
             activity.caller.slept_ns += min(activity.used_ns, activity.limit_ns)
             activity.caller.activity.used_ns = max(activity.caller.activity.used_ns, activity.caller.slept_ns)
-        run._end(data, min(activity.used_ns, activity.limit_ns) / 1e6 + self.engine._now_ms() + activity.start_ns // 1_000_000 - run._at_ms)
+        run._end(
+            data,
+            min(activity.used_ns, activity.limit_ns) / 1e6
+            + self.engine._now_ms()
+            + activity.start_ns // 1_000_000
+            - run._at_ms,
+        )
         if error is None:
             lib.li_invocation_respond(self.handle, data, len(data))
             return int(lib.LI_DONE)
@@ -188,7 +223,10 @@ class _Invocation:
             self.environment.reset()
         if isinstance(error, SystemExit):
             status = error.code if isinstance(error.code, int) else 0 if error.code is None else 1
-            run._error = {"errorType": "Runtime.ExitError", "errorMessage": f"{prefix} Runtime exited with error: exit status {status}"}
+            run._error = {
+                "errorType": "Runtime.ExitError",
+                "errorMessage": f"{prefix} Runtime exited with error: exit status {status}",
+            }
             lib.li_invocation_exit(self.handle, status)
             return
         if isinstance(error, TimedOut):
@@ -208,7 +246,8 @@ async def _awaited(work: Any) -> Any:
 
 # ---- what the library calls
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_init(user: Any, init: Any, out: Any) -> int:
     engine = ffi.from_handle(user)
     try:
@@ -218,21 +257,32 @@ def lambdainvoke_init(user: Any, init: Any, out: Any) -> int:
         return int(lib.LI_FAILED)
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_run(_: Any, invocation: Any, user: Any) -> int:
     environment = ffi.from_handle(user)
-    try:    # once the test has failed, nothing more runs
-        return _Invocation(environment, invocation).begin() if environment.engine._failure is None else int(lib.LI_FAILED)
+    try:  # once the test has failed, nothing more runs
+        return (
+            _Invocation(environment, invocation).begin() if environment.engine._failure is None else int(lib.LI_FAILED)
+        )
     except BaseException as error:
         environment.engine._fail_the_test(error)
         return int(lib.LI_FAILED)
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_retire(engine: Any, environment: Any, _: int) -> None:
     ffi.from_handle(engine)._let_go(environment)
 
 
 _NAME = ffi.new("char[]", b"python")
-OPS = ffi.new("li_executor_ops *", {"size": ffi.sizeof("li_executor_ops"), "version": 1, "name": _NAME, "init": lib.lambdainvoke_init,
-                                    "run": lib.lambdainvoke_run, "retire": lib.lambdainvoke_retire})
+OPS = ffi.new(
+    "li_executor_ops *",
+    {
+        "size": ffi.sizeof("li_executor_ops"),
+        "version": 1,
+        "name": _NAME,
+        "init": lib.lambdainvoke_init,
+        "run": lib.lambdainvoke_run,
+        "retire": lib.lambdainvoke_retire,
+    },
+)

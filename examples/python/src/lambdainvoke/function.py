@@ -23,17 +23,19 @@ from .things import Event, Queue, Resource, id_text, need_json, need_number, nee
 if TYPE_CHECKING:
     from .engine import Engine
 
-__tracebackhide__ = True    # pytest shows the line of the test, and that of the handler
+__tracebackhide__ = True  # pytest shows the line of the test, and that of the handler
 Handler = Callable[[Any, Any], Any]
 Destination: TypeAlias = "Queue | Topic | Bus | Function | str"
 _POSITIONS = {"TRIM_HORIZON": lib.LI_POSITION_TRIM_HORIZON, "LATEST": lib.LI_POSITION_LATEST}
-_NOT_JSON = ("Object of type bytes is not JSON serializable: the handler succeeded, but its bytes are not JSON, which invoke() decodes. "
-             "Use call().payload to get them.")
+_NOT_JSON = (
+    "Object of type bytes is not JSON serializable: the handler succeeded, but its bytes are not JSON, which invoke() decodes. "
+    "Use call().payload to get them."
+)
 
 
 class Call(NamedTuple):
-    payload: Any    # the response, decoded from JSON; bytes that are not JSON stay bytes
-    error: Any      # the error document, or None
+    payload: Any  # the response, decoded from JSON; bytes that are not JSON stay bytes
+    error: Any  # the error document, or None
     log: str
     request_id: str
     duration_ms: float
@@ -51,15 +53,21 @@ def _tenant_options(tenant: str, keep: list[Any]) -> Any:
 class Function(Resource):
     """A handler with its settings. The methods that begin with `on` give it something that invokes it."""
 
-    def __init__(self, engine: Engine, name: str, handler: Handler | None, locate: Callable[[dict[str, Any]], Code] | None) -> None:
+    def __init__(
+        self, engine: Engine, name: str, handler: Handler | None, locate: Callable[[dict[str, Any]], Code] | None
+    ) -> None:
         """It has a handler, or else `locate`, which finds its code at each cold start."""
         super().__init__(engine, name, f"{engine._arn('lambda')}:function:{name}")
         self._name = name.encode()
         self._handler = handler
         self._locate = locate
-        self._may_be_async = handler is None or inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
-        self._more_variables: dict[str, str] = {}   # of load(env=)
-        self._unusable = ""                         # why it cannot run
+        self._may_be_async = (
+            handler is None
+            or inspect.iscoroutinefunction(handler)
+            or inspect.iscoroutinefunction(type(handler).__call__)
+        )
+        self._more_variables: dict[str, str] = {}  # of load(env=)
+        self._unusable = ""  # why it cannot run
         self._http: Http | None = None
         self._executions: Executions | None = None  # None: it is not durable
         self._runs: deque[Run] = deque(maxlen=KEPT)
@@ -86,7 +94,9 @@ class Function(Resource):
             return engine._wait_for_call(self, payload, options)
         result = engine._results.pop() if engine._results else _new_result()
         detail = engine._new_detail()
-        status = lib.li_invoke(engine._engine, self._name, len(self._name), payload, len(payload), options, result, detail)
+        status = lib.li_invoke(
+            engine._engine, self._name, len(self._name), payload, len(payload), options, result, detail
+        )
         engine._raise_failure()
         check(status, detail)
         call = read_result(result)
@@ -105,7 +115,12 @@ class Function(Resource):
         detail = engine._new_detail()
         keep: list[Any] = []
         options = ffi.NULL if tenant is None else _tenant_options(tenant, keep)
-        check(lib.li_invoke_event(engine._engine, self._name, len(self._name), payload, len(payload), options, request_id, detail), detail)
+        check(
+            lib.li_invoke_event(
+                engine._engine, self._name, len(self._name), payload, len(payload), options, request_id, detail
+            ),
+            detail,
+        )
         engine._note_input(f"The test sends {payload[:200].decode(errors='replace')} to {self.logical_id}")
         return Event(engine, request_id)
 
@@ -113,10 +128,19 @@ class Function(Resource):
         """Start a durable execution. It runs when time passes. A name makes the start idempotent."""
         engine, payload, executions = self._engine, self._payload(event), self._get_executions()
         keep: list[Any] = []
-        options, arn, detail = new_struct("li_durable_options"), ffi.new("char[]", lib.LI_DURABLE_ARN_SIZE), engine._new_detail()
+        options, arn, detail = (
+            new_struct("li_durable_options"),
+            ffi.new("char[]", lib.LI_DURABLE_ARN_SIZE),
+            engine._new_detail(),
+        )
         if name is not None:
             set_text(options.name, name.encode(), keep)
-        check(lib.li_durable_start(engine._engine, self._name, len(self._name), payload, len(payload), options, arn, detail), detail)
+        check(
+            lib.li_durable_start(
+                engine._engine, self._name, len(self._name), payload, len(payload), options, arn, detail
+            ),
+            detail,
+        )
         engine._note_input(f"The test starts {self.logical_id} with {payload[:200].decode(errors='replace')}")
         return executions.get(text_of(arn))
 
@@ -124,7 +148,9 @@ class Function(Resource):
     def http(self) -> Http:
         """A client for its function URL."""
         if self._http is None:
-            raise Error("LI_E_NOT_FOUND", f"{self.logical_id} has no function URL; in the template, give it a FunctionUrlConfig")
+            raise Error(
+                "LI_E_NOT_FOUND", f"{self.logical_id} has no function URL; in the template, give it a FunctionUrlConfig"
+            )
         return self._http
 
     # ---- what has happened
@@ -141,7 +167,10 @@ class Function(Resource):
 
     def _get_executions(self) -> Executions:
         if self._executions is None:
-            raise Error("LI_E_INVALID", f"{self.logical_id} is not durable; pass durable=True to function(), or give it a DurableConfig in the template")
+            raise Error(
+                "LI_E_INVALID",
+                f"{self.logical_id} is not durable; pass durable=True to function(), or give it a DurableConfig in the template",
+            )
         return self._executions
 
     def _add_run(self, run: Run) -> None:
@@ -151,7 +180,7 @@ class Function(Resource):
         self._engine._history.add(run._at_ms, run)
 
     def _find_run(self, request_id: str) -> Run | None:
-        runs = self.runs if self._engine._is_real else self._runs   # workers may add to them meanwhile
+        runs = self.runs if self._engine._is_real else self._runs  # workers may add to them meanwhile
         return next((run for run in itertools.islice(reversed(runs), 1000) if run.request_id == request_id), None)
 
     # ---- what invokes it
@@ -167,19 +196,40 @@ class Function(Resource):
         """rate(5 minutes), cron(0 9 ? * MON-FRI *) or at(2026-11-20T13:00:00); timezone="Europe/Berlin" and others are options."""
         return self.on("schedule", expression=expression, **options)
 
-    def on_queue(self, queue: Queue, *, batch: int = 10, window: float = 0, filters: list[Any] | None = None,
-                 partial: bool | None = None) -> Function:
+    def on_queue(
+        self,
+        queue: Queue,
+        *,
+        batch: int = 10,
+        window: float = 0,
+        filters: list[Any] | None = None,
+        partial: bool | None = None,
+    ) -> Function:
         """Invoke it with batches of a queue's messages.
 
         partial   True is ReportBatchItemFailures as on AWS, where a response such as "ok" fails the whole batch. False ignores the
                   response. Without it, an object with batchItemFailures is honoured, and every other response is a success.
         """
-        return self._map(new_struct("li_mapping_spec"), need_queue(queue, "the queue").arn, batch, window, filters, partial)
+        return self._map(
+            new_struct("li_mapping_spec"), need_queue(queue, "the queue").arn, batch, window, filters, partial
+        )
 
-    def on_stream(self, stream: Stream | TableStream, *, batch: int = 100, window: float = 0, filters: list[Any] | None = None,
-                  partial: bool | None = None, bisect: bool = False, retries: int | None = None, max_age: float | None = None,
-                  on_failure: Queue | Topic | str | None = None, parallelization: int = 1, tumbling_window: float = 0,
-                  start: str | datetime = "TRIM_HORIZON") -> Function:
+    def on_stream(
+        self,
+        stream: Stream | TableStream,
+        *,
+        batch: int = 100,
+        window: float = 0,
+        filters: list[Any] | None = None,
+        partial: bool | None = None,
+        bisect: bool = False,
+        retries: int | None = None,
+        max_age: float | None = None,
+        on_failure: Queue | Topic | str | None = None,
+        parallelization: int = 1,
+        tumbling_window: float = 0,
+        start: str | datetime = "TRIM_HORIZON",
+    ) -> Function:
         """Invoke it with batches of a stream's records. Without retries or max_age, a failed batch is retried until its records expire."""
         if not isinstance(stream, (Stream, TableStream)):
             raise TypeError(f"the stream must be one of engine.stream() or engine.table_stream(), but is {stream!r}")
@@ -197,9 +247,13 @@ class Function(Resource):
         spec.max_attempts = 0 if retries is None else need_number(retries, "retries") + 1
         spec.max_age_ms = 0 if max_age is None else need_number(max_age, "max_age", 1000)
         spec.tumbling_ms = need_number(tumbling_window, "tumbling_window", 1000)
-        return self._map(spec, stream.stream_arn if isinstance(stream, TableStream) else stream.arn, batch, window, filters, partial)
+        return self._map(
+            spec, stream.stream_arn if isinstance(stream, TableStream) else stream.arn, batch, window, filters, partial
+        )
 
-    def _map(self, spec: Any, arn: str, batch: int, window: float, filters: list[Any] | None, partial: bool | None) -> Function:
+    def _map(
+        self, spec: Any, arn: str, batch: int, window: float, filters: list[Any] | None, partial: bool | None
+    ) -> Function:
         if partial is not None and not isinstance(partial, bool):
             raise TypeError(f"partial must be True or False, but is {partial!r}")
         keep: list[Any] = []
@@ -208,7 +262,11 @@ class Function(Resource):
         if filters:
             set_text(spec.filters, need_json(filters, "the list of filters"), keep)
         spec.batch_size, spec.window_ms = need_number(batch, "batch"), need_number(window, "window", 1000)
-        spec.response_types = {None: lib.LI_MAPPING_REPORT_IF_PRESENT, True: lib.LI_MAPPING_REPORT_BATCH_ITEM_FAILURES, False: 0}[partial]
+        spec.response_types = {
+            None: lib.LI_MAPPING_REPORT_IF_PRESENT,
+            True: lib.LI_MAPPING_REPORT_BATCH_ITEM_FAILURES,
+            False: 0,
+        }[partial]
         detail = self._engine._new_detail()
         check(lib.li_mapping_create(self._engine._open(), spec, ffi.NULL, detail), detail)
         return self
@@ -229,8 +287,10 @@ def need_variables(env: Mapping[str, str] | None) -> dict[str, str]:
 
 def need_handler(name: str, handler: Any) -> None:
     if not callable(handler):
-        raise TypeError(f"{name}: the handler must be a function of (event, context), not {type(handler).__name__}"
-                        + (". To import it by name, pass its folder to function() as code=" if isinstance(handler, str) else ""))
+        raise TypeError(
+            f"{name}: the handler must be a function of (event, context), not {type(handler).__name__}"
+            + (". To import it by name, pass its folder to function() as code=" if isinstance(handler, str) else "")
+        )
     try:
         signature = inspect.signature(handler)
     except (TypeError, ValueError):
@@ -238,7 +298,9 @@ def need_handler(name: str, handler: Any) -> None:
     try:
         signature.bind(None, None)
     except TypeError:
-        raise TypeError(f"{name}: a handler takes (event, context), and {getattr(handler, '__qualname__', handler)} takes {signature}") from None
+        raise TypeError(
+            f"{name}: a handler takes (event, context), and {getattr(handler, '__qualname__', handler)} takes {signature}"
+        ) from None
 
 
 def _new_result() -> Any:
@@ -249,4 +311,10 @@ def read_result(result: Any) -> Call:
     document = read_or_bytes(ffi.unpack(result.payload, result.payload_len) if result.payload_len else b"")
     log = ffi.unpack(result.log_tail, result.log_tail_len).decode(errors="replace") if result.log_tail_len else ""
     is_error = result.function_error != 0
-    return Call(None if is_error else document, document if is_error else None, log, id_text(ffi.addressof(result, "request_id")), result.duration_ns / 1e6)
+    return Call(
+        None if is_error else document,
+        document if is_error else None,
+        log,
+        id_text(ffi.addressof(result, "request_id")),
+        result.duration_ns / 1e6,
+    )

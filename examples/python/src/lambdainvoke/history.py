@@ -10,23 +10,27 @@ from datetime import timedelta
 
 from .runs import Run, is_own_file
 
-KEPT = 100_000          # runs, and entries of the timeline; the oldest go first
+KEPT = 100_000  # runs, and entries of the timeline; the oldest go first
 TIMELINE_LINES = 40
 FAILURES_SHOWN = 30
 OUTPUT_LINES = 60
 _REQUEST_ID = re.compile("[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
-_recent: deque[History] = deque(maxlen=8)   # those with news since the test began
+_recent: deque[History] = deque(maxlen=8)  # those with news since the test began
 
 
 def _one_line(text: str, width: int = 160) -> str:
     """Control characters are escaped, so that a payload cannot forge lines or move the cursor."""
-    text = "".join(c if c.isprintable() else repr(c)[1:-1] for c in text[:width + 1])
-    return text if len(text) <= width else text[:width - 3] + "..."
+    text = "".join(c if c.isprintable() else repr(c)[1:-1] for c in text[: width + 1])
+    return text if len(text) <= width else text[: width - 3] + "..."
 
 
 def _shorten(lines: list[str], most: int) -> list[str]:
-    return lines if len(lines) <= most else [*lines[:most // 2], f"... {len(lines) - most} more lines ...", *lines[-most // 2:]]
+    return (
+        lines
+        if len(lines) <= most
+        else [*lines[: most // 2], f"... {len(lines) - most} more lines ...", *lines[-most // 2 :]]
+    )
 
 
 def _format_exception(error: BaseException) -> str:
@@ -41,21 +45,29 @@ def _format_exception(error: BaseException) -> str:
 def _has_failed(run: Run) -> bool:
     """A handler can also report a failure in its response."""
     result = run.result if b"batchItemFailures" in run._response or b"statusCode" in run._response else None
-    return run.error is not None or (isinstance(result, dict) and (bool(result.get("batchItemFailures")) or str(result.get("statusCode"))[0] == "5"))
+    return run.error is not None or (
+        isinstance(result, dict) and (bool(result.get("batchItemFailures")) or str(result.get("statusCode"))[0] == "5")
+    )
 
 
 def _describe_failure(run: Run) -> str:
-    trace = _format_exception(run.exception) if run.exception else "".join(map(str, (run.error or {}).get("stackTrace") or []))
+    trace = (
+        _format_exception(run.exception)
+        if run.exception
+        else "".join(map(str, (run.error or {}).get("stackTrace") or []))
+    )
     output = "\n".join(_one_line(line.expandtabs(2), 1000) for line in _shorten(run.log.splitlines(), OUTPUT_LINES))
     is_explained = run.exception is not None and not str((run.error or {}).get("errorType")).startswith("Runtime.")
-    trace = "\n".join(_one_line(line, 1000) for line in [*trace.splitlines(), *([] if is_explained else ["It " + run._outcome()])])
+    trace = "\n".join(
+        _one_line(line, 1000) for line in [*trace.splitlines(), *([] if is_explained else ["It " + run._outcome()])]
+    )
     return trace + ("\nOutput:\n" + textwrap.indent(output, "  ") if output else "")
 
 
 class History:
     def __init__(self, start_ms: int) -> None:
         self.runs: deque[Run] = deque(maxlen=KEPT)
-        self.notes: list[str] = []      # about the template
+        self.notes: list[str] = []  # about the template
         self._start_ms = start_ms
         self._entries: deque[tuple[int, Run | str]] = deque(maxlen=KEPT)
         self._is_recent = False
@@ -74,13 +86,22 @@ class History:
     def _list_timeline(self) -> list[str]:
         """The engine logs each failure too. That line is shown only if no handler knows of the failure."""
         explained = {what.request_id for _, what in self._entries if isinstance(what, Run) and what._error}
-        entries = [(at_ms, what) for at_ms, what in self._entries
-                   if isinstance(what, Run) or not explained.intersection(_REQUEST_ID.findall(what)) or "failed" not in what]
+        entries = [
+            (at_ms, what)
+            for at_ms, what in self._entries
+            if isinstance(what, Run) or not explained.intersection(_REQUEST_ID.findall(what)) or "failed" not in what
+        ]
         half = TIMELINE_LINES // 2
         shown = entries if len(entries) <= TIMELINE_LINES else entries[:half] + entries[-half:]
-        lines = [f"{self._when(at_ms):>16}  " + (_one_line(what, 300) if isinstance(what, str) else
-                                                 _one_line(f"{what.function}{' (cold start)' if what.is_cold else ''} {what._outcome()[:400]}"))
-                 for at_ms, what in shown]
+        lines = [
+            f"{self._when(at_ms):>16}  "
+            + (
+                _one_line(what, 300)
+                if isinstance(what, str)
+                else _one_line(f"{what.function}{' (cold start)' if what.is_cold else ''} {what._outcome()[:400]}")
+            )
+            for at_ms, what in shown
+        ]
         if len(entries) > TIMELINE_LINES:
             lines.insert(half, f"{'':>16}  ... {len(entries) - TIMELINE_LINES} more ...")
         return lines
@@ -95,12 +116,18 @@ class History:
                 n_left = len(failed) - i
                 break
             groups.setdefault((run.function, _describe_failure(run)), []).append(run)
-        texts = [f"{function} failed at {self._when(runs[0]._at_ms)}" + (f", and {len(runs) - 1} more times in the same way" if len(runs) > 1 else "")
-                 + f"\n  Event: {_one_line(runs[0]._payload, 600)}\n{textwrap.indent(text, '  ')}" for (function, text), runs in groups.items()]
+        texts = [
+            f"{function} failed at {self._when(runs[0]._at_ms)}"
+            + (f", and {len(runs) - 1} more times in the same way" if len(runs) > 1 else "")
+            + f"\n  Event: {_one_line(runs[0]._payload, 600)}\n{textwrap.indent(text, '  ')}"
+            for (function, text), runs in groups.items()
+        ]
         return texts + ([f"{n_left} later failures are not shown; engine.runs has them."] if n_left else [])
 
     def report(self) -> str:
-        timeline = "\n".join(["Timeline (virtual time since the start):", *self._list_timeline()]) if self._entries else ""
+        timeline = (
+            "\n".join(["Timeline (virtual time since the start):", *self._list_timeline()]) if self._entries else ""
+        )
         return "\n\n".join(filter(None, [*self._list_failures(), timeline, "\n".join(_shorten(self.notes, 10))]))
 
     def begin_report(self) -> None:

@@ -20,9 +20,13 @@ def _to_attribute(value: Any) -> dict[str, Any]:
         return {"M": to_dynamodb(value)}
     if isinstance(value, (list, tuple)):
         return {"L": [_to_attribute(member) for member in value]}
-    members = [next(iter(_to_attribute(member).items())) for member in value] if isinstance(value, (set, frozenset)) else []
+    members = (
+        [next(iter(_to_attribute(member).items())) for member in value] if isinstance(value, (set, frozenset)) else []
+    )
     if {kind for kind, _ in members} not in ({"S"}, {"N"}, {"B"}):
-        raise TypeError(f"DynamoDB has no type for {value!r}; use a string, a number, bytes, a bool, None, a list, a dict or a set that is not empty")
+        raise TypeError(
+            f"DynamoDB has no type for {value!r}; use a string, a number, bytes, a bool, None, a list, a dict or a set that is not empty"
+        )
     return {members[0][0] + "S": sorted(text for _, text in members)}
 
 
@@ -36,8 +40,12 @@ def _from_attribute(kind: str, value: Any) -> Any:
     if kind in ("SS", "NS", "BS"):
         return {_from_attribute(kind[0], member) for member in value}
     if kind in ("M", "L"):
-        return from_dynamodb(value) if kind == "M" else [_from_attribute(*next(iter(member.items()))) for member in value]
-    return Decimal(value) if kind == "N" else base64.b64decode(value) if kind == "B" else None if kind == "NULL" else value
+        return (
+            from_dynamodb(value) if kind == "M" else [_from_attribute(*next(iter(member.items()))) for member in value]
+        )
+    return (
+        Decimal(value) if kind == "N" else base64.b64decode(value) if kind == "B" else None if kind == "NULL" else value
+    )
 
 
 def from_dynamodb(item: Mapping[str, Any]) -> dict[str, Any]:

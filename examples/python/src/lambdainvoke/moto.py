@@ -13,8 +13,8 @@ from typing import Any, Callable
 from .activity import list_engines
 
 __tracebackhide__ = True
-_replaced: dict[str, tuple[Any, Any]] = {}      # moto's own function and its owner, by its name
-_request = threading.local()                    # the operation that this thread is calling, and its changes of items
+_replaced: dict[str, tuple[Any, Any]] = {}  # moto's own function and its owner, by its name
+_request = threading.local()  # the operation that this thread is calling, and its changes of items
 
 
 def is_active() -> bool:
@@ -53,6 +53,7 @@ def uninstall() -> None:
 
 # ---- DynamoDB
 
+
 def _add_record(add: Any, shard: Any, old: Any, new: Any) -> None:
     """moto creates a missing item with its key alone, and then updates it. DynamoDB has one record for that, and none if nothing changes."""
     changes = getattr(_request, "changes", None)
@@ -63,7 +64,11 @@ def _add_record(add: Any, shard: Any, old: Any, new: Any) -> None:
     before, after = (item and json.loads(dump(item.to_json()["Attributes"])) for item in (old, new))
     if before == after:
         return
-    if before is None and changes and changes[-1] == (shard.table.name, None, {key: after[key] for key in shard.table.table_key_attrs}):
+    if (
+        before is None
+        and changes
+        and changes[-1] == (shard.table.name, None, {key: after[key] for key in shard.table.table_key_attrs})
+    ):
         changes.pop()
     changes.append((shard.table.name, before, after))
 
@@ -93,6 +98,7 @@ def watch(operation: str, send: Callable[[], list[Any]]) -> list[Any]:
 
 # ---- S3
 
+
 def _is_sent_by_s3(event_name: str, operation: str) -> bool:
     """moto also reports the inner steps of an upload: its tags, its ACL, and the Put that joins its parts."""
     subresource = event_name.split(":")[1].removeprefix("Object")
@@ -103,6 +109,7 @@ def _is_sent_by_s3(event_name: str, operation: str) -> bool:
 
 def watch_buckets() -> None:
     """This also sees uploads to presigned URLs, which do not pass botocore."""
+
     def report(name: str, bucket: str, key: Any) -> None:
         event = {"bucket": bucket, "key": key.name, "eventName": name.removeprefix("s3:")}
         if name.startswith("s3:ObjectCreated"):
@@ -130,11 +137,12 @@ def watch_buckets() -> None:
 
 # ---- the resources of a template
 
+
 class Services:
     """Calls moto for li_project_apply."""
 
     NAMES = ("dynamodb", "s3", "ssm", "secretsmanager")
-    _session: Any = None    # of all engines, because it caches botocore's models
+    _session: Any = None  # of all engines, because it caches botocore's models
 
     def __init__(self, region: str) -> None:
         self._region = region
@@ -145,8 +153,12 @@ class Services:
         if service not in self._clients:
             Services._session = Services._session or importlib.import_module("botocore.session").Session()
             self._clients[service] = Services._session.create_client(
-                service, self._region, aws_access_key_id="testing", aws_secret_access_key="testing",
-                config=importlib.import_module("botocore.config").Config(ignore_configured_endpoint_urls=True))
+                service,
+                self._region,
+                aws_access_key_id="testing",
+                aws_secret_access_key="testing",
+                config=importlib.import_module("botocore.config").Config(ignore_configured_endpoint_urls=True),
+            )
         if operation == "CreateBucket" and self._region != "us-east-1":
             members = {**members, "CreateBucketConfiguration": {"LocationConstraint": self._region}}
         return getattr(self._clients[service], botocore.xform_name(operation))(**members)

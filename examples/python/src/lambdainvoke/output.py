@@ -67,7 +67,9 @@ class _Records(logging.Handler):
 
     def __init__(self) -> None:
         super().__init__()
-        self._standard = logging.Formatter("[%(levelname)s]\t%(asctime)s.%(msecs)03dZ\t%(aws_request_id)s\t%(message)s", "%Y-%m-%dT%H:%M:%S")
+        self._standard = logging.Formatter(
+            "[%(levelname)s]\t%(asctime)s.%(msecs)03dZ\t%(aws_request_id)s\t%(message)s", "%Y-%m-%dT%H:%M:%S"
+        )
         self._standard.converter = time.gmtime
 
     def emit(self, record: logging.LogRecord) -> None:
@@ -77,17 +79,29 @@ class _Records(logging.Handler):
         record.aws_request_id = strand.activity.request_id
         try:
             is_json = strand.activity.environment.has_json_logs and not self.formatter
-            strand.activity.write((self._as_json(record) if is_json else (self.formatter or self._standard).format(record)) + "\n")
+            strand.activity.write(
+                (self._as_json(record) if is_json else (self.formatter or self._standard).format(record)) + "\n"
+            )
         except Exception:
             self.handleError(record)
 
     def _as_json(self, record: Any) -> str:
-        members = {"timestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(record.created)), "level": record.levelname,
-                   "message": record.getMessage(), "logger": record.name, "requestId": record.aws_request_id}
+        members = {
+            "timestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(record.created)),
+            "level": record.levelname,
+            "message": record.getMessage(),
+            "logger": record.name,
+            "requestId": record.aws_request_id,
+        }
         if record.exc_info and record.exc_info[1]:
-            members |= {"errorType": record.exc_info[0].__name__, "errorMessage": str(record.exc_info[1]),
-                        "stackTrace": self._standard.formatException(record.exc_info).splitlines()}
-        return json.dumps(members | {name: value for name, value in vars(record).items() if name not in _RECORD_MEMBERS}, default=str)
+            members |= {
+                "errorType": record.exc_info[0].__name__,
+                "errorMessage": str(record.exc_info[1]),
+                "stackTrace": self._standard.formatException(record.exc_info).splitlines(),
+            }
+        return json.dumps(
+            members | {name: value for name, value in vars(record).items() if name not in _RECORD_MEMBERS}, default=str
+        )
 
 
 _streams, records = (_Stream("stdout"), _Stream("stderr")), _Records()
@@ -117,7 +131,9 @@ class Logging:
         self._level, self._formatter = root.level, records.formatter
         self._handlers = [handler for handler in root.handlers if handler is records or handler not in handlers]
         for name, logger in list(root.manager.loggerDict.items()):
-            if logger is not loggers.get(name) and any(type(handler) is not logging.NullHandler for handler in getattr(logger, "handlers", [])):
+            if logger is not loggers.get(name) and any(
+                type(handler) is not logging.NullHandler for handler in getattr(logger, "handlers", [])
+            ):
                 self._loggers[name] = root.manager.loggerDict.pop(name)
         root.manager.loggerDict.update(loggers | root.manager.loggerDict)
         root.handlers = handlers

@@ -12,20 +12,35 @@ from unittest import mock
 
 from .errors import Error
 
-__tracebackhide__ = True    # pytest shows the line of the test
-_YEARS_AHEAD = 32503680000000   # what is open in the history stays so: the SDK compares times with its clock
+__tracebackhide__ = True  # pytest shows the line of the test
+_YEARS_AHEAD = 32503680000000  # what is open in the history stays so: the SDK compares times with its clock
 _ARN = "arn:aws:lambda:us-east-1:000000000000:function:replay:$LATEST/durable-execution/replay/replay"
-_KINDS = {"Step": "STEP", "Wait": "WAIT", "Callback": "CALLBACK", "ChainedInvoke": "CHAINED_INVOKE", "Context": "CONTEXT"}
+_KINDS = {
+    "Step": "STEP",
+    "Wait": "WAIT",
+    "Callback": "CALLBACK",
+    "ChainedInvoke": "CHAINED_INVOKE",
+    "Context": "CONTEXT",
+}
 _BRANCHES = ("MapIteration", "ParallelBranch")
 _NO_HISTORY = 'it is no history: GetDurableExecutionHistory answers {"Events": [...]}'
-_ENDS = {"Succeeded": "SUCCEEDED", "Failed": "FAILED", "TimedOut": "TIMED_OUT", "Stopped": "STOPPED", "Cancelled": "CANCELLED"}
+_ENDS = {
+    "Succeeded": "SUCCEEDED",
+    "Failed": "FAILED",
+    "TimedOut": "TIMED_OUT",
+    "Stopped": "STOPPED",
+    "Cancelled": "CANCELLED",
+}
 
 
 def _data(event: dict[str, Any], details: dict[str, Any], name: str) -> Any:
     data = details.get(name) or {}
     if data.get("Truncated") and "Payload" not in data:
-        raise Error("LI_E_INVALID", f"event {event['EventId']}: {event['EventType']} has no data; "
-                                    "export the history with --include-execution-data to replay it")
+        raise Error(
+            "LI_E_INVALID",
+            f"event {event['EventId']}: {event['EventType']} has no data; "
+            "export the history with --include-execution-data to replay it",
+        )
     return data.get("Payload")
 
 
@@ -80,11 +95,19 @@ def _read(events: list[dict[str, Any]]) -> tuple[dict[str, Any], dict[str, int],
     for number, event in enumerate(events, 1):
         kind = event.get("EventType", "")
         if event.get("EventId") != number or (number == 1) != (kind == "ExecutionStarted"):
-            raise Error("LI_E_INVALID", f"event {number} expected, got {event.get('EventId')}: "
-                                        "the history must be complete, with the oldest event first")
+            raise Error(
+                "LI_E_INVALID",
+                f"event {number} expected, got {event.get('EventId')}: "
+                "the history must be complete, with the oldest event first",
+            )
         details = event.get(kind + "Details") or {}
         if kind == "ExecutionStarted":
-            operations[""] = {"Id": "replay", "Type": "EXECUTION", "Status": "STARTED", "ExecutionDetails": {"InputPayload": _data(event, details, "Input")}}
+            operations[""] = {
+                "Id": "replay",
+                "Type": "EXECUTION",
+                "Status": "STARTED",
+                "ExecutionDetails": {"InputPayload": _data(event, details, "Input")},
+            }
         if kind in ("ExecutionSucceeded", "ExecutionFailed"):
             end = kind
         what = next((name for name in _KINDS if kind.startswith(name)), None)
@@ -92,7 +115,12 @@ def _read(events: list[dict[str, Any]]) -> tuple[dict[str, Any], dict[str, int],
             continue
         if not event.get("Id") or (not kind.endswith("Started") and event["Id"] not in operations):
             raise Error("LI_E_INVALID", f"event {number}: {kind} is of no operation")
-        first = {"Id": event["Id"], "Type": _KINDS[what], what + "Details": {}, **{name: event[name] for name in ("Name", "SubType", "ParentId") if event.get(name)}}
+        first = {
+            "Id": event["Id"],
+            "Type": _KINDS[what],
+            what + "Details": {},
+            **{name: event[name] for name in ("Name", "SubType", "ParentId") if event.get(name)},
+        }
         operation = operations.setdefault(event["Id"], first)
         started.setdefault(event["Id"], number)
         seen[event["Id"]] = number
@@ -101,10 +129,15 @@ def _read(events: list[dict[str, Any]]) -> tuple[dict[str, Any], dict[str, int],
         is_open = status == "STARTED" or bool(retry.get("NextAttemptDelaySeconds"))
         operation["Status"] = "PENDING" if is_open and what == "Step" else status
         known = operation[what + "Details"]
-        known |= {"Result": _data(event, details, "Result"), "Error": _data(event, details, "Error"), "Attempt": retry.get("CurrentAttempt", known.get("Attempt", 0)),
-                  "CallbackId": details.get("CallbackId", known.get("CallbackId")),
-                  "ReplayChildren": False,
-                  "NextAttemptTimestamp": _YEARS_AHEAD, "ScheduledEndTimestamp": _YEARS_AHEAD}
+        known |= {
+            "Result": _data(event, details, "Result"),
+            "Error": _data(event, details, "Error"),
+            "Attempt": retry.get("CurrentAttempt", known.get("Attempt", 0)),
+            "CallbackId": details.get("CallbackId", known.get("CallbackId")),
+            "ReplayChildren": False,
+            "NextAttemptTimestamp": _YEARS_AHEAD,
+            "ScheduledEndTimestamp": _YEARS_AHEAD,
+        }
     _look_inside(operations)
     return operations, started, seen, end
 
@@ -126,7 +159,7 @@ def _look_inside(operations: dict[str, Any]) -> None:
             continue
         try:
             record = _bare(json.loads(details["Result"] or "null"))
-        except ValueError:    # a handler writes its results as it likes
+        except ValueError:  # a handler writes its results as it likes
             continue
         if not isinstance(record, dict):
             continue
@@ -160,12 +193,18 @@ def _say(kind: str, name: str | None, happened: str = "Started") -> str:
 def replay(history: Any, handler: Callable[[Any, Any], Any]) -> None:
     sdk = "aws_durable_execution_sdk_python."
     try:
-        execution, service, exceptions, identifier = (import_module(sdk + part) for part in ("execution", "lambda_service", "exceptions", "identifier"))
+        execution, service, exceptions, identifier = (
+            import_module(sdk + part) for part in ("execution", "lambda_service", "exceptions", "identifier")
+        )
     except ImportError as error:
-        raise Error("LI_E_NOTSUP", "replay requires aws-durable-execution-sdk-python 3.0 or later; install it with pip") from error
+        raise Error(
+            "LI_E_NOTSUP", "replay requires aws-durable-execution-sdk-python 3.0 or later; install it with pip"
+        ) from error
     events = _load(history)
     operations, started, seen, end = _read(events)
-    with_branches = {operation.get("ParentId") for operation in operations.values() if operation.get("SubType") in _BRANCHES}
+    with_branches = {
+        operation.get("ParentId") for operation in operations.values() if operation.get("SubType") in _BRANCHES
+    }
     met: set[str] = set()
     differences: list[str] = []
     lock = threading.Lock()
@@ -181,18 +220,24 @@ def replay(history: Any, handler: Callable[[Any, Any], Any]) -> None:
             raise exceptions.SuspendExecution("the handler diverges from its history")
         parent = operations.get(call.parent_id or "-")
         if then is None and parent and call.sub_type in _BRANCHES and call.parent_id not in with_branches:
-            return    # of a flat map: what is in its branches has a history, and they have none
+            return  # of a flat map: what is in its branches has a history, and they have none
         if then is None:
             if parent and parent["Status"] in ("SUCCEEDED", "FAILED"):
-                differ(seen[call.parent_id], _say(parent["Type"], parent.get("Name"), parent["Status"].title()), _say(*now))
+                differ(
+                    seen[call.parent_id], _say(parent["Type"], parent.get("Name"), parent["Status"].title()), _say(*now)
+                )
             elif end:
                 differ(len(events), end, _say(*now))
             raise exceptions.SuspendExecution("the replay has reached the end of the history")
         if now != (then["Type"], then.get("Name")):
-            differ(started[call.operation_id], _say(then["Type"], then.get("Name")), f'"{now[1]}"' if now[1] and now[0] == then["Type"] else _say(*now))
+            differ(
+                started[call.operation_id],
+                _say(then["Type"], then.get("Name")),
+                f'"{now[1]}"' if now[1] and now[0] == then["Type"] else _say(*now),
+            )
             raise exceptions.SuspendExecution("the handler diverges from its history")
         kind, was = getattr(call.sub_type, "value", call.sub_type), then.get("SubType")
-        if kind and was and kind != was:    # the SDK would not take the one for the other
+        if kind and was and kind != was:  # the SDK would not take the one for the other
             differ(started[call.operation_id], f"a {was}", f"a {kind} of that name")
             raise exceptions.SuspendExecution("the handler diverges from its history")
         met.add(call.operation_id)
@@ -200,10 +245,23 @@ def replay(history: Any, handler: Callable[[Any, Any], Any]) -> None:
     nothing = service.CheckpointOutput.from_dict({"CheckpointToken": "replay"})
     client: Any = SimpleNamespace(checkpoint=lambda *_, **__: nothing)
     state = execution.InitialExecutionState.from_json_dict({"Operations": list(operations.values())})
-    context = SimpleNamespace(aws_request_id="replay", function_name="replay", function_version="$LATEST", invoked_function_arn="", memory_limit_in_mb="128",
-                              log_group_name="", log_stream_name="", tenant_id=None, client_context=None, identity=None, get_remaining_time_in_millis=lambda: 900000)
+    context = SimpleNamespace(
+        aws_request_id="replay",
+        function_name="replay",
+        function_version="$LATEST",
+        invoked_function_arn="",
+        memory_limit_in_mb="128",
+        log_group_name="",
+        log_stream_name="",
+        tenant_id=None,
+        client_context=None,
+        identity=None,
+        get_remaining_time_in_millis=lambda: 900000,
+    )
     with mock.patch.object(identifier.OperationIdentifier, "validate_checkpoint", meet):
-        answer = handler(execution.DurableExecutionInvocationInputWithClient(_ARN, "replay", state, service_client=client), context)
+        answer = handler(
+            execution.DurableExecutionInvocationInputWithClient(_ARN, "replay", state, service_client=client), context
+        )
     status = answer.get("Status") if isinstance(answer, dict) else None
     if status not in ("SUCCEEDED", "FAILED", "PENDING"):
         raise Error("LI_E_INVALID", "the handler is not durable: @durable_execution makes it so")

@@ -31,13 +31,15 @@ def _encode(value: Any, parents: set[int]) -> str:
         return str(value) if value.is_finite() else encode_json(float(value))
     as_dict = getattr(value, "_asdict", None)
     if not isinstance(value, (dict, list, tuple)) and not callable(as_dict):
-        return encode_json(value)   # a float, or the json module's error for any other type
+        return encode_json(value)  # a float, or the json module's error for any other type
     if id(value) in parents:
         raise ValueError("Circular reference detected")
     parents.add(id(value))
     members = as_dict() if callable(as_dict) else value
     if isinstance(members, dict):
-        text = "{" + ",".join([f"{_encode_key(key)}:{_encode(member, parents)}" for key, member in members.items()]) + "}"
+        text = (
+            "{" + ",".join([f"{_encode_key(key)}:{_encode(member, parents)}" for key, member in members.items()]) + "}"
+        )
     else:
         text = "[" + ",".join([_encode(member, parents) for member in members]) + "]"
     parents.remove(id(value))

@@ -45,12 +45,12 @@ class Run:
     """One run of a handler."""
 
     def __init__(self, function: str, payload: str, request_id: str, at_ms: int, is_cold: bool) -> None:
-        self.function = function                        # its logical ID, or its name if it has none
+        self.function = function  # its logical ID, or its name if it has none
         self.request_id = request_id
         self.is_cold = is_cold
         self.exception: BaseException | None = None
-        self.log = ""                                   # what it printed and logged, including the output of its cold start
-        self.duration_ms: float | None = None           # None: it has not ended
+        self.log = ""  # what it printed and logged, including the output of its cold start
+        self.duration_ms: float | None = None  # None: it has not ended
         self._payload = payload
         self._at_ms = at_ms
         self._response = b""

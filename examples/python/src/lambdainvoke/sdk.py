@@ -24,11 +24,19 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 __tracebackhide__ = True
-_AWS_HOST = re.compile(r"(^|\.)(amazonaws\.(com|com\.cn|eu)|api\.aws|on\.aws|amazonwebservices\.com\.cn|c2s\.ic\.gov|sc2s\.sgov\.gov)$")
-_SERVICES = {"sqs": "sqs", "sns": "sns", "eventbridge": "events", "kinesis": "kinesis", "lambda": "lambda"}    # with their signing names
+_AWS_HOST = re.compile(
+    r"(^|\.)(amazonaws\.(com|com\.cn|eu)|api\.aws|on\.aws|amazonwebservices\.com\.cn|c2s\.ic\.gov|sc2s\.sgov\.gov)$"
+)
+_SERVICES = {
+    "sqs": "sqs",
+    "sns": "sns",
+    "eventbridge": "events",
+    "kinesis": "kinesis",
+    "lambda": "lambda",
+}  # with their signing names
 _NEEDS_PACKAGES = ("CreateFunction", "UpdateFunctionCode", "PublishLayerVersion")
 
-_replaced: list[tuple[Any, Any]] = []       # botocore's class, and its own method
+_replaced: list[tuple[Any, Any]] = []  # botocore's class, and its own method
 
 
 class _Body(io.BytesIO):
@@ -43,12 +51,31 @@ def _has(engine: Engine, service: str, path: str, body: bytes) -> bool | None:
             return bool(engine._retention_ns)
         named = re.match(r"/[-\d]+/functions/([^/]+)", path)
         return unquote(named[1]).rpartition("function:")[2].partition(":")[0] in engine.functions if named else None
-    members: Any = json.loads(body) if body.startswith(b"{") else {name: values[0] for name, values in parse_qs(body.decode()).items()}
+    members: Any = (
+        json.loads(body)
+        if body.startswith(b"{")
+        else {name: values[0] for name, values in parse_qs(body.decode()).items()}
+    )
     if service == "eventbridge":
         names = {entry.get("EventBusName", "default").rpartition("/")[2] for entry in members.get("Entries", [])}
         return True if names & engine.buses.keys() else None if names <= {"default"} else False
-    name = next((members[key] for key in ("QueueUrl", "QueueName", "SourceArn", "TopicArn", "TargetArn", "SubscriptionArn", "StreamName", "StreamARN")
-                 if members.get(key)), None)
+    name = next(
+        (
+            members[key]
+            for key in (
+                "QueueUrl",
+                "QueueName",
+                "SourceArn",
+                "TopicArn",
+                "TargetArn",
+                "SubscriptionArn",
+                "StreamName",
+                "StreamARN",
+            )
+            if members.get(key)
+        ),
+        None,
+    )
     if name is None:
         return None
     if service == "sqs":
@@ -87,11 +114,16 @@ def _ask(engine: Engine, service: str, operation: str, request: Any, body: bytes
         wait_s, body = members.get("WaitTimeSeconds", 0), json.dumps({**members, "WaitTimeSeconds": 0}).encode()
     if operation.startswith(("Send", "Publish", "Put", "Invoke")):
         sender = strand.activity.environment.function.logical_id if strand else "The test"
-        (engine._note if strand else engine._note_input)(f"{sender} calls {service} {operation} {(body or url.path.encode())[:300].decode(errors='replace')}")
+        (engine._note if strand else engine._note_input)(
+            f"{sender} calls {service} {operation} {(body or url.path.encode())[:300].decode(errors='replace')}"
+        )
     # The API finds the service in the signature's scope, and a client may not sign.
     scope = f"AWS4-HMAC-SHA256 Credential=testing/20260101/{engine.region}/{_SERVICES[service]}/aws4_request"
-    headers = [("Host", "localhost"), ("Authorization", scope),
-               *((name, value) for name, value in request.headers.items() if name.lower() not in ("host", "authorization"))]
+    headers = [
+        ("Host", "localhost"),
+        ("Authorization", scope),
+        *((name, value) for name, value in request.headers.items() if name.lower() not in ("host", "authorization")),
+    ]
     response = api.send(engine, request.method, url.path + (url.query and "?" + url.query), headers, body)
     if strand is not None and wait_s and b'"Body"' not in response.body:
         strand.pass_time(wait_s * 10**9)
@@ -102,9 +134,16 @@ def _before_send(emit: Any, emitter: Any, event: str, keywords: dict[str, Any]) 
     (_, service, operation), request = event.split("."), keywords["request"]
     is_async = inspect.iscoroutinefunction(getattr(emitter._emitter, "_emit", None))
     if not _AWS_HOST.search(urlsplit(request.url).hostname or ""):
-        return emit(emitter, event, **keywords) if is_async else moto.watch(operation, lambda: emit(emitter, event, **keywords))
+        return (
+            emit(emitter, event, **keywords)
+            if is_async
+            else moto.watch(operation, lambda: emit(emitter, event, **keywords))
+        )
     if is_async:
-        raise Error("LI_E_NOTSUP", f"{service} {operation} was not sent: aiobotocore is not supported unless its client has an endpoint_url")
+        raise Error(
+            "LI_E_NOTSUP",
+            f"{service} {operation} was not sent: aiobotocore is not supported unless its client has an endpoint_url",
+        )
     if service in _SERVICES:
         body = request.body.read() if hasattr(request.body, "read") else request.body or b""
         request.body = body = body.encode() if isinstance(body, str) else bytes(body)
@@ -112,12 +151,22 @@ def _before_send(emit: Any, emitter: Any, event: str, keywords: dict[str, Any]) 
         response = _ask(engine, service, operation, request, body) if engine else None
         if response is not None and response.status != 501:
             headers = {**response.headers, "content-length": str(len(response.body))}
-            return [(None, importlib.import_module("botocore.awsrequest").AWSResponse(request.url, response.status, headers, _Body(response.body)))]
+            return [
+                (
+                    None,
+                    importlib.import_module("botocore.awsrequest").AWSResponse(
+                        request.url, response.status, headers, _Body(response.body)
+                    ),
+                )
+            ]
     answers = moto.watch(operation, lambda: moto.complete(emit(emitter, event, **keywords), event, request))
-    if any(answer is not None for _, answer in answers) or moto.is_active():    # moto's configuration lets it through
+    if any(answer is not None for _, answer in answers) or moto.is_active():  # moto's configuration lets it through
         return answers
-    error = Error("LI_E_NOTSUP", f"{service} {operation} was not sent to AWS, and the engine does not implement it. "
-                                 "Run the test inside moto's mock_aws(), or give the client an endpoint_url.")
+    error = Error(
+        "LI_E_NOTSUP",
+        f"{service} {operation} was not sent to AWS, and the engine does not implement it. "
+        "Run the test inside moto's mock_aws(), or give the client an endpoint_url.",
+    )
     for engine in list_engines()[:1]:
         engine._note(str(error))
     raise error

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 __tracebackhide__ = True
 MAX_RUNS = 5000
-RUNS_FOR_EACH_INPUT = 10    # more are allowed for each message or event that the test has sent
+RUNS_FOR_EACH_INPUT = 10  # more are allowed for each message or event that the test has sent
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_pending(found: Any, function: Any, what: Any) -> None:
     ffi.from_handle(found)[text_of(function).partition(":")[0]] = text_of(what)
 
@@ -31,7 +31,7 @@ class Settling:
     def __init__(self, engine: Engine, max_runs: int) -> None:
         self._engine = engine
         self._max_runs = max_runs
-        self._pending: dict[str, str] = {}      # the kind of work, by the name of its function
+        self._pending: dict[str, str] = {}  # the kind of work, by the name of its function
         self._counts: Counter[str] = Counter()
         self._n_counted = self._n_now = 0
 
@@ -41,22 +41,34 @@ class Settling:
         self._n_now += 1
         self._n_counted += name in self._pending
         if max(self._n_now, self._n_counted) > self._max_runs:
-            raise self._error(f"there is still work after {self._max_runs} runs", "If that is intended, pass a higher max_runs, or use advance().")
+            raise self._error(
+                f"there is still work after {self._max_runs} runs",
+                "If that is intended, pass a higher max_runs, or use advance().",
+            )
 
     def run(self) -> None:
         engine, n_loops, n_idle_steps = self._engine, self._count_loops(), 0
         engine._pass(0)
         while True:
             if self._count_loops() > n_loops:
-                raise self._error("Lambda has detected a recursive loop and stopped it", "To test what happens next, use advance().")
+                raise self._error(
+                    "Lambda has detected a recursive loop and stopped it", "To test what happens next, use advance()."
+                )
             self._pending = {}
             if lib.li_engine_pending(engine._open(), lib.lambdainvoke_pending, ffi.new_handle(self._pending)) == 0:
                 return
             self._n_now = 0
             engine._step()
-            n_idle_steps = 0 if self._n_now and "a durable execution" in self._pending.values() else n_idle_steps + (self._n_now == 0)
+            n_idle_steps = (
+                0
+                if self._n_now and "a durable execution" in self._pending.values()
+                else n_idle_steps + (self._n_now == 0)
+            )
             if n_idle_steps > 10 * max(self._max_runs, MAX_RUNS):
-                raise self._error("work is pending, but its functions are not invoked", "Check their reserved concurrency and the faults.")
+                raise self._error(
+                    "work is pending, but its functions are not invoked",
+                    "Check their reserved concurrency and the faults.",
+                )
 
     def _count_loops(self) -> int:
         metrics = ffi.new("li_metrics *", {"size": ffi.sizeof("li_metrics")})
@@ -67,8 +79,10 @@ class Settling:
         functions = self._engine.functions
         lines = [f"settle() does not end: {what}."]
         lines += [f"  {name} has run {n} times" for name, n in self._counts.most_common(10)]
-        lines += [f"  {functions[name].logical_id if name in functions else 'The engine'} has pending work: {work}"
-                  for name, work in itertools.islice(self._pending.items(), 10)]
+        lines += [
+            f"  {functions[name].logical_id if name in functions else 'The engine'} has pending work: {work}"
+            for name, work in itertools.islice(self._pending.items(), 10)
+        ]
         latest = itertools.islice(reversed(self._engine._history.runs), min(self._counts.total(), 100))
         failed = next((run for run in latest if run.error), None)
         if failed:

@@ -34,7 +34,13 @@ class Stream(Resource):
             data = record if isinstance(record, bytes) else need_body(record, "the record")
             self._engine._note_input(f"The test puts {data[:200].decode(errors='replace')} into {self.logical_id}")
             status = lib.li_local_stream_put(self._handle, key.encode(), len(key.encode()), data, len(data), ffi.NULL)
-            check(status, texts={lib.LI_E_VALIDATION: f"key must have 1 to 256 bytes, but is {key!r}", lib.LI_E_TOO_LARGE: "a record can have at most 10 MiB"})
+            check(
+                status,
+                texts={
+                    lib.LI_E_VALIDATION: f"key must have 1 to 256 bytes, but is {key!r}",
+                    lib.LI_E_TOO_LARGE: "a record can have at most 10 MiB",
+                },
+            )
 
 
 class TableStream(Resource):
@@ -66,7 +72,9 @@ class TableStream(Resource):
                 set_text(place, need_json(image, "the item"), keep)
         change.is_expired = is_expired
         check(lib.li_local_table_put(self._handle, change, detail), detail)
-        self._engine._note_input(f"{self.logical_id} has a record: {'INSERT' if old is None else 'REMOVE' if new is None else 'MODIFY'} {new or old}")
+        self._engine._note_input(
+            f"{self.logical_id} has a record: {'INSERT' if old is None else 'REMOVE' if new is None else 'MODIFY'} {new or old}"
+        )
 
 
 class _Publisher(Resource):
@@ -83,7 +91,14 @@ class _Publisher(Resource):
 class Topic(_Publisher):
     """An SNS topic. `published` has its messages, decoded if they are JSON."""
 
-    def subscribe(self, target: Queue | Function, *, filter: Mapping[str, Any] | None = None, filter_body: bool = False, raw: bool = False) -> Topic:
+    def subscribe(
+        self,
+        target: Queue | Function,
+        *,
+        filter: Mapping[str, Any] | None = None,
+        filter_body: bool = False,
+        raw: bool = False,
+    ) -> Topic:
         """filter is a filter policy for the attributes, or with filter_body for the message. raw is raw message delivery, for a queue."""
         options: dict[str, Any] = {"topic": self.arn}
         if filter is not None:
@@ -93,19 +108,38 @@ class Topic(_Publisher):
         elif hasattr(target, "invoke") and not raw:
             self._engine._add_trigger("sns", target.name, options)
         else:
-            raise TypeError("raw=True is only for queues" if hasattr(target, "invoke") else f"a subscriber must be a queue or a function, but is {target!r}")
+            raise TypeError(
+                "raw=True is only for queues"
+                if hasattr(target, "invoke")
+                else f"a subscriber must be a queue or a function, but is {target!r}"
+            )
         return self
 
-    def publish(self, *messages: Any, attributes: Mapping[str, Any] | None = None, subject: str | None = None, group: str | None = None,
-                deduplication_id: str | None = None) -> None:
+    def publish(
+        self,
+        *messages: Any,
+        attributes: Mapping[str, Any] | None = None,
+        subject: str | None = None,
+        group: str | None = None,
+        deduplication_id: str | None = None,
+    ) -> None:
         """Text is published as it is, and everything else as JSON. In a FIFO topic, each message is unique unless you pass an ID."""
-        typed = {name: {"Type": kind, "Value": (base64.b64encode(value) if kind == "Binary" else value).decode()}
-                 for name, kind, value in list_attributes(attributes)}
+        typed = {
+            name: {"Type": kind, "Value": (base64.b64encode(value) if kind == "Binary" else value).decode()}
+            for name, kind, value in list_attributes(attributes)
+        }
         for message in messages:
             unique = f"test-{next(self._engine._numbers)}" if self.name.endswith(".fifo") else None
-            members = {"message": need_body(message, "the message").decode(), "messageAttributes": typed, "subject": subject, "messageGroupId": group,
-                       "messageDeduplicationId": deduplication_id or unique}
-            self._engine.occur("sns", topic=self.arn, **{name: value for name, value in members.items() if value is not None})
+            members = {
+                "message": need_body(message, "the message").decode(),
+                "messageAttributes": typed,
+                "subject": subject,
+                "messageGroupId": group,
+                "messageDeduplicationId": deduplication_id or unique,
+            }
+            self._engine.occur(
+                "sns", topic=self.arn, **{name: value for name, value in members.items() if value is not None}
+            )
 
     def _hear(self, members: dict[str, Any]) -> None:
         self._published.append(read_or_text(str(members.get("message", members.get("Message"))).encode()))
@@ -120,10 +154,12 @@ class Bus(_Publisher):
     def _hear(self, members: dict[str, Any]) -> None:
         detail = read_or_text(members["Detail"].encode()) if "Detail" in members else members.get("detail", {})
         kind = members.get("DetailType") or members.get("detailType") or members.get("detail-type")
-        self._published.append({"source": members.get("Source") or members.get("source"), "detail-type": kind, "detail": detail})
+        self._published.append(
+            {"source": members.get("Source") or members.get("source"), "detail-type": kind, "detail": detail}
+        )
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_heard(user: Any, kind: Any, json: Any, size: int) -> None:
     engine, kind = ffi.from_handle(user), text_of(kind)
     if kind not in ("sns", "events"):
@@ -132,6 +168,8 @@ def lambdainvoke_heard(user: Any, kind: Any, json: Any, size: int) -> None:
     if kind == "sns":
         publisher = engine.topics.get((members.get("topic") or members.get("TopicArn") or "").rpartition(":")[2])
     else:
-        publisher = engine.buses.get((members.get("EventBusName") or members.get("bus") or "default").rpartition("event-bus/")[2])
+        publisher = engine.buses.get(
+            (members.get("EventBusName") or members.get("bus") or "default").rpartition("event-bus/")[2]
+        )
     if publisher is not None:
         publisher._hear(members)

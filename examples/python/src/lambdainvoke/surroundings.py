@@ -12,7 +12,7 @@ def set_variable(name: str, value: str, cleanups: ExitStack) -> None:
 
     def restore() -> None:
         if os.environ.get(name) != value:
-            return      # the test has set it meanwhile
+            return  # the test has set it meanwhile
         if before is None:
             del os.environ[name]
         else:
@@ -23,14 +23,17 @@ def set_variable(name: str, value: str, cleanups: ExitStack) -> None:
 
 
 def _has_configured_region() -> bool:
-    path, profile = os.path.expanduser(os.environ.get("AWS_CONFIG_FILE", "~/.aws/config")), os.environ.get("AWS_PROFILE", "default")
+    path, profile = (
+        os.path.expanduser(os.environ.get("AWS_CONFIG_FILE", "~/.aws/config")),
+        os.environ.get("AWS_PROFILE", "default"),
+    )
     if not os.path.isfile(path):
         return False
     config = configparser.RawConfigParser(strict=False)
     try:
         config.read(path)
     except (configparser.Error, UnicodeDecodeError):
-        return False    # botocore reports it
+        return False  # botocore reports it
     return any(config.has_option(section, "region") for section in (profile, f"profile {profile}"))
 
 

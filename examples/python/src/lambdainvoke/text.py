@@ -8,7 +8,7 @@ from typing import Any, Callable
 from ._lambdainvoke import ffi
 
 encode_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
-_scan = json.JSONDecoder().scan_once   # type: ignore[attr-defined]
+_scan = json.JSONDecoder().scan_once  # type: ignore[attr-defined]
 
 
 class NotJson(ValueError):
@@ -29,7 +29,9 @@ def write(value: Any, encode: Callable[[Any], str] = encode_json) -> bytes:
     try:
         return encode(value).encode()
     except UnicodeEncodeError as error:
-        raise NotJson(f"text has half a surrogate pair, U+{ord(error.object[error.start]):04X}, which cannot be encoded as UTF-8") from None
+        raise NotJson(
+            f"text has half a surrogate pair, U+{ord(error.object[error.start]):04X}, which cannot be encoded as UTF-8"
+        ) from None
     except RecursionError:
         raise NotJson("it is nested too deeply") from None
     except (TypeError, ValueError) as error:
@@ -40,7 +42,7 @@ def read(text: str) -> Any:
     """A JSON text that is known to be one."""
     try:
         value, end = _scan(text, 0)
-    except StopIteration:   # it begins with a blank
+    except StopIteration:  # it begins with a blank
         return json.loads(text)
     return value if end == len(text) else json.loads(text)
 

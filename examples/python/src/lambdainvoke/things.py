@@ -14,14 +14,19 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 __tracebackhide__ = True
-STATES = {lib.LI_EVENT_WAITING: "waiting", lib.LI_EVENT_RUNNING: "running", lib.LI_EVENT_SUCCEEDED: "succeeded",
-          lib.LI_EVENT_DELIVERED: "delivered", lib.LI_EVENT_DROPPED: "dropped"}
+STATES = {
+    lib.LI_EVENT_WAITING: "waiting",
+    lib.LI_EVENT_RUNNING: "running",
+    lib.LI_EVENT_SUCCEEDED: "succeeded",
+    lib.LI_EVENT_DELIVERED: "delivered",
+    lib.LI_EVENT_DROPPED: "dropped",
+}
 
 
 class Attempt(NamedTuple):
-    at: float       # seconds since the event was accepted
-    took: float     # seconds
-    status: int     # 200, 429, 500, …
+    at: float  # seconds since the event was accepted
+    took: float  # seconds
+    status: int  # 200, 429, 500, …
     failed: bool
 
 
@@ -71,7 +76,7 @@ class Resource:
     def __init__(self, engine: Engine, name: str, arn: str) -> None:
         self.name = name
         self.arn = arn
-        self.logical_id = name      # in its template, if it has one
+        self.logical_id = name  # in its template, if it has one
         self._engine = engine
 
     def __repr__(self) -> str:
@@ -107,14 +112,21 @@ class Event:
     def attempts(self) -> list[Attempt]:
         """The first eight of them."""
         o = self._outcome()
-        return [Attempt((a.start_ms - o.accepted_ms) / 1000, (a.end_ms - a.start_ms) / 1000 if a.end_ms else 0.0, a.status_code, a.function_error != 0)
-                for a in o.attempts[0:o.n_attempts]]
+        return [
+            Attempt(
+                (a.start_ms - o.accepted_ms) / 1000,
+                (a.end_ms - a.start_ms) / 1000 if a.end_ms else 0.0,
+                a.status_code,
+                a.function_error != 0,
+            )
+            for a in o.attempts[0 : o.n_attempts]
+        ]
 
     def __repr__(self) -> str:
         return f"<Event {self.request_id}>"
 
 
-@ffi.def_extern()   # type: ignore[untyped-decorator]
+@ffi.def_extern()  # type: ignore[untyped-decorator]
 def lambdainvoke_peeked(bodies: Any, message: Any) -> None:
     ffi.from_handle(bodies).append(ffi.unpack(message.body, message.body_len))
 
@@ -127,16 +139,29 @@ class Queue(Resource):
         self.url = f"http://localhost/{engine.account}/{name}"
         self._handle = handle
 
-    def send(self, *bodies: Any, attributes: Mapping[str, Any] | None = None, group: str | None = None, deduplication_id: str | None = None,
-             delay: float | None = None) -> None:
+    def send(
+        self,
+        *bodies: Any,
+        attributes: Mapping[str, Any] | None = None,
+        group: str | None = None,
+        deduplication_id: str | None = None,
+        delay: float | None = None,
+    ) -> None:
         """Text is sent as it is, and everything else as JSON. A FIFO queue needs the group. Without an ID, it takes each message as
         unique, unless it has content-based deduplication."""
         self._engine._open()
         is_fifo = lib.li_local_queue_is_fifo(self._handle)
         if is_fifo and (not group or delay):
-            raise Error("LI_E_VALIDATION", f"{self.name} is a FIFO queue, so a message " + ("cannot have a delay" if group else "needs a group, as in group='a'"))
+            raise Error(
+                "LI_E_VALIDATION",
+                f"{self.name} is a FIFO queue, so a message "
+                + ("cannot have a delay" if group else "needs a group, as in group='a'"),
+            )
         if deduplication_id is not None and not is_fifo:
-            raise Error("LI_E_VALIDATION", f"deduplication_id is only for FIFO queues, and the name of {self.name} does not end in .fifo")
+            raise Error(
+                "LI_E_VALIDATION",
+                f"deduplication_id is only for FIFO queues, and the name of {self.name} does not end in .fifo",
+            )
         keep: list[Any] = []
         message, listed = new_struct("li_local_send"), list_attributes(attributes)
         message.attributes = places = ffi.new("li_record_attribute[]", len(listed))
@@ -153,9 +178,13 @@ class Queue(Resource):
         for body in bodies:
             data = need_body(body, "the message")
             set_text(message.body, data, keep)
-            check(lib.li_local_queue_send_message(self._handle, message), texts={
-                lib.LI_E_VALIDATION: "group and deduplication_id can have at most 128 bytes, delay can be at most 900, and at most 10 attributes are allowed",
-                lib.LI_E_TOO_LARGE: f"the message of {len(data)} bytes is too large for {self.name}"})
+            check(
+                lib.li_local_queue_send_message(self._handle, message),
+                texts={
+                    lib.LI_E_VALIDATION: "group and deduplication_id can have at most 128 bytes, delay can be at most 900, and at most 10 attributes are allowed",
+                    lib.LI_E_TOO_LARGE: f"the message of {len(data)} bytes is too large for {self.name}",
+                },
+            )
             self._engine._note_input(f"The test sends {data[:200].decode(errors='replace')} to {self.logical_id}")
 
     @property

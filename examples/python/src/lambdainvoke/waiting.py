@@ -12,7 +12,7 @@ from typing import Any, Awaitable, Callable
 from .activity import Strand, current, running
 from .clock import CountingLoop, real
 
-REAL_WAIT_S = 10.0   # so long a file or a server may hold the virtual clock
+REAL_WAIT_S = 10.0  # so long a file or a server may hold the virtual clock
 
 
 def _run_in_environment(callback: Callable[..., Any], *args: Any) -> None:
@@ -38,12 +38,12 @@ class Loop(CountingLoop):
     def time(self) -> float:
         return self._now_ns() / 1e9
 
-    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:   # type: ignore[override]
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
         handle = asyncio.TimerHandle(when, _run_in_environment, (callback, *args), self, context)
         heapq.heappush(self._timers, (when, next(self._numbers), handle))
         return handle
 
-    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:   # type: ignore[override]
+    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
         return super().call_soon(_run_in_environment, callback, *args, context=context)
 
     def next_ns(self) -> int | None:
@@ -52,10 +52,16 @@ class Loop(CountingLoop):
             heapq.heappop(self._timers)
         return int(self._timers[0][0] * 1e9 + 0.5) if self._timers else None
 
-    def start(self, work: Awaitable[Any], strand: Strand, is_cancelled: Callable[[], bool], let_go: Callable[[], None],
-              done: Callable[[asyncio.Future[Any]], None]) -> None:
+    def start(
+        self,
+        work: Awaitable[Any],
+        strand: Strand,
+        is_cancelled: Callable[[], bool],
+        let_go: Callable[[], None],
+        done: Callable[[asyncio.Future[Any]], None],
+    ) -> None:
         """Run a handler's coroutine. `let_go` is called when it waits for time alone, and `done` at its end."""
-        token = running.set(strand)   # the task takes a copy of what is set
+        token = running.set(strand)  # the task takes a copy of what is set
         task = asyncio.ensure_future(work, loop=self)
         running.reset(token)
         self._handlers[task] = (is_cancelled, let_go)
@@ -64,7 +70,7 @@ class Loop(CountingLoop):
             del self._handlers[future]
             done(future)
 
-        task.add_done_callback(ended, context=contextvars.Context())    # outside of the handler
+        task.add_done_callback(ended, context=contextvars.Context())  # outside of the handler
 
     def work(self) -> bool:
         """Run what can run now, and wait for what is not a matter of this clock. False: there was nothing."""
@@ -75,9 +81,9 @@ class Loop(CountingLoop):
         while True:
             due = self.next_ns()
             if due is not None and due <= now:
-                self._ready.append(heapq.heappop(self._timers)[2])   # type: ignore[attr-defined]
+                self._ready.append(heapq.heappop(self._timers)[2])  # type: ignore[attr-defined]
                 continue
-            if not self._ready:   # type: ignore[attr-defined]
+            if not self._ready:  # type: ignore[attr-defined]
                 if not self._handlers or not self.waits_outside() or real["monotonic"]() > until:
                     break
                 real["sleep"](0.0005)
@@ -100,4 +106,3 @@ class Loop(CountingLoop):
                 break
             self._turn()
         self.close()
-

@@ -31,7 +31,10 @@ def lambdainvoke_zone(_: Any, name: Any, give: Any, user: Any) -> int:
 
 
 _NAME = ffi.new("char[]", b"zoneinfo")
-_OPS = ffi.new("li_zone_source_ops *", {"size": ffi.sizeof("li_zone_source_ops"), "version": 1, "name": _NAME, "read": lib.lambdainvoke_zone})
+_OPS = ffi.new(
+    "li_zone_source_ops *",
+    {"size": ffi.sizeof("li_zone_source_ops"), "version": 1, "name": _NAME, "read": lib.lambdainvoke_zone},
+)
 _made = ffi.new("li_zones **")
 check(lib.li_zones_new(ffi.NULL, ffi.new("li_zone_source *", [_OPS]), _made, ffi.NULL))
-ZONES = _made[0]    # all engines share them until the process ends
+ZONES = _made[0]  # all engines share them until the process ends

@@ -8,4 +8,8 @@ def authorize(event, context):
 
 
 def handler(event, context):
-    return {"statusCode": 201, "headers": {"Location": f"/orders/{json.loads(event['body'])['n']}"}, "body": event["body"]}
+    return {
+        "statusCode": 201,
+        "headers": {"Location": f"/orders/{json.loads(event['body'])['n']}"},
+        "body": event["body"],
+    }
