@@ -8,54 +8,79 @@ const { REGION } = require('./names.js')
 const CODES = { 404: 'LI_E_NOT_FOUND', 409: 'LI_E_CONFLICT', 413: 'LI_E_TOO_LARGE', 429: 'LI_E_FULL' }
 
 // The API, like an emulator, finds the service in the scope of the signature.
-const signedFor = service =>
-  ({ authorization: `AWS4-HMAC-SHA256 Credential=testing/20260101/${REGION}/${service}/aws4_request, SignedHeaders=host, Signature=0` })
+const signedFor = service => ({
+  authorization: `AWS4-HMAC-SHA256 Credential=testing/20260101/${REGION}/${service}/aws4_request, SignedHeaders=host, Signature=0`
+})
 
-const toBuffer = body => ArrayBuffer.isView(body) ? Buffer.from(body.buffer, body.byteOffset, body.byteLength) : Buffer.from(body ?? '')
+const toBuffer = body =>
+  ArrayBuffer.isView(body) ? Buffer.from(body.buffer, body.byteOffset, body.byteLength) : Buffer.from(body ?? '')
 
 class Api {
   #driver
 
-  constructor (driver) {
+  constructor(driver) {
     this.#driver = driver
   }
 
   // Resolves to { status, headers, body }. Headers are pairs of a name and a value. Time passes until the response is there.
-  request (method, target, headers, body) {
+  request(method, target, headers, body) {
     return this.#driver.answered(resolve => this.#send(method, target, headers, body, resolve))
   }
 
   // For an operation that responds at once. Returns the response's JSON, or throws its error.
-  ask (method, target, document, headers = {}) {
+  ask(method, target, document, headers = {}) {
     let response
     const body = typeof document === 'string' || document === undefined ? document : JSON.stringify(document)
-    this.#send(method, target, Object.entries({ 'content-type': 'application/json', ...headers }), body, given => { response = given })
+    this.#send(method, target, Object.entries({ 'content-type': 'application/json', ...headers }), body, given => {
+      response = given
+    })
     this.#driver.wake()
     if (!response) return undefined // a message was accepted, and is still being delivered
     const text = response.body.toString()
     const result = read(text)
     if (response.status < 300) return result
-    const message = result?.message ?? result?.Message ?? text.match(/<Message>(.*)<\/Message>/s)?.[1].replaceAll('&quot;', '"').replaceAll('&apos;', "'")
+    const message =
+      result?.message ??
+      result?.Message ??
+      text
+        .match(/<Message>(.*)<\/Message>/s)?.[1]
+        .replaceAll('&quot;', '"')
+        .replaceAll('&apos;', "'")
     throw new LambdaError(CODES[response.status] ?? 'LI_E_INVALID', message ?? text)
   }
 
-  askService (service, operation, document) {
-    return this.ask('POST', '/', document, { ...signedFor(service), 'x-amz-target': operation, 'content-type': 'application/x-amz-json-1.0' })
+  askService(service, operation, document) {
+    return this.ask('POST', '/', document, {
+      ...signedFor(service),
+      'x-amz-target': operation,
+      'content-type': 'application/x-amz-json-1.0'
+    })
   }
 
-  askSns (Action, parameters) {
-    const form = new URLSearchParams(Object.entries({ Action, ...parameters }).filter(([, value]) => value !== undefined))
-    return this.ask('POST', '/', String(form), { ...signedFor('sns'), 'content-type': 'application/x-www-form-urlencoded' })
+  askSns(Action, parameters) {
+    const form = new URLSearchParams(
+      Object.entries({ Action, ...parameters }).filter(([, value]) => value !== undefined)
+    )
+    return this.ask('POST', '/', String(form), {
+      ...signedFor('sns'),
+      'content-type': 'application/x-www-form-urlencoded'
+    })
   }
 
-  #send (method, target, headers, body, done) {
+  #send(method, target, headers, body, done) {
     const all = headers.some(([name]) => name.toLowerCase() === 'host') ? headers : [['host', 'localhost'], ...headers]
     const broken = all.find(header => /[\0\r\n]/.test(header))
     if (broken) throw new TypeError(`the header ${JSON.stringify(broken[0])} must not contain a line break or NUL`)
     const { addon, world } = this.#driver
-    refusing(() => addon.request(world, method, target, all.flat().join('\0') + '\0', toBuffer(body), (status, flat, body) => {
-      done({ status, headers: Array.from({ length: flat.length / 2 }, (_, i) => [flat[2 * i], flat[2 * i + 1]]), body })
-    }))
+    refusing(() =>
+      addon.request(world, method, target, all.flat().join('\0') + '\0', toBuffer(body), (status, flat, body) => {
+        done({
+          status,
+          headers: Array.from({ length: flat.length / 2 }, (_, i) => [flat[2 * i], flat[2 * i + 1]]),
+          body
+        })
+      })
+    )
   }
 }
 

@@ -24,88 +24,147 @@ const COLLECTIONS = {
   apis: ['api', 'API']
 }
 
-function describeProblem ({ File, Line, Column, Text }) {
+function describeProblem({ File, Line, Column, Text }) {
   const place = [File && relative('.', File), Line, Column].filter(Boolean).join(':')
   return place ? `${place}: ${Text}` : Text
 }
 
-function withSystemPaths (project) {
+function withSystemPaths(project) {
   for (const { Code: code = {} } of project.Resources) {
-    for (const member of ['Folder', 'Packages', 'Source', 'Zip']) if (code[member]) code[member] = fromModule(code[member])
+    for (const member of ['Folder', 'Packages', 'Source', 'Zip'])
+      if (code[member]) code[member] = fromModule(code[member])
     if (code.Missing) code.Missing = inMessage(code.Missing)
   }
-  for (const problem of project.Problems) Object.assign(problem, { File: fromModule(problem.File), Text: inMessage(problem.Text) })
+  for (const problem of project.Problems)
+    Object.assign(problem, { File: fromModule(problem.File), Text: inMessage(problem.Text) })
   return project
 }
 
 // Returns the JSON of li_project_describe.
-function readProject (engine, path, parameters, isApplied) {
-  const pairs = Object.entries(parameters).map(([name, value]) => `${name}=${value}\0`).join('')
+function readProject(engine, path, parameters, isApplied) {
+  const pairs = Object.entries(parameters)
+    .map(([name, value]) => `${name}=${value}\0`)
+    .join('')
   const pieces = []
   const description = () => withSystemPaths(JSON.parse(withQueueUrls(Buffer.concat(pieces).toString())))
   const { addon, world } = engine._driver
   try {
-    refusing(() => addon.load(world, toModule(path), pairs, SQS_HOST, +isApplied, piece => pieces.push(piece), toModule(process.cwd())), inMessage)
+    refusing(
+      () =>
+        addon.load(
+          world,
+          toModule(path),
+          pairs,
+          SQS_HOST,
+          +isApplied,
+          piece => pieces.push(piece),
+          toModule(process.cwd())
+        ),
+      inMessage
+    )
   } catch (error) {
-    const errors = error.code === 'LI_E_INVALID' && pieces.length > 0 ? description().Problems.filter(problem => problem.IsError) : []
-    throw errors.length > 0 ? new LambdaError(error.code, `cannot load ${path}:\n${errors.map(problem => `  ${describeProblem(problem)}`).join('\n')}`) : error
+    const errors =
+      error.code === 'LI_E_INVALID' && pieces.length > 0
+        ? description().Problems.filter(problem => problem.IsError)
+        : []
+    throw errors.length > 0
+      ? new LambdaError(
+          error.code,
+          `cannot load ${path}:\n${errors.map(problem => `  ${describeProblem(problem)}`).join('\n')}`
+        )
+      : error
   }
   return description()
 }
 
-function checkHandlers (handlers, { Resources }) {
+function checkHandlers(handlers, { Resources }) {
   const functions = Resources.filter(resource => resource.Type === 'function')
   for (const name of Object.keys(handlers)) {
     if (!functions.some(({ LogicalId, Name }) => name === LogicalId || name === Name)) {
-      throw notFound('function', `${name}, which handlers has`, functions.map(f => f.LogicalId))
+      throw notFound(
+        'function',
+        `${name}, which handlers has`,
+        functions.map(f => f.LogicalId)
+      )
     }
   }
 }
 
 class App {
-  constructor (engine, project, { handlers = {}, env = {} }) {
-    this.skipped = project.Skipped.map(({ LogicalId, Type, Reason }) => ({ logicalId: LogicalId, type: Type, reason: Reason }))
-    this.warnings = project.Problems.filter(({ Text }) => !(engine._driver.sdk.emulator && Text.includes(' has no endpoint')))
-      .map(problem => describeProblem(problem).replace(/POST \/_lambdainvoke\/tables\/\S+/, 'insert(), modify() and remove() of app.tables'))
+  constructor(engine, project, { handlers = {}, env = {} }) {
+    this.skipped = project.Skipped.map(({ LogicalId, Type, Reason }) => ({
+      logicalId: LogicalId,
+      type: Type,
+      reason: Reason
+    }))
+    this.warnings = project.Problems.filter(
+      ({ Text }) => !(engine._driver.sdk.emulator && Text.includes(' has no endpoint'))
+    ).map(problem =>
+      describeProblem(problem).replace(
+        /POST \/_lambdainvoke\/tables\/\S+/,
+        'insert(), modify() and remove() of app.tables'
+      )
+    )
     this.outputs = collection('output', new Map(Object.entries(project.Outputs)))
     hide(this, { engine })
-    const layers = new Map(project.Resources.filter(resource => resource.Type === 'layer').map(layer => [layer.Arn, layer]))
+    const layers = new Map(
+      project.Resources.filter(resource => resource.Type === 'layer').map(layer => [layer.Arn, layer])
+    )
     const made = project.Resources.map(resource => ({
       id: resource.LogicalId,
       type: resource.Type,
-      object: resource.Type === 'function' ? this.#function(resource, handlers, variablesOf(env), layers) : this.#resource(resource)
+      object:
+        resource.Type === 'function'
+          ? this.#function(resource, handlers, variablesOf(env), layers)
+          : this.#resource(resource)
     }))
-    const mapOf = type => new Map(made.filter(each => !type || each.type === type).map(({ id, object }) => [id, object]))
+    const mapOf = type =>
+      new Map(made.filter(each => !type || each.type === type).map(({ id, object }) => [id, object]))
     for (const [name, [type, what]] of Object.entries(COLLECTIONS)) this[name] = collection(what, mapOf(type))
     const apis = mapOf('api')
-    hide(this, { resources: collection('resource', mapOf()), http: new Http(engine, (method, path) => chooseApi(apis, method, path)._prefix) })
+    hide(this, {
+      resources: collection('resource', mapOf()),
+      http: new Http(engine, (method, path) => chooseApi(apis, method, path)._prefix)
+    })
   }
 
-  get runs () {
+  get runs() {
     return this.engine.runs
   }
 
-  settle (options) {
+  settle(options) {
     return this.engine.settle(options)
   }
 
-  advance (time) {
+  advance(time) {
     return this.engine.advance(time)
   }
 
-  #function (resource, handlers, variables, layers) {
+  #function(resource, handlers, variables, layers) {
     const { LogicalId: logicalId, Name: name, Url: url } = resource
-    const source = [logicalId, name].filter(key => Object.hasOwn(handlers, key)).map(key => handlers[key])[0] ?? templateSource(this.engine, resource, layers)
-    if (source instanceof Source && source.problem) this.skipped.push({ logicalId, type: 'AWS::Lambda::Function', reason: source.problem })
+    const source =
+      [logicalId, name].filter(key => Object.hasOwn(handlers, key)).map(key => handlers[key])[0] ??
+      templateSource(this.engine, resource, layers)
+    if (source instanceof Source && source.problem)
+      this.skipped.push({ logicalId, type: 'AWS::Lambda::Function', reason: source.problem })
     return this.engine._add('functions', new LambdaFunction(this.engine, name, source, { logicalId, variables, url }))
   }
 
-  #resource ({ Type: type, Name: name, Arn: arn, Url: url, Routes: routes, StreamArn: streamArn, Input: input }) {
+  #resource({ Type: type, Name: name, Arn: arn, Url: url, Routes: routes, StreamArn: streamArn, Input: input }) {
     const { engine } = this
     if (type === 'queue') return engine._add('queues', new Queue(engine, name))
     if (type === 'topic') return engine._add('topics', new Topic(engine, name))
     if (type === 'stream') return engine._add('streams', new Stream(engine, name))
-    if (type === 'table') return engine._add('tables', new Table(engine, name, streamArn, input.KeySchema?.map(key => key.AttributeName)))
+    if (type === 'table')
+      return engine._add(
+        'tables',
+        new Table(
+          engine,
+          name,
+          streamArn,
+          input.KeySchema?.map(key => key.AttributeName)
+        )
+      )
     if (type === 'bus') return engine.bus(name)
     if (type !== 'api') return { name, arn }
     const api = Object.assign(new Http(engine, () => api._prefix), { name, routes })
@@ -114,7 +173,7 @@ class App {
   }
 }
 
-async function loadApp (engine, path, options) {
+async function loadApp(engine, path, options) {
   need('the path', PATH, path)
   const { parameters = {}, handlers = {} } = options
   if (Object.keys(handlers).length > 0) checkHandlers(handlers, readProject(engine, pathOf(path), parameters, false))

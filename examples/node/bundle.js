@@ -8,16 +8,18 @@ const { running } = require('./scope.js')
 // The paths of tsconfig.json look like packages, so each name is resolved first.
 const packagesOutside = {
   name: 'packages-outside',
-  setup (build) {
+  setup(build) {
     build.onResolve({ filter: /^[^./]|^\/opt\// }, async ({ path, kind, resolveDir, importer, pluginData }) => {
       if (kind === 'entry-point' || pluginData === packagesOutside.name) return undefined
       const found = await build.resolve(path, { kind, resolveDir, importer, pluginData: packagesOutside.name })
-      return found.path && !found.external && !found.path.includes('node_modules') ? { path: found.path } : { path, external: true }
+      return found.path && !found.external && !found.path.includes('node_modules')
+        ? { path: found.path }
+        : { path, external: true }
     })
   }
 }
 
-async function build (esbuild, file, format) {
+async function build(esbuild, file, format) {
   try {
     const { outputFiles } = await esbuild.build({
       entryPoints: [file],

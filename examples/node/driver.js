@@ -4,7 +4,10 @@
 // was woken, it holds the clock until its promises have run and its real work is done.
 
 const { LambdaError, refusing } = require('./errors.js')
-const { clock: { real }, scope: { running } } = require('./outer.js')
+const {
+  clock: { real },
+  scope: { running }
+} = require('./outer.js')
 const { TimerQueue } = require('./timer-queue.js')
 
 const EAGER_TURNS = 50 // real work is polled without a pause at first, and then once a millisecond
@@ -38,7 +41,7 @@ class Driver {
   #alarm
 
   // describeLoop(headline, isIdle) returns the error for work that does not end.
-  constructor (addon, world, isReal, describeLoop) {
+  constructor(addon, world, isReal, describeLoop) {
     this.addon = addon
     this.#world = world
     this.#describeLoop = describeLoop
@@ -48,49 +51,51 @@ class Driver {
     this.startHrtime = process.hrtime.bigint()
   }
 
-  get isOpen () {
+  get isOpen() {
     return this.#world !== undefined
   }
 
-  check () {
+  check() {
     if (this.#world) return
     if (this.failure === this.#trap) this.failure = undefined
     throw this.#trap ?? closed()
   }
 
-  get world () {
+  get world() {
     this.check()
     return this.#world
   }
 
-  now () {
+  now() {
     if (this.#world) this.#lastNow = this.addon.now(this.#world)
     return this.#lastNow
   }
 
-  wallMs () {
+  wallMs() {
     return this.#world ? this.addon.wall(this.#world) : this.startMs + Math.floor(this.#lastNow / 1e6)
   }
 
   // ---- for invocations
 
   // Whether another handler may start.
-  admits () {
+  admits() {
     if (!this.#world) return false
-    if (this.#nRuns >= this.#runLimit) this.failure ??= this.#describeLoop('settle() has reached maxRuns, and work is still pending')
-    else if (this.#nRuns >= this.#loopLimit) this.failure ??= this.#describeLoop(`there were ${MAX_RUNS_AT_ONCE} runs while the clock stood still`)
+    if (this.#nRuns >= this.#runLimit)
+      this.failure ??= this.#describeLoop('settle() has reached maxRuns, and work is still pending')
+    else if (this.#nRuns >= this.#loopLimit)
+      this.failure ??= this.#describeLoop(`there were ${MAX_RUNS_AT_ONCE} runs while the clock stood still`)
     this.#nRuns++
     this.#changes++
     return !this.failure
   }
 
-  hold (invocation) {
+  hold(invocation) {
     if (this.isReal || invocation.hasEnded || this.#holding.has(invocation)) return
     this.#holding.add(invocation)
     this.addon.hold(invocation.handle, 1)
   }
 
-  forget (invocation) {
+  forget(invocation) {
     this.invocations.delete(invocation)
     this.#holding.delete(invocation)
     this.#changes++
@@ -99,7 +104,7 @@ class Driver {
   // ---- for the test
 
   // start(resolve, reject) makes a call of the engine. Time passes until it has its response.
-  answered (start) {
+  answered(start) {
     const caller = running.getStore()?.invocation
     return new Promise((resolve, reject) => {
       const end = settle => value => {
@@ -123,13 +128,14 @@ class Driver {
     })
   }
 
-  advance (ns) {
+  advance(ns) {
     this.#checkCaller('advance')
-    if (!(ns >= 0 && ns < 2 ** 63)) throw new LambdaError('LI_E_INVALID', 'the clock cannot go back, or advance by more than 292 years')
+    if (!(ns >= 0 && ns < 2 ** 63))
+      throw new LambdaError('LI_E_INVALID', 'the clock cannot go back, or advance by more than 292 years')
     return this.#inTurn(() => this.#pass(ns))
   }
 
-  settle (maxRuns) {
+  settle(maxRuns) {
     this.#checkCaller('settle')
     return this.#inTurn(async () => {
       this.#runLimit = this.#nRuns + maxRuns
@@ -137,7 +143,8 @@ class Driver {
         await this.#pass(0)
         for (let steps = 0; this.addon.pending(this.world).length > 0;) {
           const [before, ns] = [this.#nRuns, this.#untilDue()]
-          if (ns === Infinity || steps > MAX_STEPS_WITHOUT_RUN) throw this.#describeLoop('settle() cannot end, because work is pending that never runs', true)
+          if (ns === Infinity || steps > MAX_STEPS_WITHOUT_RUN)
+            throw this.#describeLoop('settle() cannot end, because work is pending that never runs', true)
           await this.#pass(ns)
           steps = this.#nRuns === before ? steps + 1 : 0
         }
@@ -148,20 +155,20 @@ class Driver {
   }
 
   // Returns the failure that no call has thrown yet, if there is one.
-  takeFailure () {
+  takeFailure() {
     const { failure } = this
     this.failure = undefined
     return failure
   }
 
   // After a trap. If no call of the test gets the error now, the next one does, even if that is close().
-  abort (error, isUnattended) {
+  abort(error, isUnattended) {
     this.#trap = error
     if (isUnattended && this.#waiting.size === 0) this.failure = error
     this.#stop()
   }
 
-  close () {
+  close() {
     const { addon, world } = this
     this.now()
     this.#stop()
@@ -169,40 +176,53 @@ class Driver {
       try {
         refusing(() => addon.close(world))
         return
-      } catch (error) { // a request or an injected delay may still wait for its time
-        if (error.code !== 'LI_E_BUSY' || this.isReal || steps > MAX_STEPS_TO_CLOSE || addon.untilDue(world) === Infinity) throw error
+      } catch (error) {
+        // a request or an injected delay may still wait for its time
+        if (
+          error.code !== 'LI_E_BUSY' ||
+          this.isReal ||
+          steps > MAX_STEPS_TO_CLOSE ||
+          addon.untilDue(world) === Infinity
+        )
+          throw error
         addon.advance(world, addon.untilDue(world))
       }
     }
   }
 
   // Runs what is due now. An invocation calls it after its response, so that its environment is free for the next call.
-  step () {
+  step() {
     if (this.isReal) this.wake()
     else if (this.#world) this.addon.step(this.#world)
   }
 
   // In real time, sets a timer of Node's for the next thing that is due.
-  wake () {
+  wake() {
     if (!this.isReal || !this.#world) return
     real.clearTimeout(this.#alarm)
     const ns = this.addon.untilDue(this.#world)
     if (ns === Infinity) return
-    this.#alarm = outside(() => real.setTimeout(() => {
-      this.addon.step(this.#world)
-      this.wake()
-    }, Math.min(Math.ceil(ns / 1e6), 2 ** 31 - 1)))
+    this.#alarm = outside(() =>
+      real.setTimeout(
+        () => {
+          this.addon.step(this.#world)
+          this.wake()
+        },
+        Math.min(Math.ceil(ns / 1e6), 2 ** 31 - 1)
+      )
+    )
   }
 
   // ---- inside
 
-  #checkCaller (call) {
+  #checkCaller(call) {
     this.check()
     if (running.getStore()) throw new LambdaError('LI_E_MISUSE', `${call} cannot be called inside a handler`)
-    if (this.isReal) throw new LambdaError('LI_E_NOTSUP', 'an engine with realTime uses the real clock, which cannot be advanced')
+    if (this.isReal)
+      throw new LambdaError('LI_E_NOTSUP', 'an engine with realTime uses the real clock, which cannot be advanced')
   }
 
-  #stop () {
+  #stop() {
     this.#world = undefined
     this.#describeLoop = undefined // a handler's promises refer to the driver, and must not keep the whole engine alive
     real.clearTimeout(this.#alarm)
@@ -210,40 +230,45 @@ class Driver {
     for (const invocation of [...this.invocations]) invocation.abandon()
   }
 
-  #inTurn (work) {
+  #inTurn(work) {
     const turn = this.#last.then(work)
     this.#last = turn.catch(() => {})
     return turn
   }
 
-  #untilDue () {
+  #untilDue() {
     return Math.min(this.addon.untilDue(this.world), Math.max(0, (this.timers.first?.due ?? Infinity) - this.now()))
   }
 
   // A call of one of this engine's own handlers moves no clock: the test's call does.
-  #drive () {
+  #drive() {
     if (this.isReal) return this.wake()
     if (this.#waiting.size === 0 || this.#isDriving || running.getStore()?.driver === this) return
     this.#isDriving = true
-    outside(() => this.#inTurn(async () => {
-      while (this.#waiting.size > 0) {
-        await this.#pass(0)
-        if (this.#waiting.size === 0) break
-        const ns = this.#untilDue()
-        if (ns === Infinity) throw new LambdaError('LI_E_WOULD_BLOCK', 'the invocation would never finish: no timer is pending')
-        await this.#pass(ns)
-      }
-    }).catch(error => {
-      if (this.#waiting.size === 0 && this.#world) this.failure ??= error // for the test's next call
-      for (const reject of this.#waiting) reject(error)
-      this.#waiting.clear()
-    }).finally(() => {
-      this.#isDriving = false
-      this.#drive()
-    }))
+    outside(() =>
+      this.#inTurn(async () => {
+        while (this.#waiting.size > 0) {
+          await this.#pass(0)
+          if (this.#waiting.size === 0) break
+          const ns = this.#untilDue()
+          if (ns === Infinity)
+            throw new LambdaError('LI_E_WOULD_BLOCK', 'the invocation would never finish: no timer is pending')
+          await this.#pass(ns)
+        }
+      })
+        .catch(error => {
+          if (this.#waiting.size === 0 && this.#world) this.failure ??= error // for the test's next call
+          for (const reject of this.#waiting) reject(error)
+          this.#waiting.clear()
+        })
+        .finally(() => {
+          this.#isDriving = false
+          this.#drive()
+        })
+    )
   }
 
-  async #pass (ns) {
+  async #pass(ns) {
     try {
       for (let movedAt; ;) {
         if (movedAt !== this.now()) [movedAt, this.#loopLimit] = [this.now(), this.#nRuns + MAX_RUNS_AT_ONCE]
@@ -268,7 +293,7 @@ class Driver {
   }
 
   // Lets the handlers go on until each waits for time, or for nothing that will come. A handle emits its last event one turn after it is closed.
-  async #runHandlers () {
+  async #runHandlers() {
     for (let quiet = 0, polls = 0; quiet < 2 && this.invocations.size > 0 && !this.failure;) {
       const before = this.#changes
       await (polls > EAGER_TURNS ? pause() : nextTurn())
@@ -282,12 +307,12 @@ class Driver {
     this.#holding.clear()
   }
 
-  #isBusy () {
+  #isBusy() {
     for (const invocation of this.#holding) if (invocation.isBusy()) return true
     return false
   }
 
-  #endIdle () {
+  #endIdle() {
     return [...this.#holding].filter(invocation => invocation.endIfIdle()).length > 0
   }
 }

@@ -23,30 +23,41 @@ class Emulator {
   #shards = [] // { name, iterator } for each shard of each table's stream
   #lastRead = Promise.resolve()
 
-  constructor (engine, url) {
-    if (!/^https?:\/\/[^/]/.test(url)) throw new TypeError(`the emulator's URL must begin with http:// or https://, but is ${url}`)
+  constructor(engine, url) {
+    if (!/^https?:\/\/[^/]/.test(url))
+      throw new TypeError(`the emulator's URL must begin with http:// or https://, but is ${url}`)
     this.#engine = engine
     this.#url = new URL(url)
   }
 
-  redirect (service, request) {
+  redirect(service, request) {
     const { protocol, hostname, port, host } = this.#url
     const bucket = service === 's3' && bucketInHost(request.hostname)
-    const headers = Object.fromEntries(Object.entries(request.headers).filter(([name]) => name.toLowerCase() !== 'host'))
-    return { ...request, protocol, hostname, port, headers: { ...headers, host }, path: bucket ? `/${bucket}${request.path}` : request.path }
+    const headers = Object.fromEntries(
+      Object.entries(request.headers).filter(([name]) => name.toLowerCase() !== 'host')
+    )
+    return {
+      ...request,
+      protocol,
+      hostname,
+      port,
+      headers: { ...headers, host },
+      path: bucket ? `/${bucket}${request.path}` : request.path
+    }
   }
 
   // resources are those of li_project_describe. One that exists already is left as it is.
-  async create (resources) {
+  async create(resources) {
     for (const { Type: type, Name: name, Input: input, StreamArn: hasStream } of resources) {
-      if (type === 'bucket') await this.#send('s3', `CreateBucket for ${name}`, { method: 'PUT', path: `/${name}`, headers: {} })
+      if (type === 'bucket')
+        await this.#send('s3', `CreateBucket for ${name}`, { method: 'PUT', path: `/${name}`, headers: {} })
       if (Object.hasOwn(CREATE, type)) await this.#call(...CREATE[type], input)
       if (type === 'table' && hasStream) await this.#openStream(name)
     }
   }
 
   // After an operation of DynamoDB, copies the new records of the emulator's streams to those of the engine.
-  readStreams (operation) {
+  readStreams(operation) {
     if (!WRITES.test(operation)) return undefined
     const reading = this.#lastRead.then(async () => {
       for (const shard of this.#shards) while (await this.#read(shard));
@@ -55,62 +66,97 @@ class Emulator {
     return reading
   }
 
-  async #read (shard) {
+  async #read(shard) {
     if (!shard.iterator) return false
-    const { Records, NextShardIterator } = await this.#call('dynamodb', 'DynamoDBStreams_20120810.GetRecords', { ShardIterator: shard.iterator })
+    const { Records, NextShardIterator } = await this.#call('dynamodb', 'DynamoDBStreams_20120810.GetRecords', {
+      ShardIterator: shard.iterator
+    })
     shard.iterator = NextShardIterator
-    for (const { eventName, dynamodb: { Keys, NewImage = Keys, OldImage = Keys } } of Records) {
-      this.#engine._own.tables.get(shard.name)._put({ Keys, ...(eventName !== 'REMOVE' && { NewImage }), ...(eventName !== 'INSERT' && { OldImage }) })
+    for (const {
+      eventName,
+      dynamodb: { Keys, NewImage = Keys, OldImage = Keys }
+    } of Records) {
+      this.#engine._own.tables
+        .get(shard.name)
+        ._put({ Keys, ...(eventName !== 'REMOVE' && { NewImage }), ...(eventName !== 'INSERT' && { OldImage }) })
     }
     return Records.length > 0
   }
 
-  async #openStream (name) {
-    const { Table: { LatestStreamArn: StreamArn } } = await this.#call('dynamodb', 'DynamoDB_20120810.DescribeTable', { TableName: name })
-    if (!StreamArn) throw new LambdaError('LI_E_CONFLICT', `the table ${name} exists in the emulator without a stream. Delete it there, or reset the emulator`)
+  async #openStream(name) {
+    const {
+      Table: { LatestStreamArn: StreamArn }
+    } = await this.#call('dynamodb', 'DynamoDB_20120810.DescribeTable', { TableName: name })
+    if (!StreamArn)
+      throw new LambdaError(
+        'LI_E_CONFLICT',
+        `the table ${name} exists in the emulator without a stream. Delete it there, or reset the emulator`
+      )
     const { StreamDescription } = await this.#call('dynamodb', 'DynamoDBStreams_20120810.DescribeStream', { StreamArn })
     for (const { ShardId } of StreamDescription.Shards) {
-      const { ShardIterator } = await this.#call('dynamodb', 'DynamoDBStreams_20120810.GetShardIterator', { StreamArn, ShardId, ShardIteratorType: 'LATEST' })
+      const { ShardIterator } = await this.#call('dynamodb', 'DynamoDBStreams_20120810.GetShardIterator', {
+        StreamArn,
+        ShardId,
+        ShardIteratorType: 'LATEST'
+      })
       this.#shards.push({ name, iterator: ShardIterator })
     }
   }
 
-  #call (service, target, input) {
-    const headers = { 'x-amz-target': target, 'content-type': `application/x-amz-json-1.${service === 'dynamodb' ? 0 : 1}` }
-    return this.#send(service, target.split('.').at(-1), { method: 'POST', path: '/', headers, body: JSON.stringify(input) })
+  #call(service, target, input) {
+    const headers = {
+      'x-amz-target': target,
+      'content-type': `application/x-amz-json-1.${service === 'dynamodb' ? 0 : 1}`
+    }
+    return this.#send(service, target.split('.').at(-1), {
+      method: 'POST',
+      path: '/',
+      headers,
+      body: JSON.stringify(input)
+    })
   }
 
-  async #send (service, operation, request) {
+  async #send(service, operation, request) {
     const where = `the emulator at ${this.#url.origin}`
     const signed = { ...request, hostname: '', headers: { ...request.headers, ...signedFor(service) } }
     const { status, body } = await send(this.redirect(service, signed)).catch(error => {
       throw new LambdaError('LI_E_IO', `${where} did not respond to ${operation}: ${error.message || error.code}`)
     })
     if (status >= 300 && !EXISTS.test(body)) {
-      throw new LambdaError('LI_E_IO', `${where} refused ${operation} with status ${status}: ${body.toString().slice(0, 500)}`)
+      throw new LambdaError(
+        'LI_E_IO',
+        `${where} refused ${operation} with status ${status}: ${body.toString().slice(0, 500)}`
+      )
     }
     return read(body.toString())
   }
 }
 
 // The event of a successful request of S3, or undefined.
-function eventNameOf (request, query) {
+function eventNameOf(request, query) {
   const subresources = [...query.keys()].filter(name => name !== 'x-id' && name !== 'versionId').join()
-  if (request.method === 'POST') return subresources === 'uploadId' ? 'ObjectCreated:CompleteMultipartUpload' : undefined
+  if (request.method === 'POST')
+    return subresources === 'uploadId' ? 'ObjectCreated:CompleteMultipartUpload' : undefined
   if (subresources !== '') return undefined
-  if (request.method === 'PUT') return headerOf(request, 'x-amz-copy-source') ? 'ObjectCreated:Copy' : 'ObjectCreated:Put'
+  if (request.method === 'PUT')
+    return headerOf(request, 'x-amz-copy-source') ? 'ObjectCreated:Copy' : 'ObjectCreated:Put'
   return request.method === 'DELETE' ? 'ObjectRemoved:Delete' : undefined
 }
 
 const ENTITIES = { '&amp;': '&', '&lt;': '<', '&gt;': '>', '&quot;': '"', '&apos;': "'" }
 
 // Fires the triggers of a bucket after a write to an emulator, or to the client's own endpoint.
-function notifyOfObject (engine, request, response) {
+function notifyOfObject(engine, request, response) {
   const [, path, search] = targetOf(request).match(/^\/([^?]*)\??(.*)/)
   const inHost = bucketInHost(request.hostname) ?? request.hostname.match(/^(.+)\.localhost$/)?.[1]
-  const [bucket, ...parts] = [...inHost ? [inHost] : [], ...decodeURIComponent(path).split('/')]
+  const [bucket, ...parts] = [...(inHost ? [inHost] : []), ...decodeURIComponent(path).split('/')]
   const query = new URLSearchParams(search)
-  const occur = fields => engine._api.ask('POST', '/_lambdainvoke/occur/s3', { bucket, versionId: response.headers['x-amz-version-id'], ...fields })
+  const occur = fields =>
+    engine._api.ask('POST', '/_lambdainvoke/occur/s3', {
+      bucket,
+      versionId: response.headers['x-amz-version-id'],
+      ...fields
+    })
   if (request.method === 'POST' && query.has('delete')) {
     for (const [, key] of String(request.body).matchAll(/<Key>(.*?)<\/Key>/gs)) {
       occur({ key: key.replace(/&\w+;/g, entity => ENTITIES[entity]), eventName: 'ObjectRemoved:Delete' })

@@ -19,12 +19,28 @@ const { Sdk } = require('./sdk.js')
 const { Source, folderSource, variablesOf } = require('./source.js')
 
 const YEAR_S = 366 * 86400
-const KINDS = { functions: 'function', queues: 'queue', topics: 'topic', buses: 'event bus', streams: 'stream', tables: 'table' }
+const KINDS = {
+  functions: 'function',
+  queues: 'queue',
+  topics: 'topic',
+  buses: 'event bus',
+  streams: 'stream',
+  tables: 'table'
+}
 
 // The library names the members of its structs, and has the timeout in milliseconds.
-const OPTION_NAMES = { timeout_ms: 'timeout', memory_mb: 'memory', max_retries: 'retries', max_age_s: 'maxAge', reserved_concurrency: 'concurrency' }
-const inOptionTerms = message => (message.startsWith('timeout_ms') ? `${message.replace(/\d+/g, ms => ms / 1000)} seconds` : message)
-  .replace(/\b[a-z]+_[a-z_]+\b/g, member => OPTION_NAMES[member] ?? member)
+const OPTION_NAMES = {
+  timeout_ms: 'timeout',
+  memory_mb: 'memory',
+  max_retries: 'retries',
+  max_age_s: 'maxAge',
+  reserved_concurrency: 'concurrency'
+}
+const inOptionTerms = message =>
+  (message.startsWith('timeout_ms') ? `${message.replace(/\d+/g, ms => ms / 1000)} seconds` : message).replace(
+    /\b[a-z]+_[a-z_]+\b/g,
+    member => OPTION_NAMES[member] ?? member
+  )
 
 class Engine {
   #environments = new Map() // by the number that the addon has
@@ -33,16 +49,22 @@ class Engine {
   #lastReport
   #release // gives the WebAssembly instance back
 
-  constructor (options = {}) {
+  constructor(options = {}) {
     const { realTime = false, start } = checked('Engine', options)
     const { addon, release } = wasm.acquire((cause, isUnattended) => this.#abort(trapError(cause), isUnattended))
     this.#release = release
-    const open = () => addon.open(realTime ? 1 : 0, start ? Number(start) : 0, SQS_HOST,
-      (name, ...version) => this.#createEnvironment(name, version),
-      (id, handle, payload, requestId, arn, clientContext, tenantId) => this.#environments.get(id).run(handle, payload, requestId, arn, clientContext, tenantId),
-      id => this.#environments.get(id).invocation?.timeOut(),
-      id => this.#environments.delete(id),
-      (kind, json) => this.#hear(kind, json))
+    const open = () =>
+      addon.open(
+        realTime ? 1 : 0,
+        start ? Number(start) : 0,
+        SQS_HOST,
+        (name, ...version) => this.#createEnvironment(name, version),
+        (id, handle, payload, requestId, arn, clientContext, tenantId) =>
+          this.#environments.get(id).run(handle, payload, requestId, arn, clientContext, tenantId),
+        id => this.#environments.get(id).invocation?.timeOut(),
+        id => this.#environments.delete(id),
+        (kind, json) => this.#hear(kind, json)
+      )
     let world
     try {
       world = refusing(open)
@@ -61,77 +83,130 @@ class Engine {
 
   // ---- resources
 
-  async load (path, options = {}) {
+  async load(path, options = {}) {
     this._watch()
     return loadApp(this, path, checked('load', options))
   }
 
-  function (name, handler, options = {}) {
-    const { timeout = 3, memory = 128, concurrency = -1, retries, maxAge, onSuccess, onFailure, deadLetter, env, durable } = checked('function', options)
+  function(name, handler, options = {}) {
+    const {
+      timeout = 3,
+      memory = 128,
+      concurrency = -1,
+      retries,
+      maxAge,
+      onSuccess,
+      onFailure,
+      deadLetter,
+      env,
+      durable
+    } = checked('function', options)
     const { addon, world } = this._driver
     const source = sourceOf(name, handler, options)
-    const { timeout: ExecutionTimeout = YEAR_S, retentionDays } = checked('durable', typeof durable === 'object' ? durable : {})
+    const { timeout: ExecutionTimeout = YEAR_S, retentionDays } = checked(
+      'durable',
+      typeof durable === 'object' ? durable : {}
+    )
     const attributes = JSON.stringify({
       Handler: typeof handler === 'string' ? handler : undefined,
       Environment: env && { Variables: variablesOf(env) },
       DurableConfig: durable ? { ExecutionTimeout, RetentionPeriodInDays: retentionDays } : undefined
     })
-    refusing(() => addon.addFunction(world, name, attributes, timeout * 1000, memory, concurrency, targetOf(deadLetter), durable ? 1 : 0), inOptionTerms)
+    refusing(
+      () =>
+        addon.addFunction(
+          world,
+          name,
+          attributes,
+          timeout * 1000,
+          memory,
+          concurrency,
+          targetOf(deadLetter),
+          durable ? 1 : 0
+        ),
+      inOptionTerms
+    )
     const made = this._add('functions', new LambdaFunction(this, name, source))
     if (onSuccess !== undefined || onFailure !== undefined || retries !== undefined || maxAge !== undefined) {
-      refusing(() => addon.configureEvents(world, name, targetOf(onSuccess), targetOf(onFailure), maxAge ?? -1, retries ?? -1), inOptionTerms)
+      refusing(
+        () => addon.configureEvents(world, name, targetOf(onSuccess), targetOf(onFailure), maxAge ?? -1, retries ?? -1),
+        inOptionTerms
+      )
     }
     return made
   }
 
-  queue (name, options = {}) {
-    const { maxReceives = 0, deadLetter, visibility = 30, delay = 0, contentBasedDeduplication } = checked('queue', options)
+  queue(name, options = {}) {
+    const {
+      maxReceives = 0,
+      deadLetter,
+      visibility = 30,
+      delay = 0,
+      contentBasedDeduplication
+    } = checked('queue', options)
     const isFifo = String(name).endsWith('.fifo')
-    if (contentBasedDeduplication && !isFifo) throw new TypeError(`contentBasedDeduplication needs a FIFO queue, but ${name} does not end in .fifo`)
-    refusing(() => this._driver.addon.addQueue(this._driver.world, name, visibility * 1000, maxReceives, deadLetter?.name,
-      +isFifo, +!!contentBasedDeduplication, delay * 1000))
+    if (contentBasedDeduplication && !isFifo)
+      throw new TypeError(`contentBasedDeduplication needs a FIFO queue, but ${name} does not end in .fifo`)
+    refusing(() =>
+      this._driver.addon.addQueue(
+        this._driver.world,
+        name,
+        visibility * 1000,
+        maxReceives,
+        deadLetter?.name,
+        +isFifo,
+        +!!contentBasedDeduplication,
+        delay * 1000
+      )
+    )
     return this._add('queues', new Queue(this, name))
   }
 
-  topic (name) {
+  topic(name) {
     need('the name', TEXT, name)
     const fifo = name.endsWith('.fifo') && { 'Attributes.entry.1.key': 'FifoTopic', 'Attributes.entry.1.value': 'true' }
     this._api.askSns('CreateTopic', { Name: name, ...fifo })
     return this._own.topics.get(name) ?? this._add('topics', new Topic(this, name))
   }
 
-  bus (name = 'default') {
+  bus(name = 'default') {
     need('the name', TEXT, name)
     refusing(() => this._driver.addon.addBus(this._driver.world, name))
     return this._own.buses.get(name) ?? this._add('buses', new Bus(this, name))
   }
 
-  stream (name, options = {}) {
+  stream(name, options = {}) {
     need('the name', TEXT, name)
-    this._api.ask('PUT', `/_lambdainvoke/streams/${encodeURIComponent(name)}`, { ShardCount: checked('stream', options).shards ?? 1 })
+    this._api.ask('PUT', `/_lambdainvoke/streams/${encodeURIComponent(name)}`, {
+      ShardCount: checked('stream', options).shards ?? 1
+    })
     return this._add('streams', new Stream(this, name))
   }
 
-  tableStream (name, options = {}) {
+  tableStream(name, options = {}) {
     need('the name', TEXT, name)
     const { keys: [PartitionKey, SortKey] = ['id'], view } = checked('tableStream', options)
-    const { StreamArn } = this._api.ask('PUT', `/_lambdainvoke/tables/${encodeURIComponent(name)}`, { PartitionKey, SortKey, StreamViewType: view })
+    const { StreamArn } = this._api.ask('PUT', `/_lambdainvoke/tables/${encodeURIComponent(name)}`, {
+      PartitionKey,
+      SortKey,
+      StreamViewType: view
+    })
     return this._add('tables', new Table(this, name, StreamArn, [PartitionKey, SortKey].filter(Boolean)))
   }
 
   // ---- the AWS SDK
 
-  get requestHandler () {
+  get requestHandler() {
     return this._driver.sdk.requestHandler
   }
 
-  useEmulator (url) {
+  useEmulator(url) {
     this._driver.check()
     this._driver.sdk.useEmulator(url)
     return this
   }
 
-  useNetwork () {
+  useNetwork() {
     this._driver.sdk.useNetwork()
     return this
   }
@@ -139,51 +214,55 @@ class Engine {
   // ---- events and time
 
   // Something happened at a source: its triggers invoke their functions. What the service answers to whoever made it happen.
-  occur (kind, what = {}) {
+  occur(kind, what = {}) {
     this._watch()
     return this._driver.answered(resolve => {
       const occurrence = write(what, 'what happened')
-      refusing(() => this._driver.addon.occur(this._driver.world, kind, occurrence, (verdict, status, body, nMatched) => {
-        resolve({ verdict, status, body: body === undefined ? undefined : read(body), nMatched })
-      }))
+      refusing(() =>
+        this._driver.addon.occur(this._driver.world, kind, occurrence, (verdict, status, body, nMatched) => {
+          resolve({ verdict, status, body: body === undefined ? undefined : read(body), nMatched })
+        })
+      )
     })
   }
 
   // Let things go wrong on purpose, as faults({ do: 'throttle', times: 3 }); without any all is well again.
-  faults (...faults) {
-    refusing(() => this._driver.addon.faults(this._driver.world, faults.length ? write({ faults }, 'the plan') : undefined))
+  faults(...faults) {
+    refusing(() =>
+      this._driver.addon.faults(this._driver.world, faults.length ? write({ faults }, 'the plan') : undefined)
+    )
   }
 
-  set (name, value) {
+  set(name, value) {
     refusing(() => this._driver.addon.set(this._driver.world, name, value))
   }
 
-  get now () {
+  get now() {
     return new Date(this._driver.addon.wall(this._driver.world))
   }
 
-  async advance (time = {}) {
+  async advance(time = {}) {
     const { days = 0, hours = 0, minutes = 0, seconds = 0 } = checked('advance', time)
     this._watch()
     return this._driver.advance(Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1e9))
   }
 
-  async settle (options = {}) {
+  async settle(options = {}) {
     const { maxRuns = 5000 } = checked('settle', options)
     this._watch()
     return this._driver.settle(maxRuns)
   }
 
-  get runs () {
+  get runs() {
     return [...this._runs]
   }
 
-  report () {
+  report() {
     return (this.#lastReport ?? prepareReport(this))()
   }
 
   // Ends the engine with all that is in it. Handlers that wait are forgotten.
-  close () {
+  close() {
     if (this._driver.isOpen) {
       this.#lastReport = prepareReport(this)
       this.#end(() => this._driver.close())
@@ -192,23 +271,25 @@ class Engine {
     if (failure) throw failure
   }
 
-  [Symbol.dispose ?? Symbol.for('Symbol.dispose')] () { this.close() }
+  [Symbol.dispose ?? Symbol.for('Symbol.dispose')]() {
+    this.close()
+  }
 
   // ---- inside
 
-  _add (kind, resource) {
+  _add(kind, resource) {
     this._own[kind].set(resource.name, resource)
     return resource
   }
 
   // Has the running test show the report if it fails.
-  _watch (test = runner.currentTest()) {
+  _watch(test = runner.currentTest()) {
     if (!test || test === this.#test) return
     this.#test = test
-    runner.onFailure(test, this, () => this._runs.length > 0 ? this.report() : '')
+    runner.onFailure(test, this, () => (this._runs.length > 0 ? this.report() : ''))
   }
 
-  #end (closeDriver) {
+  #end(closeDriver) {
     this._driver.sdk.close()
     work.close()
     closeDriver()
@@ -217,7 +298,7 @@ class Engine {
   }
 
   // The WebAssembly module has trapped, perhaps while the engine was created or closed.
-  #abort (error, isUnattended) {
+  #abort(error, isUnattended) {
     if (!this._driver?.isOpen) {
       this.#release()
       return error
@@ -227,15 +308,20 @@ class Engine {
     return error
   }
 
-  #createEnvironment (name, version) {
-    const fn = this._own.functions.get(name) ??
-      new LambdaFunction(this, name, Source.missing(`${name} was created by the SDK, and has no code that can run in a test`))
+  #createEnvironment(name, version) {
+    const fn =
+      this._own.functions.get(name) ??
+      new LambdaFunction(
+        this,
+        name,
+        Source.missing(`${name} was created by the SDK, and has no code that can run in a test`)
+      )
     const id = ++this.#nEnvironments
     this.#environments.set(id, new Environment(fn, id, ...version))
     return id
   }
 
-  #hear (kind, json) {
+  #hear(kind, json) {
     if (kind === 'sns') {
       const { topic, message } = JSON.parse(json)
       const published = this._own.topics.get(String(topic).split(':').at(-1))?._published
@@ -246,21 +332,29 @@ class Engine {
         const { EventBusName, bus = EventBusName ?? 'default', Detail, detail = Detail } = entry ?? {}
         const [source, detailType] = [entry?.Source ?? entry?.source, entry?.DetailType ?? entry?.detailType]
         const published = this._own.buses.get(String(bus).split('/').at(-1))?._published
-        if (published) remember(published, { source, detailType, detail: typeof detail === 'string' ? read(detail) : detail })
+        if (published)
+          remember(published, { source, detailType, detail: typeof detail === 'string' ? read(detail) : detail })
       }
     }
   }
 }
 
-for (const [kind, what] of Object.entries(KINDS)) Object.defineProperty(Engine.prototype, kind, { get () { return collection(what, this._own[kind]) } })
+for (const [kind, what] of Object.entries(KINDS))
+  Object.defineProperty(Engine.prototype, kind, {
+    get() {
+      return collection(what, this._own[kind])
+    }
+  })
 
-function sourceOf (name, handler, { code, layers }) {
+function sourceOf(name, handler, { code, layers }) {
   if (typeof handler === 'string' && code !== undefined) return folderSource(name, handler, code, layers)
   if (typeof handler !== 'function') {
-    const hint = typeof handler === 'string' ? `. To load ${handler} from a folder, add the option { code: FOLDER }` : ''
+    const hint =
+      typeof handler === 'string' ? `. To load ${handler} from a folder, add the option { code: FOLDER }` : ''
     throw new TypeError(`${name}: a handler is a function of (event, context), not ${typeof handler}${hint}`)
   }
-  if (handler.length > 3) throw new TypeError(`${name}: a handler takes (event, context), and this one takes ${handler.length} parameters`)
+  if (handler.length > 3)
+    throw new TypeError(`${name}: a handler takes (event, context), and this one takes ${handler.length} parameters`)
   if (code !== undefined || layers !== undefined) {
     throw new TypeError(`${name}: code and layers need a handler that is given by its name, such as 'app.handler'`)
   }

@@ -6,7 +6,10 @@
 
 const { FAILED, Invocation } = require('./invocation.js')
 const { REGION, withQueueUrls } = require('./names.js')
-const { modules: { Code }, scope: { Scope, installVariables, running } } = require('./outer.js')
+const {
+  modules: { Code },
+  scope: { Scope, installVariables, running }
+} = require('./outer.js')
 const { Run } = require('./run.js')
 const { credentials } = require('./sdk.js')
 
@@ -16,11 +19,11 @@ const GONE = 3
 const OF_INVOCATION = Object.create(null, {
   _X_AMZN_TRACE_ID: {
     enumerable: true,
-    get () {
+    get() {
       const invocation = running.getStore()?.invocation
       return invocation && (invocation.trace ??= invocation.driver.addon.trace(invocation.handle))
     },
-    set (text) {
+    set(text) {
       const invocation = running.getStore()?.invocation
       if (invocation) invocation.trace = text
     }
@@ -35,11 +38,17 @@ class Environment {
   #hasRun = false
 
   // The arguments after the function are what the engine says about its version.
-  constructor (fn, id, version, memory, timeoutMs, attributes, initializationType) {
+  constructor(fn, id, version, memory, timeoutMs, attributes, initializationType) {
     const { _driver: driver, _source: source } = fn
     const settings = JSON.parse(withQueueUrls(attributes))
     const date = new Date(driver.wallMs()).toISOString().slice(0, 10).replaceAll('-', '/')
-    Object.assign(this, { fn, version, timeoutMs, memory: String(memory), isProvisioned: initializationType !== 'on-demand' })
+    Object.assign(this, {
+      fn,
+      version,
+      timeoutMs,
+      memory: String(memory),
+      isProvisioned: initializationType !== 'on-demand'
+    })
     this.logGroup = settings.LoggingConfig?.LogGroup ?? `/aws/lambda/${fn.name}`
     this.logStream = `${date}/[${version}]${id.toString(16).padStart(32, '0')}`
     this.variables = this.#makeVariables(settings, initializationType)
@@ -47,22 +56,33 @@ class Environment {
     else this.#scope = new Scope(driver, this.variables, new Code(source.folder, source.places))
   }
 
-  get isLoaded () {
+  get isLoaded() {
     return this.#handler !== undefined
   }
 
   // Returns the response, or a verdict for the engine.
-  run (handle, payload, requestId, arn, clientContext, tenantId) {
+  run(handle, payload, requestId, arn, clientContext, tenantId) {
     const { fn } = this
     const driver = fn._driver
     if (this.isBroken || (this.#hasRun && !this.isLoaded)) return GONE
     if (!driver.admits()) return FAILED
-    const run = new Run(fn.logicalId ?? fn.name, requestId, payload, driver.wallMs(), !this.#hasRun && !this.isProvisioned)
+    const run = new Run(
+      fn.logicalId ?? fn.name,
+      requestId,
+      payload,
+      driver.wallMs(),
+      !this.#hasRun && !this.isProvisioned
+    )
     this.#hasRun = true
     fn._record(run)
     installVariables(process)
     // The timers of a handler that the test has imported end with the invocation, because all environments share its module.
-    const invocation = this.invocation = new Invocation(this, this.#scope ?? new Scope(driver, this.variables), handle, run)
+    const invocation = (this.invocation = new Invocation(
+      this,
+      this.#scope ?? new Scope(driver, this.variables),
+      handle,
+      run
+    ))
     return invocation.start(this.#handler ?? this, payload, {
       functionName: fn.name,
       functionVersion: this.version,
@@ -79,27 +99,33 @@ class Environment {
     })
   }
 
-  async load () {
+  async load() {
     this.#handler = await this.fn._source.load()
     return this.#handler
   }
 
-  #makeVariables (settings, initializationType) {
+  #makeVariables(settings, initializationType) {
     const { fn } = this
     const region = (typeof fn._source === 'function' && !fn.logicalId && process.env.AWS_REGION) || REGION // a test may have set its own
-    return Object.assign(Object.create(OF_INVOCATION), credentials(), {
-      AWS_REGION: region,
-      AWS_DEFAULT_REGION: region,
-      AWS_EXECUTION_ENV: `AWS_Lambda_${settings.Runtime ?? `nodejs${parseInt(process.versions.node)}.x`}`,
-      AWS_LAMBDA_FUNCTION_NAME: fn.name,
-      AWS_LAMBDA_FUNCTION_VERSION: this.version,
-      AWS_LAMBDA_FUNCTION_MEMORY_SIZE: this.memory,
-      AWS_LAMBDA_INITIALIZATION_TYPE: initializationType,
-      AWS_LAMBDA_LOG_GROUP_NAME: this.logGroup,
-      AWS_LAMBDA_LOG_STREAM_NAME: this.logStream,
-      LAMBDA_TASK_ROOT: fn._source.folder ?? process.cwd(),
-      _HANDLER: settings.Handler ?? 'index.handler'
-    }, settings.Environment?.Variables, fn._variables)
+    return Object.assign(
+      Object.create(OF_INVOCATION),
+      credentials(),
+      {
+        AWS_REGION: region,
+        AWS_DEFAULT_REGION: region,
+        AWS_EXECUTION_ENV: `AWS_Lambda_${settings.Runtime ?? `nodejs${parseInt(process.versions.node)}.x`}`,
+        AWS_LAMBDA_FUNCTION_NAME: fn.name,
+        AWS_LAMBDA_FUNCTION_VERSION: this.version,
+        AWS_LAMBDA_FUNCTION_MEMORY_SIZE: this.memory,
+        AWS_LAMBDA_INITIALIZATION_TYPE: initializationType,
+        AWS_LAMBDA_LOG_GROUP_NAME: this.logGroup,
+        AWS_LAMBDA_LOG_STREAM_NAME: this.logStream,
+        LAMBDA_TASK_ROOT: fn._source.folder ?? process.cwd(),
+        _HANDLER: settings.Handler ?? 'index.handler'
+      },
+      settings.Environment?.Variables,
+      fn._variables
+    )
   }
 }
 

@@ -26,33 +26,39 @@ const STREAM_MEMBERS = {
 }
 
 // Array.prototype.map passes an index as the second argument.
-const tenantOf = options => options === undefined || typeof options === 'number' ? undefined : checked('invoke', options).tenant
-const targetOf = target => target === undefined || typeof target === 'string' ? target : target.arn
+const tenantOf = options =>
+  options === undefined || typeof options === 'number' ? undefined : checked('invoke', options).tenant
+const targetOf = target => (target === undefined || typeof target === 'string' ? target : target.arn)
 
 class Event {
   #driver
 
-  constructor (driver, requestId) {
+  constructor(driver, requestId) {
     this.requestId = requestId
     this.#driver = driver
   }
 
-  #outcome () {
+  #outcome() {
     return refusing(() => this.#driver.addon.outcome(this.#driver.world, this.requestId))
   }
 
   // waiting, running, succeeded, delivered (a dead-letter queue or destination has it) or dropped
-  get state () {
+  get state() {
     return STATES[this.#outcome()[0]]
   }
 
   // The first eight of them: at and took are seconds, at since the event was accepted.
-  get attempts () {
+  get attempts() {
     const [, accepted, ...rest] = this.#outcome()
     const attempts = []
     for (let i = 0; i < rest.length; i += 4) {
       const [start, end, status, error] = rest.slice(i, i + 4)
-      attempts.push({ at: (start - accepted) / 1000, took: end ? (end - start) / 1000 : 0, status, failed: error !== 0 })
+      attempts.push({
+        at: (start - accepted) / 1000,
+        took: end ? (end - start) / 1000 : 0,
+        status,
+        failed: error !== 0
+      })
     }
     return attempts
   }
@@ -60,95 +66,142 @@ class Event {
 
 class LambdaFunction {
   // source is the handler, or a Source of source.js. variables take precedence over those that the engine stores.
-  constructor (engine, name, source, { logicalId, variables, url } = {}) {
+  constructor(engine, name, source, { logicalId, variables, url } = {}) {
     this.name = name
     this.arn = arnOf('lambda', `function:${name}`)
     if (logicalId) this.logicalId = logicalId
-    hide(this, { _engine: engine, _driver: engine._driver, _source: source, _variables: variables, _url: url, _runs: [] })
+    hide(this, {
+      _engine: engine,
+      _driver: engine._driver,
+      _source: source,
+      _variables: variables,
+      _url: url,
+      _runs: []
+    })
   }
 
-  get runs () {
+  get runs() {
     return [...this._runs]
   }
 
-  async invoke (event = {}, options) {
+  async invoke(event = {}, options) {
     const call = await this.call(event, options)
     if (call.error) throw new FunctionError(call.error, call.log, this.#find(call.requestId)?.exception)
     return call.payload
   }
 
-  call (event = {}, options) {
+  call(event = {}, options) {
     this._engine._watch()
     return this._driver.answered((resolve, reject) => {
       const payload = write(event, 'the event')
-      refusing(() => this._driver.addon.invoke(this._driver.world, this.name, payload, (refused, answer, isError, log, requestId, durationMs) => {
-        if (refused) return reject(new LambdaError(refused.code, refused.message))
-        const document = read(answer)
-        const run = isError && this.#find(requestId)
-        if (run) run.error ??= document // the engine may refuse a response, such as one that is too large
-        resolve({ payload: isError ? undefined : document, error: isError ? document : undefined, log, requestId, durationMs })
-      }, tenantOf(options)))
+      refusing(() =>
+        this._driver.addon.invoke(
+          this._driver.world,
+          this.name,
+          payload,
+          (refused, answer, isError, log, requestId, durationMs) => {
+            if (refused) return reject(new LambdaError(refused.code, refused.message))
+            const document = read(answer)
+            const run = isError && this.#find(requestId)
+            if (run) run.error ??= document // the engine may refuse a response, such as one that is too large
+            resolve({
+              payload: isError ? undefined : document,
+              error: isError ? document : undefined,
+              log,
+              requestId,
+              durationMs
+            })
+          },
+          tenantOf(options)
+        )
+      )
     })
   }
 
   // Queues an event. Its attempts are made when time passes.
-  send (event = {}, options) {
-    const sent = new Event(this._driver, refusing(() => this._driver.addon.send(this._driver.world, this.name, write(event, 'the event'), tenantOf(options))))
+  send(event = {}, options) {
+    const sent = new Event(
+      this._driver,
+      refusing(() =>
+        this._driver.addon.send(this._driver.world, this.name, write(event, 'the event'), tenantOf(options))
+      )
+    )
     this._driver.wake()
     return sent
   }
 
-  start (event = {}, options = {}) {
+  start(event = {}, options = {}) {
     const { name } = checked('start', options)
-    const arn = refusing(() => this._driver.addon.startExecution(this._driver.world, this.name, write(event, 'the event'), name))
+    const arn = refusing(() =>
+      this._driver.addon.startExecution(this._driver.world, this.name, write(event, 'the event'), name)
+    )
     this._driver.wake()
     return new Execution(this._engine._api, arn)
   }
 
-  get executions () {
+  get executions() {
     return executionsOf(this._engine._api, this.name)
   }
 
   // A function that no template has created gets its function URL now.
-  get http () {
+  get http() {
     return new Http(this._engine, () => {
       if (!this._url && this.logicalId) {
-        throw new LambdaError('LI_E_NOT_FOUND', `${this.logicalId} has no function URL in its template. For an API, use app.http`)
+        throw new LambdaError(
+          'LI_E_NOT_FOUND',
+          `${this.logicalId} has no function URL in its template. For an API, use app.http`
+        )
       }
-      this._url ??= new URL(this._engine._api.ask('POST', `/2021-10-31/functions/${this.name}/url`, { AuthType: 'NONE' }).FunctionUrl).pathname
+      this._url ??= new URL(
+        this._engine._api.ask('POST', `/2021-10-31/functions/${this.name}/url`, { AuthType: 'NONE' }).FunctionUrl
+      ).pathname
       return this._url
     })
   }
 
   // A trigger of a service, as on('s3', { bucket: 'uploads' }). lambdainvoke-triggers(7) has all kinds with their options.
-  on (kind, options = {}) {
-    const listKinds = message => message.startsWith('unknown trigger kind')
-      ? `${message}. Valid kinds: ${listOf(this._engine._api.ask('GET', '/_lambdainvoke/trigger-kinds').map(each => each.kind ?? each.name))}`
-      : message
+  on(kind, options = {}) {
+    const listKinds = message =>
+      message.startsWith('unknown trigger kind')
+        ? `${message}. Valid kinds: ${listOf(this._engine._api.ask('GET', '/_lambdainvoke/trigger-kinds').map(each => each.kind ?? each.name))}`
+        : message
     if (kind === 's3') options = { events: ['s3:ObjectCreated:*'], ...options }
-    refusing(() => this._driver.addon.addTrigger(this._driver.world, kind, this.name, write(options, 'the trigger configuration')), listKinds)
+    refusing(
+      () =>
+        this._driver.addon.addTrigger(this._driver.world, kind, this.name, write(options, 'the trigger configuration')),
+      listKinds
+    )
     if (kind === 'events') this._engine.bus(options.bus?.split('/').at(-1))
     this._driver.wake()
     return this
   }
 
-  onSchedule (expression, options = {}) {
+  onSchedule(expression, options = {}) {
     return this.on('schedule', { expression, ...options })
   }
 
   // Batches of a queue's messages. partial: true is ReportBatchItemFailures as on AWS, where a response such as 'ok' fails the whole
   // batch, and false ignores the response. Without it, an object with batchItemFailures is honoured and any other response is a success.
-  onQueue (queue, options = {}) {
+  onQueue(queue, options = {}) {
     need('the queue', QUEUE, queue)
     const { batch = 10, window = 0, filters, partial } = checked('onQueue', options)
     const responses = partial === undefined ? REPORT_IF_PRESENT : partial ? REPORT_BATCH_ITEM_FAILURES : 0
-    refusing(() => this._driver.addon.addMapping(this._driver.world, queue.arn, this.name, batch, window * 1000,
-      filters && write(filters, 'the list of filters'), responses))
+    refusing(() =>
+      this._driver.addon.addMapping(
+        this._driver.world,
+        queue.arn,
+        this.name,
+        batch,
+        window * 1000,
+        filters && write(filters, 'the list of filters'),
+        responses
+      )
+    )
     this._driver.wake()
     return this
   }
 
-  onStream (stream, options = {}) {
+  onStream(stream, options = {}) {
     need('the stream', STREAM, stream)
     const { onFailure, partial, filters } = checked('onStream', options)
     const members = Object.entries(STREAM_MEMBERS)
@@ -160,20 +213,25 @@ class LambdaFunction {
         StartingPosition: options.start ?? 'TRIM_HORIZON',
         DestinationConfig: onFailure && { OnFailure: { Destination: targetOf(onFailure) } },
         FunctionResponseTypes: partial ? ['ReportBatchItemFailures'] : undefined,
-        FilterCriteria: filters && { Filters: filters.map(filter => ({ Pattern: typeof filter === 'string' ? filter : JSON.stringify(filter) })) }
+        FilterCriteria: filters && {
+          Filters: filters.map(filter => ({ Pattern: typeof filter === 'string' ? filter : JSON.stringify(filter) }))
+        }
       })
     } catch (error) {
-      throw new LambdaError(error.code, members.reduce((text, [option, member]) => text.replace(new RegExp(member, 'gi'), option), error.message))
+      throw new LambdaError(
+        error.code,
+        members.reduce((text, [option, member]) => text.replace(new RegExp(member, 'gi'), option), error.message)
+      )
     }
     return this
   }
 
-  _record (run) {
+  _record(run) {
     remember(this._runs, run)
     remember(this._engine._runs, run)
   }
 
-  #find (requestId) {
+  #find(requestId) {
     return this._runs.slice(-MAX_CONCURRENCY).findLast(run => run.requestId === requestId)
   }
 }

@@ -10,11 +10,11 @@ const isThenable = value => value !== null && typeof value === 'object' && typeo
 
 // The handler's result, or a promise of it. Only the first of its promise, its callback and context.done counts.
 // A handler of one parameter can use neither, and is spared their cost.
-function callHandler (handler, event, context, invocation) {
+function callHandler(handler, event, context, invocation) {
   return handler.length === 1 ? handler(event, context) : callWithCallbacks(handler, event, context, invocation)
 }
 
-function callWithCallbacks (handler, event, context, invocation) {
+function callWithCallbacks(handler, event, context, invocation) {
   let outcome // { error } or { value }, once the handler has given one
   let deliver = () => {}
   const finish = given => {
@@ -23,12 +23,20 @@ function callWithCallbacks (handler, event, context, invocation) {
     deliver()
   }
   const done = (error, value) => finish(error === undefined || error === null ? { value } : { error })
-  const callback = (error, value) => finish(error === undefined || error === null ? { value, waits: context.callbackWaitsForEmptyEventLoop } : { error })
-  Object.assign(context, { done, succeed: value => finish({ value }), fail: error => finish({ error: error ?? 'handled' }) })
+  const callback = (error, value) =>
+    finish(error === undefined || error === null ? { value, waits: context.callbackWaitsForEmptyEventLoop } : { error })
+  Object.assign(context, {
+    done,
+    succeed: value => finish({ value }),
+    fail: error => finish({ error: error ?? 'handled' })
+  })
 
   const returned = handler(event, context, callback)
   if (isThenable(returned)) {
-    returned.then(value => finish({ value }), error => finish({ error }))
+    returned.then(
+      value => finish({ value }),
+      error => finish({ error })
+    )
   } else if (!outcome && handler.length < 3) {
     // A handler that has started something, and returned nothing, may still call context.done.
     if (returned !== undefined || invocation.driver.isReal) return returned
@@ -44,13 +52,19 @@ function callWithCallbacks (handler, event, context, invocation) {
   })
 }
 
-function errorDocument (error) {
-  const isError = types.isNativeError(error) || ['name', 'message', 'stack'].every(member => typeof error?.[member] === 'string')
+function errorDocument(error) {
+  const isError =
+    types.isNativeError(error) || ['name', 'message', 'stack'].every(member => typeof error?.[member] === 'string')
   if (isError) return { errorType: String(error.name), errorMessage: String(error.message), trace: theirs(error.stack) }
   try {
     return { errorType: typeof error, errorMessage: String(error), trace: [] }
-  } catch { // an object without a prototype
-    return { errorType: 'handled', errorMessage: 'the handler failed with a value that cannot be converted to a string', trace: [] }
+  } catch {
+    // an object without a prototype
+    return {
+      errorType: 'handled',
+      errorMessage: 'the handler failed with a value that cannot be converted to a string',
+      trace: []
+    }
   }
 }
 

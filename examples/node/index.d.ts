@@ -27,7 +27,11 @@ export interface Context {
 
 export type Handler<E = any, R = any> =
   | ((event: E, context: Context) => R | Promise<R>)
-  | ((event: E, context: Context, callback: (error?: Error | string | null, result?: R) => void) => void | Promise<R | void>)
+  | ((
+      event: E,
+      context: Context,
+      callback: (error?: Error | string | null, result?: R) => void
+    ) => void | Promise<R | void>)
 
 /** A handler of any other type, such as one that middy or `awslambda.streamifyResponse` has wrapped. */
 export type AnyHandler = (event: any, context: any, third: any) => unknown
@@ -35,13 +39,22 @@ export type AnyHandler = (event: any, context: any, third: any) => unknown
 /** Resources by name. A wrong name throws an error that lists the valid ones. */
 export type Collection<T> = Readonly<Record<string, T>>
 
-type Path = string | { readonly href: string, readonly protocol: string }
+type Path = string | { readonly href: string; readonly protocol: string }
 type Scalar = string | number | boolean
 type Attributes = Record<string, Scalar | Scalar[] | Uint8Array>
 type Target = Queue | Topic | Bus | LambdaFunction | string
 
-export interface Duration { days?: number, hours?: number, minutes?: number, seconds?: number }
-export interface ErrorDocument { errorType?: string, errorMessage?: string, trace?: string[] }
+export interface Duration {
+  days?: number
+  hours?: number
+  minutes?: number
+  seconds?: number
+}
+export interface ErrorDocument {
+  errorType?: string
+  errorMessage?: string
+  trace?: string[]
+}
 
 /** One run of a handler. */
 export interface Run<E = any, R = any> {
@@ -82,7 +95,12 @@ export interface Resource {
   readonly arn: string
 }
 
-export interface SendOptions { attributes?: Attributes, group?: string, deduplicationId?: string, delay?: number }
+export interface SendOptions {
+  attributes?: Attributes
+  group?: string
+  deduplicationId?: string
+  delay?: number
+}
 
 export interface Queue extends Resource {
   readonly url: string
@@ -93,17 +111,23 @@ export interface Queue extends Resource {
 
 export interface Topic extends Resource {
   readonly published: any[]
-  subscribe(subscriber: Queue | LambdaFunction, options?: {
-    filter?: Record<string, unknown>
-    filterScope?: 'MessageAttributes' | 'MessageBody'
-    raw?: boolean
-    deadLetter?: Queue
-  }): this
-  publish(message: unknown, options?: { attributes?: Attributes, subject?: string, group?: string, deduplicationId?: string }): void
+  subscribe(
+    subscriber: Queue | LambdaFunction,
+    options?: {
+      filter?: Record<string, unknown>
+      filterScope?: 'MessageAttributes' | 'MessageBody'
+      raw?: boolean
+      deadLetter?: Queue
+    }
+  ): this
+  publish(
+    message: unknown,
+    options?: { attributes?: Attributes; subject?: string; group?: string; deduplicationId?: string }
+  ): void
 }
 
 export interface Bus extends Resource {
-  readonly published: Array<{ source: string, detailType: string, detail: any }>
+  readonly published: Array<{ source: string; detailType: string; detail: any }>
   put(source: string, detailType: string, detail?: object): void
 }
 
@@ -202,7 +226,7 @@ export interface LambdaFunction<E = any, R = any> extends Resource {
   start(event?: unknown, options?: { name?: string }): Execution
   on(kind: string, options?: Record<string, unknown>): this
   onSchedule(expression: string, options?: Record<string, unknown>): this
-  onQueue(queue: Queue, options?: { batch?: number, window?: number, filters?: unknown[], partial?: boolean }): this
+  onQueue(queue: Queue, options?: { batch?: number; window?: number; filters?: unknown[]; partial?: boolean }): this
   onStream(stream: Stream | Table, options?: StreamOptions): this
 }
 
@@ -217,7 +241,7 @@ export interface FunctionOptions {
   onFailure?: Target
   deadLetter?: Queue | Topic | string
   env?: Record<string, Scalar>
-  durable?: boolean | { timeout?: number, retentionDays?: number }
+  durable?: boolean | { timeout?: number; retentionDays?: number }
 }
 
 export interface LoadOptions {
@@ -251,28 +275,54 @@ export interface App extends Resources {
   /** Sends each request to the API that has its route. */
   readonly http: Http
   readonly outputs: Collection<string>
-  readonly skipped: Array<{ logicalId: string, type: string, reason: string }>
+  readonly skipped: Array<{ logicalId: string; type: string; reason: string }>
   readonly warnings: string[]
 }
 
 export interface Engine extends Resources {}
 
 export class Engine {
-  constructor(options?: { realTime?: boolean, start?: Date | number })
+  constructor(options?: { realTime?: boolean; start?: Date | number })
   /** Load a template, a project's folder, `cdk.out` or `.serverless`. */
   load(path: Path, options?: LoadOptions): Promise<App>
-  function<E = any, R = any>(name: string,
-    handler: (event: E, context: Context, callback: (error?: Error | string | null, result?: R) => void) => R | Promise<R | void> | void,
-    options?: FunctionOptions): LambdaFunction<E, Awaited<R>>
-  function<E = any, R = any>(name: string, handler: Handler<E, R>, options?: FunctionOptions): LambdaFunction<E, Awaited<R>>
+  function<E = any, R = any>(
+    name: string,
+    handler: (
+      event: E,
+      context: Context,
+      callback: (error?: Error | string | null, result?: R) => void
+    ) => R | Promise<R | void> | void,
+    options?: FunctionOptions
+  ): LambdaFunction<E, Awaited<R>>
+  function<E = any, R = any>(
+    name: string,
+    handler: Handler<E, R>,
+    options?: FunctionOptions
+  ): LambdaFunction<E, Awaited<R>>
   function(name: string, handler: AnyHandler, options?: FunctionOptions): LambdaFunction
   /** The handler, such as `app.handler`, is loaded from the folder `code` at each cold start. */
-  function<E = any, R = any>(name: string, handler: string, options: FunctionOptions & { code: Path, layers?: Path[] }): LambdaFunction<E, R>
-  queue(name: string, options?: { maxReceives?: number, deadLetter?: Queue, visibility?: number, delay?: number, contentBasedDeduplication?: boolean }): Queue
+  function<E = any, R = any>(
+    name: string,
+    handler: string,
+    options: FunctionOptions & { code: Path; layers?: Path[] }
+  ): LambdaFunction<E, R>
+  queue(
+    name: string,
+    options?: {
+      maxReceives?: number
+      deadLetter?: Queue
+      visibility?: number
+      delay?: number
+      contentBasedDeduplication?: boolean
+    }
+  ): Queue
   topic(name: string): Topic
   bus(name?: string): Bus
   stream(name: string, options?: { shards?: number }): Stream
-  tableStream(name: string, options?: { keys?: string[], view?: 'NEW_AND_OLD_IMAGES' | 'NEW_IMAGE' | 'OLD_IMAGE' | 'KEYS_ONLY' }): Table
+  tableStream(
+    name: string,
+    options?: { keys?: string[]; view?: 'NEW_AND_OLD_IMAGES' | 'NEW_IMAGE' | 'OLD_IMAGE' | 'KEYS_ONLY' }
+  ): Table
   /** The `requestHandler` for an SDK client whose requests must go to this engine. */
   readonly requestHandler: {
     handle(request: any, options?: any): Promise<{ response: any }>
@@ -283,7 +333,10 @@ export class Engine {
   useEmulator(url: Path): this
   /** Stop intercepting the SDK. */
   useNetwork(): this
-  occur(kind: string, what?: Record<string, unknown>): Promise<{ verdict: string, status: number, body?: any, nMatched: number }>
+  occur(
+    kind: string,
+    what?: Record<string, unknown>
+  ): Promise<{ verdict: string; status: number; body?: any; nMatched: number }>
   faults(...faults: Array<Record<string, unknown>>): void
   set(name: string, value: number): void
   readonly now: Date

@@ -8,9 +8,10 @@ const { ACCOUNT, SQS_HOST, arnOf, hide } = require('./names.js')
 const { OBJECT, SUBSCRIBER, TEXT, checked, need, splitOptions } = require('./options.js')
 
 const base64 = data => toBuffer(data).toString('base64')
-const mapValues = (object, change) => Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value)]))
+const mapValues = (object, change) =>
+  Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value)]))
 
-function messageAttribute (value) {
+function messageAttribute(value) {
   if (ArrayBuffer.isView(value)) return { DataType: 'Binary', BinaryValue: base64(value) }
   if (Array.isArray(value)) return { DataType: 'String.Array', StringValue: JSON.stringify(value) }
   return { DataType: typeof value === 'number' ? 'Number' : 'String', StringValue: String(value) }
@@ -19,21 +20,24 @@ function messageAttribute (value) {
 let nUnique = 0
 
 // A FIFO queue or topic. Without an ID, each message is unique, unless its content is to decide.
-function deduplicationOf (resource, { group, deduplicationId }) {
+function deduplicationOf(resource, { group, deduplicationId }) {
   if (!resource.name.endsWith('.fifo')) return deduplicationId
-  if (group === undefined) throw new TypeError(`a message for ${resource.name} needs a message group: pass { group: 'NAME' } as the last argument`)
+  if (group === undefined)
+    throw new TypeError(
+      `a message for ${resource.name} needs a message group: pass { group: 'NAME' } as the last argument`
+    )
   return deduplicationId ?? (resource._isContentBased() ? undefined : `unique-${++nUnique}`)
 }
 
 class Queue {
-  constructor (engine, name) {
+  constructor(engine, name) {
     this.name = name
     this.arn = arnOf('sqs', name)
     this.url = `https://${SQS_HOST}/${ACCOUNT}/${name}`
     hide(this, { _engine: engine, _handle: refusing(() => engine._driver.addon.findQueue(engine._driver.world, name)) })
   }
 
-  send (...args) {
+  send(...args) {
     const [bodies, options] = splitOptions('send', args)
     const { _driver: driver, _api: api } = this._engine
     driver.check()
@@ -54,26 +58,28 @@ class Queue {
     driver.wake()
   }
 
-  get messages () {
+  get messages() {
     this._engine._driver.check()
     return Array.from(this._engine._driver.addon.messages(this._handle), read)
   }
 
-  _isContentBased () {
-    const { Attributes } = this._engine._api.askService('sqs', 'AmazonSQS.GetQueueAttributes',
-      { QueueUrl: this.url, AttributeNames: ['ContentBasedDeduplication'] })
+  _isContentBased() {
+    const { Attributes } = this._engine._api.askService('sqs', 'AmazonSQS.GetQueueAttributes', {
+      QueueUrl: this.url,
+      AttributeNames: ['ContentBasedDeduplication']
+    })
     return Attributes?.ContentBasedDeduplication === 'true'
   }
 }
 
 class Topic {
-  constructor (engine, name) {
+  constructor(engine, name) {
     this.name = name
     this.arn = arnOf('sns', name)
     hide(this, { _engine: engine, _published: [] })
   }
 
-  subscribe (subscriber, options = {}) {
+  subscribe(subscriber, options = {}) {
     need('the subscriber', SUBSCRIBER, subscriber)
     const { filter, filterScope, raw, deadLetter } = checked('subscribe', options)
     const isQueue = subscriber instanceof Queue
@@ -85,11 +91,14 @@ class Topic {
     return this
   }
 
-  publish (message, options = {}) {
+  publish(message, options = {}) {
     const { attributes = {}, subject, group } = checked('publish', options)
     const entries = Object.entries(attributes).flatMap(([name, value], i) => [
       [`MessageAttributes.entry.${i + 1}.Name`, name],
-      ...Object.entries(messageAttribute(value)).map(([member, text]) => [`MessageAttributes.entry.${i + 1}.Value.${member}`, text])
+      ...Object.entries(messageAttribute(value)).map(([member, text]) => [
+        `MessageAttributes.entry.${i + 1}.Value.${member}`,
+        text
+      ])
     ])
     this._engine._api.askSns('Publish', {
       TopicArn: this.arn,
@@ -101,44 +110,48 @@ class Topic {
     })
   }
 
-  get published () {
+  get published() {
     return this._published.map(read)
   }
 
-  _isContentBased () {
-    return /ContentBasedDeduplication<\/key>\s*<value>true/.test(this._engine._api.askSns('GetTopicAttributes', { TopicArn: this.arn }))
+  _isContentBased() {
+    return /ContentBasedDeduplication<\/key>\s*<value>true/.test(
+      this._engine._api.askSns('GetTopicAttributes', { TopicArn: this.arn })
+    )
   }
 }
 
 class Bus {
-  constructor (engine, name) {
+  constructor(engine, name) {
     this.name = name
     this.arn = arnOf('events', `event-bus/${name}`)
     hide(this, { _engine: engine, _published: [] })
   }
 
-  put (source, detailType, detail = {}) {
+  put(source, detailType, detail = {}) {
     need('the source', TEXT, source)
     need('the detail type', TEXT, detailType)
     need('the detail', OBJECT, detail)
-    const Entries = [{ EventBusName: this.name, Source: source, DetailType: detailType, Detail: write(detail, 'the detail') }]
+    const Entries = [
+      { EventBusName: this.name, Source: source, DetailType: detailType, Detail: write(detail, 'the detail') }
+    ]
     const entry = this._engine._api.askService('events', 'AWSEvents.PutEvents', { Entries })?.Entries[0]
     if (entry?.ErrorCode) throw new LambdaError('LI_E_INVALID', entry.ErrorMessage)
   }
 
-  get published () {
+  get published() {
     return [...this._published]
   }
 }
 
 class Stream {
-  constructor (engine, name) {
+  constructor(engine, name) {
     this.name = name
     this.arn = this.streamArn = arnOf('kinesis', `stream/${name}`)
     hide(this, { _engine: engine })
   }
 
-  put (...args) {
+  put(...args) {
     const [records, { key = '0' } = {}] = splitOptions('put', args)
     for (const record of records) {
       const Data = base64(ArrayBuffer.isView(record) ? record : asText(record, 'the record'))
@@ -148,7 +161,7 @@ class Stream {
 }
 
 // A plain value in DynamoDB's JSON.
-function attributeValue (value) {
+function attributeValue(value) {
   if (value === null) return { NULL: true }
   if (typeof value === 'string') return { S: value }
   if (typeof value === 'boolean') return { BOOL: value }
@@ -158,38 +171,45 @@ function attributeValue (value) {
   if (OBJECT[1](value)) return { M: imageOf(value) }
   const members = value?.[Symbol.toStringTag] === 'Set' ? [...value].map(attributeValue) : []
   const type = ['S', 'N', 'B'].find(type => members.length > 0 && members.every(member => type in member))
-  if (!type) throw new TypeError(`DynamoDB has no type for ${String(value)}. Use strings, numbers, booleans, null, Buffers, arrays, plain objects or Sets`)
+  if (!type)
+    throw new TypeError(
+      `DynamoDB has no type for ${String(value)}. Use strings, numbers, booleans, null, Buffers, arrays, plain objects or Sets`
+    )
   return { [`${type}S`]: members.map(member => member[type]) }
 }
 
-function imageOf (item) {
+function imageOf(item) {
   need('an item', OBJECT, item)
   return mapValues(Object.fromEntries(Object.entries(item).filter(([, value]) => value !== undefined)), attributeValue)
 }
 
 // The stream of a table. The engine stores no items.
 class Table {
-  constructor (engine, name, streamArn, keys = []) {
+  constructor(engine, name, streamArn, keys = []) {
     this.name = name
     this.arn = arnOf('dynamodb', `table/${name}`)
     this.streamArn = streamArn
     hide(this, { _engine: engine, _keys: keys })
   }
 
-  insert (item) {
+  insert(item) {
     this._put({ NewImage: imageOf(item) })
   }
 
-  modify (oldItem, newItem) {
+  modify(oldItem, newItem) {
     this._put({ OldImage: imageOf(oldItem), NewImage: imageOf(newItem) })
   }
 
-  remove (item) {
+  remove(item) {
     this._put({ OldImage: imageOf(item) })
   }
 
-  _put (change) {
-    if (!this.streamArn) throw new LambdaError('LI_E_NOT_FOUND', `the table ${this.name} has no stream, because its template has no StreamSpecification`)
+  _put(change) {
+    if (!this.streamArn)
+      throw new LambdaError(
+        'LI_E_NOT_FOUND',
+        `the table ${this.name} has no stream, because its template has no StreamSpecification`
+      )
     const missing = this._keys.find(key => Object.values(change).some(image => !(key in image)))
     if (missing) throw new TypeError(`an item of the table ${this.name} must have its key ${missing}`)
     this._engine._api.ask('POST', `/_lambdainvoke/tables/${this.name}/records`, change)

@@ -14,21 +14,28 @@ const arnOf = (service, resource) => `arn:aws:${service}:${REGION}:${ACCOUNT}:${
 // The library writes queue URLs with http. The SDK warns about a URL that differs from its endpoint.
 const withQueueUrls = text => text.replaceAll(`http://${SQS_HOST}/`, `https://${SQS_HOST}/`)
 
-function listOf (names) {
+function listOf(names) {
   const all = [...names]
-  return all.length === 0 ? 'none' : all.slice(0, 50).join(', ') + (all.length > 50 ? ` and ${all.length - 50} more` : '')
+  return all.length === 0
+    ? 'none'
+    : all.slice(0, 50).join(', ') + (all.length > 50 ? ` and ${all.length - 50} more` : '')
 }
 
-const notFound = (kind, name, names) => new LambdaError('LI_E_NOT_FOUND', `there is no ${kind} named ${name}. Valid names: ${listOf(names)}`)
+const notFound = (kind, name, names) =>
+  new LambdaError('LI_E_NOT_FOUND', `there is no ${kind} named ${name}. Valid names: ${listOf(names)}`)
 
 // Promises, JSON and the test runners probe an object for these properties.
-const PROBED = /^(then|toJSON|asymmetricMatch|nodeType|tagName|hasAttribute|href|length|size|inspect|constructor|\d+|[_$@].*)$/
+const PROBED =
+  /^(then|toJSON|asymmetricMatch|nodeType|tagName|hasAttribute|href|length|size|inspect|constructor|\d+|[_$@].*)$/
 
 // A read-only view of a Map as an object. A wrong name throws an error that lists the right ones. An item is also found by its physical name.
-function collection (kind, items) {
-  const target = Object.defineProperty({}, inspect.custom, { value: () => Object.fromEntries(items), configurable: true })
+function collection(kind, items) {
+  const target = Object.defineProperty({}, inspect.custom, {
+    value: () => Object.fromEntries(items),
+    configurable: true
+  })
   return new Proxy(target, {
-    get (_, name) {
+    get(_, name) {
       const found = items.get(name) ?? [...items.values()].find(item => item?.name === name)
       if (found !== undefined) return found
       if (typeof name === 'symbol' || name in target || PROBED.test(name)) return target[name]
@@ -36,13 +43,14 @@ function collection (kind, items) {
     },
     has: (_, name) => items.has(name),
     ownKeys: () => [...items.keys()],
-    getOwnPropertyDescriptor: (_, name) => items.has(name) ? { value: items.get(name), enumerable: true, configurable: true } : undefined,
+    getOwnPropertyDescriptor: (_, name) =>
+      items.has(name) ? { value: items.get(name), enumerable: true, configurable: true } : undefined,
     set: () => false
   })
 }
 
 // Defines properties that a test runner does not print or compare.
-function hide (object, properties) {
+function hide(object, properties) {
   for (const [name, value] of Object.entries(properties)) Object.defineProperty(object, name, { value, writable: true })
 }
 

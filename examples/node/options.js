@@ -20,13 +20,19 @@ const OBJECT = ['an object', value => Object.prototype.toString.call(value) === 
 const ANY = ['any value', () => true]
 
 const arrayOf = (what, [, is]) => [`an array of ${what}`, value => Array.isArray(value) && value.every(is)]
-const objectOf = (what, is) => [`an object whose values are ${what}`, value => OBJECT[1](value) && Object.values(value).every(is)]
+const objectOf = (what, is) => [
+  `an object whose values are ${what}`,
+  value => OBJECT[1](value) && Object.values(value).every(is)
+]
 const oneOf = (...words) => [`one of ${words.join(', ')}`, value => words.includes(value)]
 const isScalar = value => ['string', 'number', 'boolean'].includes(typeof value)
 
 const SCALARS = objectOf('strings, numbers or booleans', isScalar)
 const LISTS = objectOf('strings, numbers, booleans or arrays of them', value => [value].flat().every(isScalar))
-const ATTRIBUTES = objectOf('strings, numbers, Buffers or arrays', value => isScalar(value) || Array.isArray(value) || ArrayBuffer.isView(value))
+const ATTRIBUTES = objectOf(
+  'strings, numbers, Buffers or arrays',
+  value => isScalar(value) || Array.isArray(value) || ArrayBuffer.isView(value)
+)
 
 const OPTIONS = {
   Engine: { realTime: BOOLEAN, start: ['a Date or milliseconds since 1970', value => Number.isFinite(Number(value))] },
@@ -48,13 +54,22 @@ const OPTIONS = {
   durable: { timeout: POSITIVE, retentionDays: POSITIVE },
   invoke: { tenant: TEXT },
   start: { name: TEXT },
-  queue: { maxReceives: WHOLE, deadLetter: QUEUE, visibility: NUMBER, delay: NUMBER, contentBasedDeduplication: BOOLEAN },
+  queue: {
+    maxReceives: WHOLE,
+    deadLetter: QUEUE,
+    visibility: NUMBER,
+    delay: NUMBER,
+    contentBasedDeduplication: BOOLEAN
+  },
   send: { attributes: ATTRIBUTES, group: TEXT, deduplicationId: TEXT, delay: WHOLE },
   onQueue: { batch: WHOLE, window: NUMBER, filters: ARRAY, partial: BOOLEAN },
   stream: { shards: POSITIVE },
   put: { key: TEXT },
   tableStream: {
-    keys: ['an array of one or two attribute names', value => Array.isArray(value) && [1, 2].includes(value.length) && value.every(TEXT[1])],
+    keys: [
+      'an array of one or two attribute names',
+      value => Array.isArray(value) && [1, 2].includes(value.length) && value.every(TEXT[1])
+    ],
     view: oneOf('NEW_AND_OLD_IMAGES', 'NEW_IMAGE', 'OLD_IMAGE', 'KEYS_ONLY')
   },
   onStream: {
@@ -69,18 +84,28 @@ const OPTIONS = {
     parallelization: WHOLE,
     start: oneOf('TRIM_HORIZON', 'LATEST')
   },
-  subscribe: { filter: OBJECT, filterScope: oneOf('MessageAttributes', 'MessageBody'), raw: BOOLEAN, deadLetter: QUEUE },
+  subscribe: {
+    filter: OBJECT,
+    filterScope: oneOf('MessageAttributes', 'MessageBody'),
+    raw: BOOLEAN,
+    deadLetter: QUEUE
+  },
   publish: { attributes: ATTRIBUTES, subject: TEXT, group: TEXT, deduplicationId: TEXT },
-  request: { json: ANY, body: ['a string or a Buffer', value => typeof value === 'string' || ArrayBuffer.isView(value)], headers: LISTS, query: LISTS },
+  request: {
+    json: ANY,
+    body: ['a string or a Buffer', value => typeof value === 'string' || ArrayBuffer.isView(value)],
+    headers: LISTS,
+    query: LISTS
+  },
   advance: { days: TIME, hours: TIME, minutes: TIME, seconds: TIME },
   settle: { maxRuns: WHOLE }
 }
 
-function need (what, [kind, is], value) {
+function need(what, [kind, is], value) {
   if (!is(value)) throw new TypeError(`${what} is ${kind}, not ${inspect(value, { depth: 0 })}`)
 }
 
-function checked (call, options) {
+function checked(call, options) {
   const known = OPTIONS[call]
   const takes = `${call} takes { ${Object.keys(known).join(', ')} }`
   if (options === null || typeof options !== 'object') throw new TypeError(`${takes}, not ${inspect(options)}`)
@@ -92,9 +117,14 @@ function checked (call, options) {
 }
 
 // The last of several arguments holds the options if it has only their names, and the one before it does not.
-function splitOptions (call, args) {
-  const isOptions = value => OBJECT[1](value) && Object.keys(value).length > 0 && Object.keys(value).every(name => Object.hasOwn(OPTIONS[call], name))
-  return args.length > 1 && isOptions(args.at(-1)) && !isOptions(args.at(-2)) ? [args.slice(0, -1), checked(call, args.at(-1))] : [args, undefined]
+function splitOptions(call, args) {
+  const isOptions = value =>
+    OBJECT[1](value) &&
+    Object.keys(value).length > 0 &&
+    Object.keys(value).every(name => Object.hasOwn(OPTIONS[call], name))
+  return args.length > 1 && isOptions(args.at(-1)) && !isOptions(args.at(-2))
+    ? [args.slice(0, -1), checked(call, args.at(-1))]
+    : [args, undefined]
 }
 
 module.exports = { checked, need, splitOptions, OBJECT, PATH, QUEUE, STREAM, SUBSCRIBER, TEXT }

@@ -8,7 +8,8 @@ const Module = require('node:module')
 const { runInThisContext } = require('node:vm')
 
 const realm = runInThisContext('globalThis')
-const { createRequire } = realm === globalThis ? Module : realm.process.getBuiltinModule?.('node:module') ?? Object.getPrototypeOf(Module)
+const { createRequire } =
+  realm === globalThis ? Module : (realm.process.getBuiltinModule?.('node:module') ?? Object.getPrototypeOf(Module))
 
 const outerRequire = createRequire(__filename)
 const patches = outerRequire('./patches.js')

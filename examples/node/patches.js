@@ -15,7 +15,7 @@ const work = require('./work.js')
 const installed = new WeakSet()
 
 // realm is a global object: that of the process, or that of a test file's sandbox.
-function install (realm) {
+function install(realm) {
   if (installed.has(realm)) return
   installed.add(realm)
   if (realm !== globalThis) sdkHooks.forgetSandbox()

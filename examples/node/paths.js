@@ -6,14 +6,17 @@
 const { win32 } = require('node:path')
 
 const windows = {
-  toModule (path) {
-    const plain = path.replace(/^[\\/]{2}[?.][\\/](UNC[\\/])?/i, (_, isShare) => isShare ? '\\\\' : '')
+  toModule(path) {
+    const plain = path.replace(/^[\\/]{2}[?.][\\/](UNC[\\/])?/i, (_, isShare) => (isShare ? '\\\\' : ''))
     const whole = /^([\\/]|[a-z]:)/i.test(plain) ? win32.resolve(plain) : plain
-    return whole.replaceAll('\\', '/').replace(/^\/\//, '/UNC:/').replace(/^[a-z]:/i, '/$&')
+    return whole
+      .replaceAll('\\', '/')
+      .replace(/^\/\//, '/UNC:/')
+      .replace(/^[a-z]:/i, '/$&')
   },
 
   // The module takes an absolute Windows path in a template for a relative one, and appends it to the template's folder.
-  fromModule (path) {
+  fromModule(path) {
     const last = path.replace(/^.*\/(?=[a-z]:([\\/]|$)|\\\\)/is, '').replace(/^[a-z]:$/i, '$&/')
     return last.replace(/^\/UNC:/, '/').replaceAll('/', '\\')
   },
@@ -23,4 +26,7 @@ const windows = {
 
 const same = text => text
 
-module.exports = { ...process.platform === 'win32' ? windows : { toModule: same, fromModule: same, inMessage: same }, windows }
+module.exports = {
+  ...(process.platform === 'win32' ? windows : { toModule: same, fromModule: same, inMessage: same }),
+  windows
+}

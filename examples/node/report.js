@@ -11,99 +11,159 @@ const MAX_CAUSES = 5
 const RECENT_RUNS = 1000
 
 const indent = (text, by) => text.replace(/^/gm, by)
-const cut = (text, length) => text.length > length ? `${text.slice(0, length)}…` : text
-const timeOf = date => date.toISOString().replace('T', ' ').replace(/(\.000)?Z/, '')
+const cut = (text, length) => (text.length > length ? `${text.slice(0, length)}…` : text)
+const timeOf = date =>
+  date
+    .toISOString()
+    .replace('T', ' ')
+    .replace(/(\.000)?Z/, '')
 const idOf = (engine, name) => engine._own.functions.get(name)?.logicalId ?? name
 const count = (n, noun) => `${n} ${noun}${n === 1 ? '' : 's'}`
 
-function shorten (lines, max) {
-  return lines.length <= max ? lines : [...lines.slice(0, max / 2), `… ${count(lines.length - max, 'more line')} …`, ...lines.slice(-max / 2)]
+function shorten(lines, max) {
+  return lines.length <= max
+    ? lines
+    : [...lines.slice(0, max / 2), `… ${count(lines.length - max, 'more line')} …`, ...lines.slice(-max / 2)]
 }
 
 // Why a run counts as failed, or undefined. Frameworks catch exceptions, and report them in the result.
-function problemOf (run) {
+function problemOf(run) {
   if (run.error?.errorType === 'Closed') return undefined
-  if (run.error) return `${run.error.errorType}: ${String(run.error.errorMessage).replace(/^RequestId: \S+ Error: /, '').split('\n')[0]}`
+  if (run.error)
+    return `${run.error.errorType}: ${
+      String(run.error.errorMessage)
+        .replace(/^RequestId: \S+ Error: /, '')
+        .split('\n')[0]
+    }`
   const { result } = run
-  if (result?.batchItemFailures?.length > 0) return `reported ${count(result.batchItemFailures.length, 'failed record')}`
+  if (result?.batchItemFailures?.length > 0)
+    return `reported ${count(result.batchItemFailures.length, 'failed record')}`
   if (result?.statusCode >= 500) return `responded with status ${result.statusCode}`
-  return result?.Status === 'FAILED' && result.Error ? `the execution failed with ${result.Error.ErrorType}: ${result.Error.ErrorMessage}` : undefined
+  return result?.Status === 'FAILED' && result.Error
+    ? `the execution failed with ${result.Error.ErrorType}: ${result.Error.ErrorMessage}`
+    : undefined
 }
 
-function stackOf (error, depth = 0) {
+function stackOf(error, depth = 0) {
   if (typeof error?.stack !== 'string') return []
   const lines = theirs(error.stack).filter(line => !/^ +at .*\(?node:(internal|async_hooks)/.test(line))
   const [first, ...rest] = depth < MAX_CAUSES ? stackOf(error.cause, depth + 1) : []
   return first ? [...lines, `Caused by: ${first}`, ...rest] : lines
 }
 
-function describeFailures (runs) {
+function describeFailures(runs) {
   const groups = new Map() // runs that failed alike
   for (const run of runs) {
     const problem = problemOf(run)
     if (!problem) continue
     const stack = stackOf(run.exception)
-    const log = shorten(run.log.trimEnd().split('\n'), MAX_LOG_LINES).map(line => cut(line, 2000)).join('\n')
-    const text = [...stack.length > 0 ? stack : [problem], ...log ? ['Output:', indent(log, '  ')] : []].join('\n')
-    const group = groups.get(run.function + text) ?? groups.set(run.function + text, { run, text, n: 0 }).get(run.function + text)
+    const log = shorten(run.log.trimEnd().split('\n'), MAX_LOG_LINES)
+      .map(line => cut(line, 2000))
+      .join('\n')
+    const text = [...(stack.length > 0 ? stack : [problem]), ...(log ? ['Output:', indent(log, '  ')] : [])].join('\n')
+    const group =
+      groups.get(run.function + text) ?? groups.set(run.function + text, { run, text, n: 0 }).get(run.function + text)
     group.n++
   }
-  const shown = [...groups.values()].slice(0, MAX_FAILURES).map(({ run, text, n }) =>
-    `${run.function} failed ${n > 1 ? `${n} times, first ` : ''}at ${timeOf(run.at)}\n` +
-      `  Event: ${cut(JSON.stringify(run.bodies.length > 0 ? run.bodies : run.event), 300)}\n${indent(text, '  ')}`)
-  return groups.size > MAX_FAILURES ? [...shown, `${count(groups.size - MAX_FAILURES, 'more failure')} can be found in engine.runs.`] : shown
+  const shown = [...groups.values()]
+    .slice(0, MAX_FAILURES)
+    .map(
+      ({ run, text, n }) =>
+        `${run.function} failed ${n > 1 ? `${n} times, first ` : ''}at ${timeOf(run.at)}\n` +
+        `  Event: ${cut(JSON.stringify(run.bodies.length > 0 ? run.bodies : run.event), 300)}\n${indent(text, '  ')}`
+    )
+  return groups.size > MAX_FAILURES
+    ? [...shown, `${count(groups.size - MAX_FAILURES, 'more failure')} can be found in engine.runs.`]
+    : shown
 }
 
-function describeRun (run) {
+function describeRun(run) {
   const outcome = problemOf(run) ?? (run.durationMs === undefined || run.error ? 'still running' : 'ok')
-  const details = [run.isCold && 'cold start', run.bodies.length > 0 && count(run.bodies.length, 'record'), run.durationMs > 0 && `${run.durationMs} ms`]
-    .filter(Boolean)
+  const details = [
+    run.isCold && 'cold start',
+    run.bodies.length > 0 && count(run.bodies.length, 'record'),
+    run.durationMs > 0 && `${run.durationMs} ms`
+  ].filter(Boolean)
   return `${timeOf(run.at)}  ${run.function}: ${cut(outcome, 120)}${details.length > 0 ? ` (${details.join(', ')})` : ''}`
 }
 
-function pendingOf (engine) {
+function pendingOf(engine) {
   const flat = engine._driver.addon.pending(engine._driver.world)
   const all = Array.from({ length: flat.length / 2 }, (_, i) => [idOf(engine, flat[2 * i]), flat[2 * i + 1]])
-  return [...new Set(all.map(([name, what]) => name ? `${name}: ${what}` : what))]
+  return [...new Set(all.map(([name, what]) => (name ? `${name}: ${what}` : what)))]
 }
 
 // Reads what only an open engine can tell, and returns a function that writes the report.
-function prepareReport (engine) {
+function prepareReport(engine) {
   const { isOpen } = engine._driver // a trap has closed it otherwise
-  const journal = isOpen && (engine._runs.length > 1 || engine._runs[0]?.error) ? engine._api.ask('GET', '/_lambdainvoke/journal') : ''
-  const queues = [...isOpen ? engine._own.queues.values() : []].map(queue => [queue.name, engine._driver.addon.count(queue._handle)])
+  const journal =
+    isOpen && (engine._runs.length > 1 || engine._runs[0]?.error)
+      ? engine._api.ask('GET', '/_lambdainvoke/journal')
+      : ''
+  const queues = [...(isOpen ? engine._own.queues.values() : [])]
+    .map(queue => [queue.name, engine._driver.addon.count(queue._handle)])
     .filter(([, n]) => n > 0)
   const pending = isOpen ? pendingOf(engine) : []
   const now = new Date(engine._driver.wallMs())
   return () => {
-    const lost = (typeof journal === 'string' ? journal.split('\n').filter(Boolean).map(line => JSON.parse(line)) : [journal])
+    const lost = (
+      typeof journal === 'string'
+        ? journal
+            .split('\n')
+            .filter(Boolean)
+            .map(line => JSON.parse(line))
+        : [journal]
+    )
       .filter(line => line.step === 'delivered' || line.step === 'dropped')
-      .map(line => [new Date(line.at), `${timeOf(new Date(line.at))}  ${idOf(engine, line.fn)}: the event was ${line.step} (${line.why})`])
-    const timeline = [...engine._runs.map(run => [run.at, run]), ...lost].sort(([a], [b]) => a - b).map(([, entry]) => entry)
+      .map(line => [
+        new Date(line.at),
+        `${timeOf(new Date(line.at))}  ${idOf(engine, line.fn)}: the event was ${line.step} (${line.why})`
+      ])
+    const timeline = [...engine._runs.map(run => [run.at, run]), ...lost]
+      .sort(([a], [b]) => a - b)
+      .map(([, entry]) => entry)
     const notes = [...engine._own.functions.values()].map(fn => fn._source.note).filter(Boolean)
-    const section = (title, lines) => lines.length > 0 ? [`${title}\n${indent(lines.join('\n'), '  ')}`] : []
+    const section = (title, lines) => (lines.length > 0 ? [`${title}\n${indent(lines.join('\n'), '  ')}`] : [])
     return [
       `lambdainvoke: ${count(engine._runs.length, 'run')} until ${timeOf(now)}`,
       ...describeFailures(engine._runs),
-      ...section('Timeline', shorten(timeline, MAX_TIMELINE).map(entry => typeof entry === 'string' ? entry : describeRun(entry))),
+      ...section(
+        'Timeline',
+        shorten(timeline, MAX_TIMELINE).map(entry => (typeof entry === 'string' ? entry : describeRun(entry)))
+      ),
       ...section('Still pending (settle() would go on)', shorten(pending, MAX_TIMELINE)),
-      ...section('Queues', shorten(queues.map(([name, n]) => `${name}: ${count(n, 'message')}`), MAX_TIMELINE)),
+      ...section(
+        'Queues',
+        shorten(
+          queues.map(([name, n]) => `${name}: ${count(n, 'message')}`),
+          MAX_TIMELINE
+        )
+      ),
       ...section('Notes', notes)
     ].join('\n\n')
   }
 }
 
 // isIdle: no handler runs, although work is pending.
-function describeLoop (engine, headline, isIdle) {
+function describeLoop(engine, headline, isIdle) {
   const functions = new Map()
   for (const run of engine._runs.slice(-RECENT_RUNS)) {
     const { n = 0, problem } = functions.get(run.function) ?? {}
     functions.set(run.function, { n: n + 1, problem: problemOf(run) ?? problem })
   }
   const recent = count(Math.min(RECENT_RUNS, engine._runs.length), 'run')
-  const lines = [...functions].sort(([, a], [, b]) => b.n - a.n).slice(0, MAX_FAILURES)
-    .map(([name, { n, problem }]) => `${name}: ${n} of the last ${recent}${problem ? `; last failure: ${problem}` : ''}`)
-  if (isIdle) lines.unshift(...pendingOf(engine).slice(0, MAX_FAILURES).map(work => `${work} is pending`))
+  const lines = [...functions]
+    .sort(([, a], [, b]) => b.n - a.n)
+    .slice(0, MAX_FAILURES)
+    .map(
+      ([name, { n, problem }]) => `${name}: ${n} of the last ${recent}${problem ? `; last failure: ${problem}` : ''}`
+    )
+  if (isIdle)
+    lines.unshift(
+      ...pendingOf(engine)
+        .slice(0, MAX_FAILURES)
+        .map(work => `${work} is pending`)
+    )
   const advice = isIdle
     ? "Lambda's recursion detection may have stopped a loop after 16 runs. Also check for a reserved concurrency of 0 or an injected fault."
     : 'Functions may trigger each other in a loop, or a failing message may have no dead-letter queue. Use advance() to run for a limited time.'

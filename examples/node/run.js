@@ -7,7 +7,7 @@ const { read } = require('./errors.js')
 
 const MAX_RUNS = 100000 // an engine, and each function, forgets older ones
 
-const decode = base64 => typeof base64 === 'string' ? Buffer.from(base64, 'base64').toString() : base64
+const decode = base64 => (typeof base64 === 'string' ? Buffer.from(base64, 'base64').toString() : base64)
 const bodyOf = record => record?.body ?? record?.Sns?.Message ?? decode(record?.kinesis?.data) ?? record?.dynamodb
 
 class Run {
@@ -15,7 +15,7 @@ class Run {
   #response
   #atMs
 
-  constructor (name, requestId, payload, atMs, isCold) {
+  constructor(name, requestId, payload, atMs, isCold) {
     this.function = name
     this.requestId = requestId
     this.isCold = isCold
@@ -27,39 +27,43 @@ class Run {
     this.#atMs = atMs
   }
 
-  get event () {
+  get event() {
     return read(this.#payload)
   }
 
-  get result () {
+  get result() {
     return this.#response === undefined || this.error ? undefined : read(this.#response)
   }
 
-  get at () {
+  get at() {
     return new Date(this.#atMs)
   }
 
-  get bodies () {
+  get bodies() {
     const { event } = this
     if (Array.isArray(event?.Records)) return event.Records.map(bodyOf).filter(body => body !== undefined)
-    return /kafka/i.test(event?.eventSource) ? Object.values(event.records ?? {}).flat().map(record => decode(record?.value)) : []
+    return /kafka/i.test(event?.eventSource)
+      ? Object.values(event.records ?? {})
+          .flat()
+          .map(record => decode(record?.value))
+      : []
   }
 
-  toJSON () {
+  toJSON() {
     const { event, result, at } = this
     return { ...this, at, event, result }
   }
 
-  [inspect.custom] () {
+  [inspect.custom]() {
     return this.toJSON()
   }
 
-  static respond (run, text) {
+  static respond(run, text) {
     run.#response = text
   }
 }
 
-function remember (list, item) {
+function remember(list, item) {
   if (list.push(item) > MAX_RUNS * 1.1) list.splice(0, list.length - MAX_RUNS)
 }
 

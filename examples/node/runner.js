@@ -4,7 +4,13 @@
 // runners have no public interface for all of this. Where a runner does not look as expected, Node loads the handler and no report is added.
 
 const { executionAsyncResource } = require('node:async_hooks')
-const { clock: { real }, modules, realm, scope: { running }, work } = require('./outer.js')
+const {
+  clock: { real },
+  modules,
+  realm,
+  scope: { running },
+  work
+} = require('./outer.js')
 
 const MAX_ENGINES = 5 // a test reports on the last so many
 
@@ -12,7 +18,7 @@ const MAX_ENGINES = 5 // a test reports on the last so many
 
 // jest.isolateModules would also load packages and mocks again, so that the test's mocks would not reach the handler. Its module registries are
 // found instead, as the Maps in which it stores a probe, and each environment gets its own entries.
-function watchRegistries (probe) {
+function watchRegistries(probe) {
   const { prototype } = realm.Map
   const { set } = prototype
   const maps = new Map()
@@ -31,7 +37,7 @@ function watchRegistries (probe) {
 const jestRunner = {
   name: 'jest',
 
-  prepare () {
+  prepare() {
     const end = watchRegistries('probe.js')
     try {
       require('./probe.js')
@@ -40,12 +46,12 @@ const jestRunner = {
     }
   },
 
-  loads () {
+  loads() {
     return this.hasRegistry
   },
 
-  async load (file) {
-    const canImport = await work.holding('an import', this.canImport ??= running.run(undefined, this.prepareImport))
+  async load(file) {
+    const canImport = await work.holding('an import', (this.canImport ??= running.run(undefined, this.prepareImport)))
     try {
       return require(file)
     } catch (error) {
@@ -54,25 +60,31 @@ const jestRunner = {
     }
   },
 
-  async prepareImport () {
+  async prepareImport() {
     const end = watchRegistries('probe.mjs')
     await import('./probe.mjs').catch(() => {}) // it fails without --experimental-vm-modules
     return end(value => typeof value?.evaluate === 'function' || typeof value?.then === 'function')
   },
 
-  currentTest () {
-    this.stateKey ??= Object.getOwnPropertySymbols(globalThis).find(symbol => symbol.description === 'JEST_STATE_SYMBOL')
+  currentTest() {
+    this.stateKey ??= Object.getOwnPropertySymbols(globalThis).find(
+      symbol => symbol.description === 'JEST_STATE_SYMBOL'
+    )
     return globalThis[this.stateKey]?.currentlyRunningTest
   },
 
-  onFailure ({ errors }, report) {
+  onFailure({ errors }, report) {
     const { push } = errors
     let isShown = false
     const value = (...added) => {
       const text = isShown ? '' : report()
       isShown = true
       // Without the margin, jest would drop the empty lines and indent the others anew.
-      return push.call(errors, ...added, ...text ? [Object.assign(new Error(), { stack: text.replace(/^/gm, '| ') })] : [])
+      return push.call(
+        errors,
+        ...added,
+        ...(text ? [Object.assign(new Error(), { stack: text.replace(/^/gm, '| ') })] : [])
+      )
     }
     Object.defineProperty(errors, 'push', { value, configurable: true })
   }
@@ -85,10 +97,13 @@ const vitestRunner = {
   lastLoad: Promise.resolve(),
 
   // An import asks vitest's main process for the module's code.
-  prepare () {
+  prepare() {
     const state = globalThis.__vitest_worker__
     state.rpc &&= new Proxy(state.rpc, {
-      get: (rpc, name) => typeof name === 'string' && /^(fetch|resolve)/.test(name) ? (...args) => work.holding('an import', rpc[name](...args)) : rpc[name]
+      get: (rpc, name) =>
+        typeof name === 'string' && /^(fetch|resolve)/.test(name)
+          ? (...args) => work.holding('an import', rpc[name](...args))
+          : rpc[name]
     })
   },
 
@@ -96,13 +111,17 @@ const vitestRunner = {
   loads: isModule => isModule && Boolean(globalThis.__vitest_index__?.vi),
 
   // There is one module cache, so one cold start follows the other. One that never ends must not block the next test.
-  async load (file) {
+  async load(file) {
     const { vi } = globalThis.__vitest_index__
     const scope = running.getStore()
     const before = this.lastLoad
-    const loading = before.then(() => work.holding('a cold start', vi.resetModules().importActual(file), work.BUSY_UNLESS_TIMERS))
+    const loading = before.then(() =>
+      work.holding('a cold start', vi.resetModules().importActual(file), work.BUSY_UNLESS_TIMERS)
+    )
     this.lastLoad = new Promise(resolve => {
-      const timer = running.run(undefined, () => real.setTimeout(() => scope.invocation ? timer.refresh() : resolve(), 20).unref())
+      const timer = running.run(undefined, () =>
+        real.setTimeout(() => (scope.invocation ? timer.refresh() : resolve()), 20).unref()
+      )
       const end = () => resolve(real.clearTimeout(timer))
       loading.then(end, end)
     })
@@ -111,12 +130,12 @@ const vitestRunner = {
     return loading
   },
 
-  currentTest () {
+  currentTest() {
     const { current } = globalThis.__vitest_worker__
     return current?.type === 'test' && !current.concurrent ? current : undefined
   },
 
-  onFailure (test, report) {
+  onFailure(test, report) {
     test.context.onTestFailed(() => {
       const [error] = test.result?.errors ?? []
       const text = report()
@@ -129,16 +148,20 @@ const vitestRunner = {
 
 const nodeRunner = {
   name: 'Node',
-  prepare () {},
+  prepare() {},
   loads: () => false,
 
   // A test is the resource of its function until the first await. Hooks are tests, too.
-  currentTest () {
+  currentTest() {
     const resource = executionAsyncResource()
-    return typeof resource.diagnostic === 'function' && typeof resource.fail === 'function' && resource.constructor.name === 'Test' ? resource : undefined
+    return typeof resource.diagnostic === 'function' &&
+      typeof resource.fail === 'function' &&
+      resource.constructor.name === 'Test'
+      ? resource
+      : undefined
   },
 
-  onFailure (test, report) {
+  onFailure(test, report) {
     const { fail } = test
     test.fail = function (...args) {
       if (!this.error) for (const line of report().split('\n').filter(Boolean)) this.diagnostic(line)
@@ -147,7 +170,12 @@ const nodeRunner = {
   }
 }
 
-const runner = typeof jest === 'object' && realm !== globalThis ? jestRunner : globalThis.__vitest_worker__ ? vitestRunner : nodeRunner
+const runner =
+  typeof jest === 'object' && realm !== globalThis
+    ? jestRunner
+    : globalThis.__vitest_worker__
+      ? vitestRunner
+      : nodeRunner
 const reported = new WeakMap() // the engines that each test reports on
 let isPrepared = false
 
@@ -157,7 +185,7 @@ module.exports = {
   load: file => runner.load(file),
   currentTest: () => runner.currentTest(),
 
-  prepare () {
+  prepare() {
     if (isPrepared) return
     isPrepared = true
     modules.redirectRequire()
@@ -165,13 +193,20 @@ module.exports = {
   },
 
   // Whether the runner has failed at something that Node can do: layers, the runtime's SDK, or syntax for which it has no transform.
-  isRefusal: error => /MODULE_NOT_FOUND|ERR_REQUIRE_ESM|ERR_LOAD_URL/.test(error?.code) || (runner === jestRunner && error?.name === 'SyntaxError'),
+  isRefusal: error =>
+    /MODULE_NOT_FOUND|ERR_REQUIRE_ESM|ERR_LOAD_URL/.test(error?.code) ||
+    (runner === jestRunner && error?.name === 'SyntaxError'),
 
   // report() returns the text to show, or ''.
-  onFailure (test, engine, report) {
+  onFailure(test, engine, report) {
     if (!reported.has(test)) {
       reported.set(test, new Map())
-      runner.onFailure(test, () => [...reported.get(test).values()].map(each => each()).filter(Boolean).join('\n\n'))
+      runner.onFailure(test, () =>
+        [...reported.get(test).values()]
+          .map(each => each())
+          .filter(Boolean)
+          .join('\n\n')
+      )
     }
     const engines = reported.get(test)
     engines.set(engine, report)

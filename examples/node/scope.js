@@ -10,7 +10,7 @@ const { format } = require('node:util')
 const running = new AsyncLocalStorage()
 
 class Scope {
-  constructor (driver, variables, code) {
+  constructor(driver, variables, code) {
     this.driver = driver
     this.variables = variables // these replace the test's own; undefined hides one
     this.code = code // for modules.js; undefined if the test has imported the handler itself
@@ -21,7 +21,7 @@ class Scope {
 }
 
 class Exit extends Error {
-  constructor (status) {
+  constructor(status) {
     super(`the handler called process.exit(${status})`)
     this.status = status
   }
@@ -29,29 +29,29 @@ class Exit extends Error {
 
 const ours = new WeakSet()
 
-function withVariables (real) {
+function withVariables(real) {
   const holder = name => {
     const variables = running.getStore()?.variables
     return variables && name in variables ? variables : real
   }
-  const has = name => holder(name) === real ? name in real : holder(name)[name] !== undefined
+  const has = name => (holder(name) === real ? name in real : holder(name)[name] !== undefined)
   return new Proxy(real, {
     get: (_, name) => holder(name)[name],
     has: (_, name) => has(name),
-    set (_, name, value) {
+    set(_, name, value) {
       const scope = running.getStore()
       return scope ? Reflect.set(scope.variables, name, String(value)) : Reflect.set(real, name, value)
     },
-    deleteProperty (_, name) {
+    deleteProperty(_, name) {
       const scope = running.getStore()
       return scope ? Reflect.set(scope.variables, name, undefined) : Reflect.deleteProperty(real, name)
     },
-    ownKeys () {
+    ownKeys() {
       const names = new Set(Reflect.ownKeys(real))
       for (const name in running.getStore()?.variables) names.add(name)
       return [...names].filter(has)
     },
-    getOwnPropertyDescriptor (_, name) {
+    getOwnPropertyDescriptor(_, name) {
       if (holder(name) === real) return Reflect.getOwnPropertyDescriptor(real, name)
       return has(name) ? { value: holder(name)[name], writable: true, enumerable: true, configurable: true } : undefined
     }
@@ -59,25 +59,27 @@ function withVariables (real) {
 }
 
 // Tests often replace process.env with a copy, so this is repeated before each invocation.
-function installVariables (process) {
-  if (!ours.has(process.env)) ours.add(process.env = withVariables(process.env))
+function installVariables(process) {
+  if (!ours.has(process.env)) ours.add((process.env = withVariables(process.env)))
 }
 
-function captureStream (stream) {
+function captureStream(stream) {
   const write = stream.write
   if (ours.has(write)) return
-  ours.add(stream.write = function (chunk, encoding, done) {
-    const scope = running.getStore()
-    if (!scope) return write.apply(this, arguments)
-    scope.invocation?.log(typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString())
-    const callback = typeof encoding === 'function' ? encoding : done
-    if (callback) process.nextTick(callback)
-    return true
-  })
+  ours.add(
+    (stream.write = function (chunk, encoding, done) {
+      const scope = running.getStore()
+      if (!scope) return write.apply(this, arguments)
+      scope.invocation?.log(typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString())
+      const callback = typeof encoding === 'function' ? encoding : done
+      if (callback) process.nextTick(callback)
+      return true
+    })
+  )
 }
 
 // The consoles of jest and vitest do not write to process.stdout.
-function captureConsole (console) {
+function captureConsole(console) {
   for (const name of ['log', 'info', 'debug', 'warn', 'error']) {
     const usual = console[name]
     console[name] = (...args) => {
@@ -88,7 +90,7 @@ function captureConsole (console) {
   }
 }
 
-function install ({ process, console }) {
+function install({ process, console }) {
   const exit = process.exit
   process.exit = (...args) => {
     if (running.getStore()) throw new Exit(args[0] ?? process.exitCode ?? 0)

@@ -13,22 +13,22 @@ const isAwsHost = host => /\.(amazonaws\.com(\.cn)?|api\.aws|on\.aws|amazonwebse
 const classes = new Map() // to { isOfSandbox, usual }; usual is the method that the hook has replaced
 let open = [] // the Sdk of each open engine, newest first
 
-function hook (Handler, entry) {
-  const usual = entry.usual = Handler.prototype.handle
+function hook(Handler, entry) {
+  const usual = (entry.usual = Handler.prototype.handle)
   Handler.prototype.handle = function (request, options) {
-    const sdk = running.getStore()?.driver.sdk ?? (open.length > 1 && open.find(sdk => sdk.owns(request)) || open[0])
+    const sdk = running.getStore()?.driver.sdk ?? ((open.length > 1 && open.find(sdk => sdk.owns(request))) || open[0])
     const send = () => usual.call(this, request, options)
     return sdk?.isIntercepting ? sdk.handle(request, options, send) : send()
   }
 }
 
-function unhook (Handler, entry) {
+function unhook(Handler, entry) {
   if (entry.usual) Handler.prototype.handle = entry.usual
   entry.usual = undefined
 }
 
 // Is told of each CommonJS module, perhaps just before it is evaluated.
-function noteModule (file, module, isOfSandbox) {
+function noteModule(file, module, isOfSandbox) {
   if (typeof file !== 'string' || !/node-http-handler[\\/]dist-cjs[\\/]index\.js$/.test(file)) return
   queueMicrotask(() => {
     for (const Handler of [module.exports?.NodeHttpHandler, module.exports?.NodeHttp2Handler]) {
@@ -39,17 +39,17 @@ function noteModule (file, module, isOfSandbox) {
   })
 }
 
-function add (sdk) {
+function add(sdk) {
   if (open.unshift(sdk) === 1) classes.forEach((entry, Handler) => hook(Handler, entry))
 }
 
-function remove (sdk) {
+function remove(sdk) {
   open = open.filter(other => other !== sdk)
   if (open.length === 0) classes.forEach((entry, Handler) => unhook(Handler, entry))
 }
 
 // A test file of jest has ended, and may have left engines open.
-function forgetSandbox () {
+function forgetSandbox() {
   open.forEach(remove)
   classes.forEach((entry, Handler) => entry.isOfSandbox && classes.delete(Handler))
 }
@@ -58,32 +58,59 @@ function forgetSandbox () {
 
 // One end of a connection in memory, with the methods of a socket that HTTP clients call.
 class Connection extends Duplex {
-  _read () {}
-  _write (chunk, encoding, done) { done(void this.peer.push(chunk)) }
-  _final (done) { done(void this.peer.push(null)) }
-  setTimeout () { return this }
-  setNoDelay () { return this }
-  setKeepAlive () { return this }
-  ref () { return this }
-  unref () { return this }
+  _read() {}
+  _write(chunk, encoding, done) {
+    done(void this.peer.push(chunk))
+  }
+  _final(done) {
+    done(void this.peer.push(null))
+  }
+  setTimeout() {
+    return this
+  }
+  setNoDelay() {
+    return this
+  }
+  setKeepAlive() {
+    return this
+  }
+  ref() {
+    return this
+  }
+  unref() {
+    return this
+  }
 }
 
-async function serve (sdk, scope, hostname, incoming, outgoing) {
+async function serve(sdk, scope, hostname, incoming, outgoing) {
   const chunks = []
   for await (const chunk of incoming) chunks.push(chunk)
-  const request = { protocol: 'https:', hostname, method: incoming.method, path: incoming.url, headers: incoming.headers, body: Buffer.concat(chunks) }
+  const request = {
+    protocol: 'https:',
+    hostname,
+    method: incoming.method,
+    path: incoming.url,
+    headers: incoming.headers,
+    body: Buffer.concat(chunks)
+  }
   const { response } = await running.run(scope, () => sdk.handle(request))
   response.body.pipe(outgoing.writeHead(response.statusCode, { ...response.headers, connection: 'close' }))
 }
 
-function connectInMemory (sdk, scope, hostname, { ALPNProtocols }) {
+function connectInMemory(sdk, scope, hostname, { ALPNProtocols }) {
   const [client, server] = [new Connection(), new Connection()]
   Object.assign(client, { peer: server, encrypted: true, authorized: true, connecting: true })
   server.peer = client
-  createServer((incoming, outgoing) => serve(sdk, scope, hostname, incoming, outgoing).catch(error => client.destroy(error))).emit('connection', server)
+  createServer((incoming, outgoing) =>
+    serve(sdk, scope, hostname, incoming, outgoing).catch(error => client.destroy(error))
+  ).emit('connection', server)
   process.nextTick(() => {
     if (ALPNProtocols?.includes('h2') && !ALPNProtocols.includes('http/1.1')) {
-      return client.destroy(new Error(`no HTTP/2 connection to ${hostname} was opened. Give this client { requestHandler: engine.requestHandler }`))
+      return client.destroy(
+        new Error(
+          `no HTTP/2 connection to ${hostname} was opened. Give this client { requestHandler: engine.requestHandler }`
+        )
+      )
     }
     client.connecting = false
     client.emit('connect')
@@ -97,7 +124,10 @@ const connect = tls.connect
 tls.connect = function (...args) {
   const scope = running.getStore()
   const sdk = scope?.driver.sdk ?? open[0]
-  const options = { ...(typeof args[0] !== 'object' && { port: args[0], host: args[1] }), ...args.find(arg => typeof arg === 'object') }
+  const options = {
+    ...(typeof args[0] !== 'object' && { port: args[0], host: args[1] }),
+    ...args.find(arg => typeof arg === 'object')
+  }
   const hostname = options.servername || options.host
   if (!sdk?.isIntercepting || Number(options.port) !== 443 || !isAwsHost(hostname)) return connect.apply(this, args)
   const connection = connectInMemory(sdk, scope, hostname, options)

@@ -7,115 +7,147 @@ const { toBuffer } = require('./api.js')
 const { Emulator, notifyOfObject } = require('./emulator.js')
 const { LambdaError, read } = require('./errors.js')
 const { REGION, SQS_HOST } = require('./names.js')
-const { scope: { running }, sdkHooks } = require('./outer.js')
+const {
+  scope: { running },
+  sdkHooks
+} = require('./outer.js')
 const { headerOf, send, targetOf } = require('./send.js')
 
 // The services of the engine, with the kind of their resources.
 const SERVICES = { sqs: 'queues', sns: 'topics', events: 'buses', kinesis: 'streams', lambda: 'functions' }
 
 // Without credentials, the SDK would ask the metadata service for some. A profile could make it log in.
-function credentials () {
-  return { AWS_PROFILE: undefined, ...(!process.env.AWS_ACCESS_KEY_ID && { AWS_ACCESS_KEY_ID: 'testing', AWS_SECRET_ACCESS_KEY: 'testing' }) }
+function credentials() {
+  return {
+    AWS_PROFILE: undefined,
+    ...(!process.env.AWS_ACCESS_KEY_ID && { AWS_ACCESS_KEY_ID: 'testing', AWS_SECRET_ACCESS_KEY: 'testing' })
+  }
 }
 
 // The test's own clients need these, too, while an engine is open.
 const defaults = {
   nUsers: 0,
 
-  add () {
+  add() {
     if (this.nUsers++ > 0) return
-    this.changes = Object.entries({ ...credentials(), AWS_REGION: process.env.AWS_REGION || REGION }).map(([name, value]) => [name, process.env[name], value])
+    this.changes = Object.entries({ ...credentials(), AWS_REGION: process.env.AWS_REGION || REGION }).map(
+      ([name, value]) => [name, process.env[name], value]
+    )
     for (const [name, , value] of this.changes) this.set(name, value)
   },
 
-  remove () {
+  remove() {
     if (--this.nUsers > 0) return
     for (const [name, before, value] of this.changes) if (process.env[name] === value) this.set(name, before)
   },
 
-  set (name, value) {
+  set(name, value) {
     if (value === undefined) delete process.env[name]
     else process.env[name] = value
   }
 }
 
-const serviceOf = request => headerOf(request, 'authorization')?.match(/Credential=(?:[^/]*\/){3}([^/]+)/)?.[1] ?? request.hostname
+const serviceOf = request =>
+  headerOf(request, 'authorization')?.match(/Credential=(?:[^/]*\/){3}([^/]+)/)?.[1] ?? request.hostname
 const isStream = body => typeof body?.pipe === 'function'
-const textOf = ({ body }) => isStream(body) ? '' : toBuffer(body).toString()
+const textOf = ({ body }) => (isStream(body) ? '' : toBuffer(body).toString())
 
-function operationOf (request) {
-  return headerOf(request, 'x-amz-target')?.split('.').at(-1) ?? request.query?.['x-id'] ??
-    textOf(request).match(/(?:^|&)Action=(\w+)/)?.[1] ?? `${request.method} ${request.path}`
+function operationOf(request) {
+  return (
+    headerOf(request, 'x-amz-target')?.split('.').at(-1) ??
+    request.query?.['x-id'] ??
+    textOf(request).match(/(?:^|&)Action=(\w+)/)?.[1] ??
+    `${request.method} ${request.path}`
+  )
 }
 
 // The name of the resource that a request is about, or undefined.
-function resourceOf (service, request) {
-  if (service === 'lambda') return decodeURIComponent(request.path).match(/(?:\/functions\/(?!arn:)|function:)([\w-]+)/)?.[1]
-  const input = headerOf(request, 'x-amz-target') ? read(textOf(request)) : Object.fromEntries(new URLSearchParams(textOf(request)))
-  const name = input.QueueUrl ?? input.QueueName ?? input.TopicArn ?? input.TargetArn ?? input.StreamName ?? input.StreamARN ?? input.Entries?.[0]?.EventBusName
+function resourceOf(service, request) {
+  if (service === 'lambda')
+    return decodeURIComponent(request.path).match(/(?:\/functions\/(?!arn:)|function:)([\w-]+)/)?.[1]
+  const input = headerOf(request, 'x-amz-target')
+    ? read(textOf(request))
+    : Object.fromEntries(new URLSearchParams(textOf(request)))
+  const name =
+    input.QueueUrl ??
+    input.QueueName ??
+    input.TopicArn ??
+    input.TargetArn ??
+    input.StreamName ??
+    input.StreamARN ??
+    input.Entries?.[0]?.EventBusName
   return name?.split(/[:/]/).at(-1) ?? (service === 'events' ? 'default' : undefined)
 }
 
-function aborting (signal, promise) {
+function aborting(signal, promise) {
   if (!signal?.addEventListener) return promise
   return new Promise((resolve, reject) => {
-    const abort = () => reject(Object.assign(new Error('Request aborted', { cause: signal.reason }), { name: 'AbortError' }))
+    const abort = () =>
+      reject(Object.assign(new Error('Request aborted', { cause: signal.reason }), { name: 'AbortError' }))
     signal.addEventListener('abort', abort, { once: true })
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
   })
 }
 
-const toSdk = ({ status, headers, body }) => ({ response: { statusCode: status, headers, body: Readable.from([body], { objectMode: false }) } })
+const toSdk = ({ status, headers, body }) => ({
+  response: { statusCode: status, headers, body: Readable.from([body], { objectMode: false }) }
+})
 
 class Sdk {
   isIntercepting = true
   emulator = undefined
   #engine
 
-  constructor (engine) {
+  constructor(engine) {
     this.#engine = engine
     this.requestHandler = {
       metadata: { handlerProtocol: 'http/1.1' },
       handle: (request, options) => this.handle(request, options),
-      destroy () {},
-      updateHttpClientConfig () {},
+      destroy() {},
+      updateHttpClientConfig() {},
       httpHandlerConfigs: () => ({})
     }
     sdkHooks.add(this)
     defaults.add()
   }
 
-  useNetwork () {
+  useNetwork() {
     if (this.#engine && this.isIntercepting) this.#unhook()
     this.isIntercepting = false
   }
 
-  close () {
+  close() {
     if (this.isIntercepting) this.#unhook()
     this.#engine = undefined
   }
 
-  useEmulator (url) {
+  useEmulator(url) {
     this.emulator = new Emulator(this.#engine, url)
   }
 
-  owns (request) {
+  owns(request) {
     const service = serviceOf(request)
-    if (service === 'lambda' && request.path.includes('/durable-execution-callbacks/')) return this.#engine._own.functions.size > 0
+    if (service === 'lambda' && request.path.includes('/durable-execution-callbacks/'))
+      return this.#engine._own.functions.size > 0
     return Object.hasOwn(SERVICES, service) && this.#engine._own[SERVICES[service]].has(resourceOf(service, request))
   }
 
   // Has the arguments and the result of the SDK's HttpHandler.handle. usual() sends the request as the SDK would have.
-  async handle (request, { abortSignal } = {}, usual = async () => toSdk(await send(request))) {
+  async handle(request, { abortSignal } = {}, usual = async () => toSdk(await send(request))) {
     if (running.getStore()?.hasEnded) return new Promise(() => {}) // on AWS, its process would be gone
     if (!this.#engine) throw new LambdaError('LI_E_CLOSED', 'the engine is closed')
-    if (abortSignal?.aborted) throw Object.assign(new Error('Request aborted', { cause: abortSignal.reason }), { name: 'AbortError' })
+    if (abortSignal?.aborted)
+      throw Object.assign(new Error('Request aborted', { cause: abortSignal.reason }), { name: 'AbortError' })
     const service = serviceOf(request)
     const isForAws = sdkHooks.isAwsHost(request.hostname)
-    if (isForAws ? Object.hasOwn(SERVICES, service) : this.owns(request)) return toSdk(await aborting(abortSignal, this.#askEngine(service, request)))
+    if (isForAws ? Object.hasOwn(SERVICES, service) : this.owns(request))
+      return toSdk(await aborting(abortSignal, this.#askEngine(service, request)))
     if (isForAws && !this.emulator) {
-      throw new LambdaError('LI_E_NOTSUP', `${service} ${operationOf(request)} was not sent to AWS, because a lambdainvoke engine is open. ` +
-        'The engine answers SQS, SNS, EventBridge, Kinesis and Lambda. Mock this client, give it an endpoint, or call engine.useEmulator(url)')
+      throw new LambdaError(
+        'LI_E_NOTSUP',
+        `${service} ${operationOf(request)} was not sent to AWS, because a lambdainvoke engine is open. ` +
+          'The engine answers SQS, SNS, EventBridge, Kinesis and Lambda. Mock this client, give it an endpoint, or call engine.useEmulator(url)'
+      )
     }
     const sent = isForAws ? this.emulator.redirect(service, request) : request
     const { response } = isForAws ? toSdk(await aborting(abortSignal, send(sent))) : await usual()
@@ -126,22 +158,34 @@ class Sdk {
     return { response }
   }
 
-  #unhook () {
+  #unhook() {
     sdkHooks.remove(this)
     defaults.remove()
   }
 
-  async #askEngine (service, request) {
+  async #askEngine(service, request) {
     const api = this.#engine._api
     const body = isStream(request.body) ? Buffer.concat(await request.body.toArray()) : request.body
     // With a function's trace header, the engine would end a long poll at once, so as not to block a virtual clock. Here it does not block.
-    const dropped = service === 'sqs' && operationOf(request) === 'ReceiveMessage' ? /^(host|x-amzn-trace-id|:.*)$/i : /^(host|:.*)$/i
+    const dropped =
+      service === 'sqs' && operationOf(request) === 'ReceiveMessage' ? /^(host|x-amzn-trace-id|:.*)$/i : /^(host|:.*)$/i
     const headers = Object.entries(request.headers).filter(([name]) => !dropped.test(name))
-    const response = await api.request(request.method, targetOf(request), [['host', service === 'sqs' ? SQS_HOST : 'localhost'], ...headers], body)
+    const response = await api.request(
+      request.method,
+      targetOf(request),
+      [['host', service === 'sqs' ? SQS_HOST : 'localhost'], ...headers],
+      body
+    )
     if (response.status === 501) {
-      throw new LambdaError('LI_E_NOTSUP', `${service} ${operationOf(request)} is not implemented by the engine, and was not sent to AWS. Mock this call`)
+      throw new LambdaError(
+        'LI_E_NOTSUP',
+        `${service} ${operationOf(request)} is not implemented by the engine, and was not sent to AWS. Mock this call`
+      )
     }
-    return { ...response, headers: Object.fromEntries(response.headers.map(([name, value]) => [name.toLowerCase(), value])) }
+    return {
+      ...response,
+      headers: Object.fromEntries(response.headers.map(([name, value]) => [name.toLowerCase(), value]))
+    }
   }
 }
 

@@ -9,14 +9,19 @@ const { basename, dirname, extname, join, relative, resolve } = require('node:pa
 const { fileURLToPath } = require('node:url')
 const { SetupError } = require('./errors.js')
 const { listOf } = require('./names.js')
-const { bundle, modules, scope: { running }, work } = require('./outer.js')
+const {
+  bundle,
+  modules,
+  scope: { running },
+  work
+} = require('./outer.js')
 const runner = require('./runner.js')
 const { unzip } = require('./unzip.js')
 
 const JAVASCRIPT = ['.js', '.mjs', '.cjs']
 const TYPESCRIPT = ['.ts', '.mts', '.cts', '.tsx']
 
-const pathOf = path => typeof path === 'string' ? path : fileURLToPath(path)
+const pathOf = path => (typeof path === 'string' ? path : fileURLToPath(path))
 const variablesOf = env => Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)]))
 const isFile = path => existsSync(path) && statSync(path).isFile()
 const isFolder = path => existsSync(path) && statSync(path).isDirectory()
@@ -31,16 +36,16 @@ class Source {
   #bundled
 
   // locate() returns { code, layers }, and may unpack them first. code is as in li_project_describe, and layers are folders.
-  constructor (name, handler, locate, problem) {
+  constructor(name, handler, locate, problem) {
     Object.assign(this, { name, handler, locate, problem })
   }
 
-  static missing (problem) {
+  static missing(problem) {
     return new Source(undefined, undefined, undefined, problem)
   }
 
   // An error is reported by load().
-  #locate () {
+  #locate() {
     try {
       return (this.located ??= this.problem ? { code: {}, layers: [] } : this.locate())
     } catch (error) {
@@ -49,53 +54,69 @@ class Source {
     }
   }
 
-  get folder () {
+  get folder() {
     return this.#locate().code.Folder
   }
 
   // See resolve.js. A later layer takes precedence.
-  get places () {
+  get places() {
     const { code, layers } = this.#locate()
     const opt = [...layers].reverse()
     const major = parseInt(process.versions.node)
     const ofLayers = opt.flatMap(folder => [join(folder, `nodejs/node${major}`), join(folder, 'nodejs'), folder])
-    return { opt, packages: [...code.Packages ? [dirname(code.Packages)] : [], ...ofLayers] }
+    return { opt, packages: [...(code.Packages ? [dirname(code.Packages)] : []), ...ofLayers] }
   }
 
   // Returns { file, path, names, needsBuild }. Lambda splits "src/app.handlers.get" at the first dot of its last part.
-  find () {
+  find() {
     const { code } = this.#locate()
     if (this.problem) throw new SetupError(this.problem)
     const [, path, names] = this.handler.match(/^((?:.*\/)?[^./]+)\.([^/]+)$/) ?? []
-    if (!path) throw new SetupError(`${this.name}: the handler must have the form FILE.EXPORT, such as app.handler, but is ${this.handler}`)
+    if (!path)
+      throw new SetupError(
+        `${this.name}: the handler must have the form FILE.EXPORT, such as app.handler, but is ${this.handler}`
+      )
     const isBuilt = code.BuildMethod === 'esbuild'
-    const root = isBuilt ? code.Source ?? code.Folder : code.Folder
-    const entries = (code.EntryPoints ?? []).map(entry => resolve(root, entry)).filter(entry => basename(entry, extname(entry)) === basename(path))
+    const root = isBuilt ? (code.Source ?? code.Folder) : code.Folder
+    const entries = (code.EntryPoints ?? [])
+      .map(entry => resolve(root, entry))
+      .filter(entry => basename(entry, extname(entry)) === basename(path))
     const extensions = isBuilt ? [...TYPESCRIPT, ...JAVASCRIPT] : [...JAVASCRIPT, ...TYPESCRIPT]
     const direct = [path, `${path}/index`].flatMap(stem => extensions.map(extension => join(root, stem + extension)))
     const file = [...entries.filter(entry => direct.includes(entry)), ...entries, ...direct].find(isFile)
-    if (file) return { file: realpathSync(file), path, names: names.split('.'), needsBuild: isBuilt || TYPESCRIPT.includes(extname(file)) }
+    if (file)
+      return {
+        file: realpathSync(file),
+        path,
+        names: names.split('.'),
+        needsBuild: isBuilt || TYPESCRIPT.includes(extname(file))
+      }
     const folder = [dirname(join(root, path)), root].find(isFolder)
     const files = readdirSync(folder).filter(name => extensions.includes(extname(name)))
-    throw new SetupError(`${this.name}: the handler is ${this.handler}, but ${shown(root)} has no file ${path}.js or ${path}.ts. ` +
-      `Files in ${shown(folder)}: ${listOf(files)}`)
+    throw new SetupError(
+      `${this.name}: the handler is ${this.handler}, but ${shown(root)} has no file ${path}.js or ${path}.ts. ` +
+        `Files in ${shown(folder)}: ${listOf(files)}`
+    )
   }
 
   // Evaluates the module in the running environment, and returns the handler.
-  async load () {
-    const { file, names } = this.#found ??= this.find()
+  async load() {
+    const { file, names } = (this.#found ??= this.find())
     const { exports } = await this.#evaluate()
     const get = from => names.reduce((owner, name) => owner?.[name], from)
     const handler = get(exports) ?? get(exports?.default)
     if (typeof handler === 'function') return handler
     const functions = Object.keys(exports ?? {}).filter(name => typeof exports[name] === 'function')
-    throw new SetupError(`${this.name}: the handler is ${this.handler}, but ${shown(file)} exports no function ${names.join('.')}. ` +
-      `Its functions: ${listOf(functions)}`)
+    throw new SetupError(
+      `${this.name}: the handler is ${this.handler}, but ${shown(file)} exports no function ${names.join('.')}. ` +
+        `Its functions: ${listOf(functions)}`
+    )
   }
 
-  async #evaluate () {
+  async #evaluate() {
     const { file, needsBuild } = this.#found
-    if (!needsBuild && isModule(file) && running.getStore().code.isCommonJs(file)) return { exports: await modules.load(file, false) }
+    if (!needsBuild && isModule(file) && running.getStore().code.isCommonJs(file))
+      return { exports: await modules.load(file, false) }
     let refusal
     if (!this.#usesNode && runner.loads(isModule(file) || needsBuild)) {
       try {
@@ -105,29 +126,36 @@ class Source {
         refusal = error
       }
     }
-    const exports = await this.#evaluateInNode().catch(error => { throw refusal && error instanceof SetupError ? refusal : error })
+    const exports = await this.#evaluateInNode().catch(error => {
+      throw refusal && error instanceof SetupError ? refusal : error
+    })
     if (refusal) {
       this.#usesNode = true
-      this.note = `${runner.name} could not load ${shown(file)}, so Node loaded it, and ${runner.name}'s module mocks do not apply: ` +
+      this.note =
+        `${runner.name} could not load ${shown(file)}, so Node loaded it, and ${runner.name}'s module mocks do not apply: ` +
         refusal.message.trim().split('\n')[0]
     }
     return { exports }
   }
 
-  async #evaluateInNode () {
+  async #evaluateInNode() {
     const { file, path, needsBuild } = this.#found
     if (!needsBuild) return modules.load(file, isModule(file))
     const esbuild = running.run(undefined, () => modules.findTool('esbuild', file))
     if (esbuild) {
-      const { text, format } = await work.holding('esbuild', this.#bundled ??= bundle(esbuild, file, isModule(file)))
+      const { text, format } = await work.holding('esbuild', (this.#bundled ??= bundle(esbuild, file, isModule(file))))
       return modules.load(file, format === 'esm', text)
     }
     const { code } = this.#locate()
-    const built = code.Folder !== code.Source && JAVASCRIPT.map(extension => join(code.Folder, path + extension)).find(isFile)
+    const built =
+      code.Folder !== code.Source && JAVASCRIPT.map(extension => join(code.Folder, path + extension)).find(isFile)
     if (built) return modules.load(built, isModule(built) && !running.getStore().code.isCommonJs(built))
-    if (process.features.typescript || JAVASCRIPT.includes(extname(file)) || hasLoader()) return modules.load(file, isModule(file))
-    throw new SetupError(`${this.name}: Node cannot load ${shown(file)}. ` +
-      'Install esbuild (npm install --save-dev esbuild), or run the test with vitest, or with jest and ts-jest')
+    if (process.features.typescript || JAVASCRIPT.includes(extname(file)) || hasLoader())
+      return modules.load(file, isModule(file))
+    throw new SetupError(
+      `${this.name}: Node cannot load ${shown(file)}. ` +
+        'Install esbuild (npm install --save-dev esbuild), or run the test with vitest, or with jest and ts-jest'
+    )
   }
 }
 
@@ -135,7 +163,7 @@ class Source {
 const hasLoader = () => Boolean(require.extensions?.['.ts'])
 
 // For engine.function.
-function folderSource (name, handler, code, layers = []) {
+function folderSource(name, handler, code, layers = []) {
   const [Folder, ...folders] = [code, ...layers].map(pathOf).map(path => {
     if (!isFolder(path)) throw new SetupError(`${name}: ${resolve(path)} is not a folder`)
     return realpathSync(path)
@@ -146,7 +174,7 @@ function folderSource (name, handler, code, layers = []) {
 }
 
 // The folder of code that the template has in a zip file or inline. It is removed with the engine.
-function unpack (engine, { Zip, Inline }) {
+function unpack(engine, { Zip, Inline }) {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'lambdainvoke-')))
   engine._cleanUps.push(() => rmSync(folder, { recursive: true, force: true }))
   if (Zip) unzip(Zip, folder)
@@ -155,16 +183,19 @@ function unpack (engine, { Zip, Inline }) {
 }
 
 // For a function of a template. layers is a Map by ARN; the layers of other accounts are not in it.
-function templateSource (engine, { LogicalId: id, Input: input, Code: code = {} }, layers) {
+function templateSource(engine, { LogicalId: id, Input: input, Code: code = {} }, layers) {
   const advice = `Pass a fake to load, as in { handlers: { ${id}: async event => ({}) } }`
   if (input.Runtime && !input.Runtime.startsWith('nodejs')) {
     return Source.missing(`${id} has the runtime ${input.Runtime}, which does not run in Node.js. ${advice}`)
   }
   if (code.Missing && !code.Source) return Source.missing(`${id} cannot run: ${code.Missing}. ${advice}`)
-  const folderOf = code => code.Zip || code.Inline ? unpack(engine, code) : code.Folder ?? code.Source
+  const folderOf = code => (code.Zip || code.Inline ? unpack(engine, code) : (code.Folder ?? code.Source))
   return new Source(id, input.Handler, () => ({
     code: { ...code, Folder: folderOf(code) },
-    layers: (input.Layers ?? []).flatMap(arn => layers.get(arn)?.Code ?? []).flatMap(layer => [layer.Packages, folderOf(layer)]).filter(Boolean)
+    layers: (input.Layers ?? [])
+      .flatMap(arn => layers.get(arn)?.Code ?? [])
+      .flatMap(layer => [layer.Packages, folderOf(layer)])
+      .filter(Boolean)
   }))
 }
 

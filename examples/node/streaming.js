@@ -11,16 +11,16 @@ class ResponseStream extends Writable {
   #send
   #type = 'application/octet-stream'
 
-  constructor (send) {
+  constructor(send) {
     super()
     this.#send = send
   }
 
-  setContentType (type) {
+  setContentType(type) {
     this.#type = type
   }
 
-  _write (chunk, encoding, done) {
+  _write(chunk, encoding, done) {
     try {
       this.#send(chunk, this.#type)
     } catch (error) {
@@ -31,7 +31,7 @@ class ResponseStream extends Writable {
 }
 
 const HttpResponseStream = {
-  from (stream, metadata) {
+  from(stream, metadata) {
     stream.setContentType('application/vnd.awslambda.http-integration-response')
     stream.write(JSON.stringify(metadata) + '\0'.repeat(8))
     return stream
@@ -41,13 +41,13 @@ const HttpResponseStream = {
 const isStreaming = handler => handler[STREAMS] === 'response'
 
 // Resolves when the handler has returned and its stream has ended.
-function callStreaming (handler, event, context, send) {
+function callStreaming(handler, event, context, send) {
   const stream = new ResponseStream(send)
   const ended = new Promise((resolve, reject) => stream.on('finish', resolve).on('error', reject))
   return Promise.all([ended, (async () => handler(event, stream, context))()])
 }
 
-function install (realm) {
+function install(realm) {
   realm.awslambda ??= {}
   realm.awslambda.streamifyResponse ??= handler => Object.assign(handler, { [STREAMS]: 'response' })
   realm.awslambda.HttpResponseStream ??= HttpResponseStream

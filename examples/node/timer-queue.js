@@ -9,17 +9,17 @@ class TimerQueue {
   #count = 0
 
   // An earlier entry of the same timer stays in the heap, and is skipped.
-  add (timer) {
+  add(timer) {
     if (!timer.scope.invocation) return
     const heap = this.#heap
-    const entry = timer.entry = { due: timer.due, number: this.#count++, timer }
+    const entry = (timer.entry = { due: timer.due, number: this.#count++, timer })
     let i = heap.length
     for (; i > 0 && isBefore(entry, heap[(i - 1) >> 1]); i = (i - 1) >> 1) heap[i] = heap[(i - 1) >> 1]
     heap[i] = entry
   }
 
   // The timer that is due first, or undefined. Those of a frozen scope are left out, and are added again by its next invocation.
-  get first () {
+  get first() {
     while (this.#heap.length > 0) {
       const [entry] = this.#heap
       const { timer } = entry
@@ -29,7 +29,7 @@ class TimerQueue {
     return undefined
   }
 
-  #removeFirst () {
+  #removeFirst() {
     const heap = this.#heap
     const last = heap.pop()
     let i = 0

@@ -9,7 +9,19 @@ const { runInNewContext } = require('node:vm')
 const { real } = require('./clock.js')
 const { fromModule, toModule } = require('./paths.js')
 
-const ERRNO = { EACCES: 2, EBADF: 8, EIO: 29, EISDIR: 31, ELOOP: 32, EMFILE: 33, ENAMETOOLONG: 37, ENOENT: 44, ENOTDIR: 54, ENOTSUP: 58, EPERM: 63 }
+const ERRNO = {
+  EACCES: 2,
+  EBADF: 8,
+  EIO: 29,
+  EISDIR: 31,
+  ELOOP: 32,
+  EMFILE: 33,
+  ENAMETOOLONG: 37,
+  ENOENT: 44,
+  ENOTDIR: 54,
+  ENOTSUP: 58,
+  EPERM: 63
+}
 const [OTHER, DIRECTORY, FILE, LINK] = [0, 3, 4, 7]
 const [FOLLOW_LINKS, OPEN_DIRECTORY, WALL_CLOCK] = [1, 2, 0]
 const ROOT = 3 // the descriptor of "/", to which all paths are relative
@@ -24,7 +36,7 @@ const wallMs = () => (dateNow ??= runInNewContext('Date.now'))()
 const realpath = process.platform === 'win32' ? realpathSync : realpathSync.native
 
 // Returns the real path, or an errno.
-function resolvePath (path) {
+function resolvePath(path) {
   try {
     return toModule(realpath(fromModule(path)))
   } catch (error) {
@@ -33,41 +45,63 @@ function resolvePath (path) {
 }
 
 // memory() returns the module's memory as a Buffer. The functions get unsigned numbers, and return nothing if they succeed.
-function fileCalls (memory) {
+function fileCalls(memory) {
   const files = new Map() // { fd } or { names }
   const pathAt = (at, length) => fromModule('/' + memory().toString('utf8', at, at + length))
   return {
-    fd_prestat_get (file, out) {
+    fd_prestat_get(file, out) {
       if (file !== ROOT) return ERRNO.EBADF
-      memory().fill(0, out, out + 8).writeUInt32LE(1, out + 4)
+      memory()
+        .fill(0, out, out + 8)
+        .writeUInt32LE(1, out + 4)
     },
-    fd_prestat_dir_name (file, out) {
+    fd_prestat_dir_name(file, out) {
       memory().write('/', out)
     },
-    fd_fdstat_get (file, out) {
-      memory().fill(0, out, out + 8).fill(255, out + 8, out + 24)[out] = files.get(file)?.fd === undefined ? DIRECTORY : FILE // with all rights
+    fd_fdstat_get(file, out) {
+      memory()
+        .fill(0, out, out + 8)
+        .fill(255, out + 8, out + 24)[out] = files.get(file)?.fd === undefined ? DIRECTORY : FILE // with all rights
     },
-    path_filestat_get (root, flags, at, length, out) {
-      const stats = (flags & FOLLOW_LINKS ? statSync : lstatSync)(pathAt(at, length), { bigint: true, throwIfNoEntry: false })
+    path_filestat_get(root, flags, at, length, out) {
+      const stats = (flags & FOLLOW_LINKS ? statSync : lstatSync)(pathAt(at, length), {
+        bigint: true,
+        throwIfNoEntry: false
+      })
       if (!stats) return ERRNO.ENOENT
       const bytes = memory().fill(0, out, out + 64)
       bytes[out + 16] = stats.isDirectory() ? DIRECTORY : stats.isFile() ? FILE : stats.isSymbolicLink() ? LINK : OTHER
-      for (const [offset, value] of [[24, stats.nlink], [32, stats.size], [48, stats.mtimeNs]]) bytes.writeBigInt64LE(BigInt.asIntN(64, value), out + offset)
+      for (const [offset, value] of [
+        [24, stats.nlink],
+        [32, stats.size],
+        [48, stats.mtimeNs]
+      ])
+        bytes.writeBigInt64LE(BigInt.asIntN(64, value), out + offset)
     },
-    path_open (root, lookup, at, length, flags, rights, inherited, fileFlags, out) {
+    path_open(root, lookup, at, length, flags, rights, inherited, fileFlags, out) {
       if (flags & ~OPEN_DIRECTORY) return ERRNO.ENOTSUP
       const path = pathAt(at, length)
       let file = ROOT + 1
       while (files.has(file)) file++
-      files.set(file, flags ? { names: readdirSync(path) } : { fd: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK) })
+      files.set(
+        file,
+        flags ? { names: readdirSync(path) } : { fd: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK) }
+      )
       memory().writeUInt32LE(file, out)
     },
-    fd_pread (file, vectors, nVectors, position, out) { // a short read is allowed, so the first vector is enough
+    fd_pread(file, vectors, nVectors, position, out) {
+      // a short read is allowed, so the first vector is enough
       const bytes = memory()
       const at = bytes.readUInt32LE(vectors)
-      bytes.writeUInt32LE(readSync(files.get(file).fd, bytes.subarray(at, at + bytes.readUInt32LE(vectors + 4)), { position: Number(position) }), out)
+      bytes.writeUInt32LE(
+        readSync(files.get(file).fd, bytes.subarray(at, at + bytes.readUInt32LE(vectors + 4)), {
+          position: Number(position)
+        }),
+        out
+      )
     },
-    fd_readdir (file, at, size, first, out) { // the last entry may be cut off, and is then read again
+    fd_readdir(file, at, size, first, out) {
+      // the last entry may be cut off, and is then read again
       const { names } = files.get(file)
       let used = 0
       for (let i = Number(first); i < names.length && used < size; i++) {
@@ -78,7 +112,7 @@ function fileCalls (memory) {
       }
       memory().writeUInt32LE(used, out)
     },
-    fd_close (file) {
+    fd_close(file) {
       const { fd } = files.get(file)
       files.delete(file)
       if (fd !== undefined) closeSync(fd)
@@ -86,26 +120,31 @@ function fileCalls (memory) {
   }
 }
 
-const withErrno = call => (...args) => {
-  try {
-    return call(...args.map(arg => typeof arg === 'number' ? arg >>> 0 : arg))
-  } catch (error) {
-    return errnoOf(error)
+const withErrno =
+  call =>
+  (...args) => {
+    try {
+      return call(...args.map(arg => (typeof arg === 'number' ? arg >>> 0 : arg)))
+    } catch (error) {
+      return errnoOf(error)
+    }
   }
-}
 
 // Returns the imports for one instance.
-function systemCalls (memory) {
+function systemCalls(memory) {
   const calls = {
     ...Object.fromEntries(Object.entries(fileCalls(memory)).map(([name, call]) => [name, withErrno(call)])),
-    clock_time_get (clock, precision, out) {
-      memory().writeBigUInt64LE(clock === WALL_CLOCK ? BigInt(wallMs()) * 1000000n : BigInt(Math.round(real.now() * 1e6)), out >>> 0)
+    clock_time_get(clock, precision, out) {
+      memory().writeBigUInt64LE(
+        clock === WALL_CLOCK ? BigInt(wallMs()) * 1000000n : BigInt(Math.round(real.now() * 1e6)),
+        out >>> 0
+      )
     },
-    random_get (at, length) {
+    random_get(at, length) {
       randomFillSync(memory().subarray(at >>> 0, (at >>> 0) + length))
     },
-    sched_yield () {},
-    proc_exit (status) {
+    sched_yield() {},
+    proc_exit(status) {
       throw new Error(`the library called exit(${status})`)
     }
   }

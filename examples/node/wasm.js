@@ -40,20 +40,24 @@ class Instance {
   #callbacks = [undefined]
   #freeNumbers = []
 
-  constructor () {
-    this.#exports = new WebAssembly.Instance(compiled, { js: this.#imports(), wasi_snapshot_preview1: systemCalls(() => this.memory) }).exports
+  constructor() {
+    this.#exports = new WebAssembly.Instance(compiled, {
+      js: this.#imports(),
+      wasi_snapshot_preview1: systemCalls(() => this.memory)
+    }).exports
     this.#exports._initialize()
     for (const [name, exported] of Object.entries(this.#exports)) {
-      if (typeof exported === 'function') this.addon[name] = READINGS.has(name) ? this.#wrapReading(exported) : this.#wrap(name, exported)
+      if (typeof exported === 'function')
+        this.addon[name] = READINGS.has(name) ? this.#wrapReading(exported) : this.#wrap(name, exported)
     }
   }
 
   // Growing the memory empties the Buffer.
-  get memory () {
+  get memory() {
     return this.#memory.length > 0 ? this.#memory : (this.#memory = Buffer.from(this.#exports.memory.buffer))
   }
 
-  #wrapReading (exported) {
+  #wrapReading(exported) {
     return address => {
       if (this.trap) throw this.trap
       try {
@@ -65,7 +69,7 @@ class Instance {
     }
   }
 
-  #wrap (name, exported) {
+  #wrap(name, exported) {
     const [isFrequent, isUnattended] = [FREQUENT.has(name), UNATTENDED.has(name)]
     return (...args) => {
       if (!isFrequent) checkStack()
@@ -90,13 +94,13 @@ class Instance {
   }
 
   // Any exception that has unwound C code counts as a trap. The owners return the error to throw.
-  #stop (cause, isUnattended) {
+  #stop(cause, isUnattended) {
     if (this.trap) return
     this.trap = cause
     for (const onTrap of [...this.owners]) this.trap = onTrap(cause, isUnattended)
   }
 
-  #call (number, n) {
+  #call(number, n) {
     const args = this.#stack.splice(-n)
     try {
       this.#returned = this.#callbacks[number](...args)
@@ -108,20 +112,36 @@ class Instance {
   }
 
   // Addresses arrive as signed integers.
-  #imports () {
+  #imports() {
     const stack = this.#stack
-    const value = i => i < 0 ? this.#returned : this.#args[i]
+    const value = i => (i < 0 ? this.#returned : this.#args[i])
     const text = (at, length) => this.memory.toString('utf8', at >>> 0, (at >>> 0) + length)
     return {
-      number: i => typeof value(i) === 'number' ? value(i) : 0,
-      size: i => typeof value(i) === 'string' || Buffer.isBuffer(value(i)) ? Buffer.byteLength(value(i)) : -1,
-      copy: (i, at, length) => { typeof value(i) === 'string' ? this.memory.write(value(i), at >>> 0, length) : this.memory.set(value(i), at >>> 0) },
-      pushNumber: number => { stack.push(number) },
-      pushText: (at, length) => { stack.push(at === 0 ? undefined : text(at, length)) },
-      pushBuffer: (at, length) => { stack.push(Buffer.from(this.memory.subarray(at >>> 0, (at >>> 0) + length))) },
-      pushList: () => { stack.push([]) },
-      append: () => { stack.at(-2).push(stack.pop()) },
-      makeError: () => { stack.push(Object.assign(new Error(stack.pop()), { code: stack.pop() })) },
+      number: i => (typeof value(i) === 'number' ? value(i) : 0),
+      size: i => (typeof value(i) === 'string' || Buffer.isBuffer(value(i)) ? Buffer.byteLength(value(i)) : -1),
+      copy: (i, at, length) => {
+        typeof value(i) === 'string'
+          ? this.memory.write(value(i), at >>> 0, length)
+          : this.memory.set(value(i), at >>> 0)
+      },
+      pushNumber: number => {
+        stack.push(number)
+      },
+      pushText: (at, length) => {
+        stack.push(at === 0 ? undefined : text(at, length))
+      },
+      pushBuffer: (at, length) => {
+        stack.push(Buffer.from(this.memory.subarray(at >>> 0, (at >>> 0) + length)))
+      },
+      pushList: () => {
+        stack.push([])
+      },
+      append: () => {
+        stack.at(-2).push(stack.pop())
+      },
+      makeError: () => {
+        stack.push(Object.assign(new Error(stack.pop()), { code: stack.pop() }))
+      },
       raise: () => {
         const error = stack.pop()
         this.#raised ??= { error }
@@ -136,9 +156,15 @@ class Instance {
         this.#freeNumbers.push(number)
       },
       call: (number, n) => this.#call(number, n),
-      readZone: (at, length) => { this.#returned = readZone(text(at, length)) },
-      readVariable: (at, length) => { this.#returned = process.env[text(at, length)] },
-      resolvePath: (at, length) => { this.#returned = resolvePath(text(at, length)) }
+      readZone: (at, length) => {
+        this.#returned = readZone(text(at, length))
+      },
+      readVariable: (at, length) => {
+        this.#returned = process.env[text(at, length)]
+      },
+      resolvePath: (at, length) => {
+        this.#returned = resolvePath(text(at, length))
+      }
     }
   }
 }
@@ -148,7 +174,7 @@ let spare // an instance whose engine was closed
 let shared // the newest instance in use
 
 // Returns { addon, release } for a new engine. onTrap(cause, isUnattended) closes the engine, and returns the error for the call that trapped.
-function acquire (onTrap) {
+function acquire(onTrap) {
   if (nInUse < MAX_INSTANCES || !shared) {
     shared = spare ?? new Instance()
     spare = undefined

@@ -21,7 +21,7 @@ const ENDLESS_MS = 60000 // work that does show progress, or that needs nothing 
 const SELF_CONTAINED = ['a file', 'an import', 'crypto', 'esbuild', 'WebAssembly', 'zlib']
 
 class Work {
-  constructor (timeoutMs) {
+  constructor(timeoutMs) {
     this.pieces = new Map() // by the object that does the work
     this.limitMs = Math.max(SILENCE_MS, timeoutMs)
     this.progressAt = real.now()
@@ -29,32 +29,37 @@ class Work {
     this.isEndless = false
   }
 
-  add (owner, what, state) {
+  add(owner, what, state) {
     if (this.isEndless) return
     this.pieces.set(owner, { what, state })
     this.progressAt = real.now()
   }
 
   // The piece of work that holds the clock, or undefined.
-  #find (hasTimers) {
+  #find(hasTimers) {
     let doubtful
     for (const [owner, piece] of this.pieces) {
       const state = piece.state(this)
       if (state === BUSY) return piece
       if (state === DONE) this.pieces.delete(owner)
-      else if (hasTimers ? state === PERHAPS_BUSY && real.now() - this.progressAt < PERHAPS_MS : state !== IDLE) doubtful ??= piece
+      else if (hasTimers ? state === PERHAPS_BUSY && real.now() - this.progressAt < PERHAPS_MS : state !== IDLE)
+        doubtful ??= piece
     }
     return doubtful
   }
 
   // gaveUp(what, seconds) is called when the clock has been held for too long.
-  isBusy (hasTimers, gaveUp) {
+  isBusy(hasTimers, gaveUp) {
     const piece = this.#find(hasTimers)
     const now = real.now()
     this.busySince = piece && (this.busySince ?? now)
     if (!piece) return false
     this.isEndless = now - this.busySince > this.limitMs + ENDLESS_MS
-    if (!this.isEndless && (SELF_CONTAINED.includes(piece.what) || now - Math.max(this.progressAt, this.busySince) < this.limitMs)) return true
+    if (
+      !this.isEndless &&
+      (SELF_CONTAINED.includes(piece.what) || now - Math.max(this.progressAt, this.busySince) < this.limitMs)
+    )
+      return true
     gaveUp(piece.what, Math.round((now - this.busySince) / 1000))
     this.pieces.clear()
     this.busySince = undefined
@@ -62,16 +67,18 @@ class Work {
   }
 }
 
-function current () {
+function current() {
   const invocation = running.getStore()?.invocation
   return invocation && !invocation.driver.isReal ? invocation : undefined
 }
 
 // Holds the clock for the running handler, if there is one, until the promise has settled.
-function holding (what, promise, state = BUSY) {
+function holding(what, promise, state = BUSY) {
   const invocation = current()
   if (!invocation) return promise
-  const end = () => { state = DONE }
+  const end = () => {
+    state = DONE
+  }
   invocation.track(promise, what, () => state)
   promise.then(end, end)
   return promise
@@ -81,23 +88,30 @@ function holding (what, promise, state = BUSY) {
 
 // A job ends with its callback. The hook that sees this also runs for every promise, so it is enabled only while there are jobs.
 const jobs = new Set()
-const jobEnds = createHook({ after: id => { if (jobs.delete(id) && jobs.size === 0) jobEnds.disable() } })
+const jobEnds = createHook({
+  after: id => {
+    if (jobs.delete(id) && jobs.size === 0) jobEnds.disable()
+  }
+})
 
-function job (id) {
+function job(id) {
   jobs.add(id)
   jobEnds.enable()
-  return () => jobs.has(id) ? BUSY : DONE
+  return () => (jobs.has(id) ? BUSY : DONE)
 }
 
 // The synchronous functions of node:crypto create the same resource, but give it no callback.
-function cryptoJob (id, resource) {
+function cryptoJob(id, resource) {
   const state = job(id)
-  queueMicrotask(() => { if (!resource.ondone) jobs.delete(id) })
+  queueMicrotask(() => {
+    if (!resource.ondone) jobs.delete(id)
+  })
   return state
 }
 
-const ownerOf = handle => handle[Object.getOwnPropertySymbols(handle).find(symbol => symbol.description === 'owner_symbol')]
-const openHandle = (id, handle) => () => handle.hasRef?.() ? BUSY : DONE
+const ownerOf = handle =>
+  handle[Object.getOwnPropertySymbols(handle).find(symbol => symbol.description === 'owner_symbol')]
+const openHandle = (id, handle) => () => (handle.hasRef?.() ? BUSY : DONE)
 
 // A stream with a full buffer waits for its reader.
 const compression = (id, handle) => () => {
@@ -107,16 +121,23 @@ const compression = (id, handle) => () => {
 }
 
 // With loader hooks, such as those of tsx, an import asks another thread and gets its response through a channel of its own.
-function loaderRequest (id, port) {
+function loaderRequest(id, port) {
   if (!new Error().stack.includes('makeAsyncRequest')) return undefined
   let state = BUSY
-  queueMicrotask(() => port.once('close', () => { state = DONE }))
+  queueMicrotask(() =>
+    port.once('close', () => {
+      state = DONE
+    })
+  )
   return () => state
 }
 
 const KINDS = {
-  Immediate: ['setImmediate', (id, immediate) => () => immediate._destroyed ? DONE : BUSY],
-  Timeout: ['a real timer', (id, timer) => () => timer._destroyed ? DONE : timer.hasRef() ? BUSY_UNLESS_TIMERS : IDLE],
+  Immediate: ['setImmediate', (id, immediate) => () => (immediate._destroyed ? DONE : BUSY)],
+  Timeout: [
+    'a real timer',
+    (id, timer) => () => (timer._destroyed ? DONE : timer.hasRef() ? BUSY_UNLESS_TIMERS : IDLE)
+  ],
   FSREQCALLBACK: ['a file', job],
   FSREQPROMISE: ['a file', job],
   FILEHANDLECLOSEREQ: ['a file', job],
@@ -126,20 +147,21 @@ const KINDS = {
   ZLIB: ['zlib', compression],
   PROCESSWRAP: ['a child process', openHandle],
   PIPEWRAP: ['a pipe', openHandle],
-  UDPWRAP: ['a UDP socket', (id, handle) => () => handle.hasRef() ? PERHAPS_BUSY : DONE],
+  UDPWRAP: ['a UDP socket', (id, handle) => () => (handle.hasRef() ? PERHAPS_BUSY : DONE)],
   UDPSENDWRAP: ['a UDP socket', job],
   WORKER: ['a worker thread', openHandle],
   MESSAGEPORT: ['an import', loaderRequest]
 }
 
-function kindOf (type, resource) {
+function kindOf(type, resource) {
   if (type in KINDS) return KINDS[type]
-  if (type in asyncWrapProviders) return type.endsWith('REQUEST') && !type.startsWith('HTTP') ? ['crypto', cryptoJob] : undefined
+  if (type in asyncWrapProviders)
+    return type.endsWith('REQUEST') && !type.startsWith('HTTP') ? ['crypto', cryptoJob] : undefined
   return resource instanceof AsyncResource || type === 'Microtask' ? undefined : [`a native addon (${type})`, job]
 }
 
 const starts = createHook({
-  init (id, type, trigger, resource) {
+  init(id, type, trigger, resource) {
     if (type === 'PROMISE' || type === 'TickObject') return
     const invocation = current()
     const kind = invocation && kindOf(type, resource)
@@ -150,11 +172,11 @@ const starts = createHook({
 
 let nEngines = 0
 
-function open () {
+function open() {
   if (nEngines++ === 0) starts.enable()
 }
 
-function close () {
+function close() {
   if (--nEngines > 0) return
   starts.disable()
   jobEnds.disable()
@@ -166,7 +188,7 @@ function close () {
 const ofFetch = new WeakSet()
 subscribe('undici:client:sendHeaders', ({ socket }) => ofFetch.add(socket))
 
-function trackSocket (socket, expectsResponse) {
+function trackSocket(socket, expectsResponse) {
   const invocation = current()
   if (!invocation || socket.server || !socket.readable) return
   const readBefore = socket.bytesRead
@@ -176,12 +198,13 @@ function trackSocket (socket, expectsResponse) {
     if (socket.bytesRead !== read) [read, work.progressAt] = [socket.bytesRead, real.now()]
     if (socket.connecting) return BUSY
     if (!(socket._handle?._parent ?? socket._handle)?.hasRef?.()) return IDLE // HTTP clients unref the sockets in their pools
-    const isWaiting = socket._httpMessage || ofFetch.has(socket) || socket.secureConnecting || (expectsResponse && read === readBefore)
+    const isWaiting =
+      socket._httpMessage || ofFetch.has(socket) || socket.secureConnecting || (expectsResponse && read === readBefore)
     return isWaiting ? BUSY : PERHAPS_BUSY
   })
 }
 
-function patchSockets () {
+function patchSockets() {
   const { connect, write } = Socket.prototype
   Socket.prototype.connect = function (...args) {
     const result = connect.apply(this, args)
@@ -195,9 +218,10 @@ function patchSockets () {
   }
 }
 
-function install (realm) {
+function install(realm) {
   if (realm === globalThis) patchSockets()
-  for (const name of realm.WebAssembly ? ['compile', 'instantiate'] : []) { // these use other threads, and async_hooks does not see them
+  for (const name of realm.WebAssembly ? ['compile', 'instantiate'] : []) {
+    // these use other threads, and async_hooks does not see them
     const usual = realm.WebAssembly[name]
     realm.WebAssembly[name] = (...args) => holding('WebAssembly', usual(...args))
   }

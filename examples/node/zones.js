@@ -11,12 +11,12 @@ const STEP_S = 6 * 86400 // since 1970, no offset has lasted less than 6 days an
 
 // Intl also accepts offsets, Java's abbreviations such as PST, and any mix of cases. The IANA database, and so AWS, does not.
 const ABBREVIATIONS = ['CET', 'EET', 'EST', 'GMT', 'HST', 'MET', 'MST', 'PRC', 'ROC', 'ROK', 'UCT', 'UTC', 'WET']
-function isIanaName (name, canonical) {
+function isIanaName(name, canonical) {
   if (name.toLowerCase() === canonical.toLowerCase() && name !== canonical) return false
   return /^[A-Z]{3}$/.test(name) ? ABBREVIATIONS.includes(name) : name.split('/').every(part => /^[A-Z]/.test(part))
 }
 
-function formatFor (name) {
+function formatFor(name) {
   try {
     const format = new DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset', weekday: 'narrow' })
     return isIanaName(name, format.resolvedOptions().timeZone) ? format : undefined
@@ -26,7 +26,7 @@ function formatFor (name) {
 }
 
 // Returns a list of [Unix seconds, offset from then on]. The first offset also applies before its time.
-function findTransitions (format) {
+function findTransitions(format) {
   const offsetAt = seconds => {
     const [, sign, h = 0, m = 0, s = 0] = format.format(seconds * 1000).match(/GMT(?:(\D)(\d+):(\d+)(?::(\d+))?)?/)
     return (sign === '+' ? 1 : -1) * (h * 3600 + m * 60 + +s) || 0
@@ -48,7 +48,7 @@ function findTransitions (format) {
   return transitions
 }
 
-function header (nTransitions, nOffsets) {
+function header(nTransitions, nOffsets) {
   const bytes = Buffer.alloc(44)
   bytes.write('TZif2')
   bytes.writeUInt32BE(nTransitions, 32)
@@ -58,7 +58,7 @@ function header (nTransitions, nOffsets) {
 }
 
 // A file of version 2 begins with a block for readers of version 1, and ends with a rule for later times. Both are empty here.
-function encode (transitions) {
+function encode(transitions) {
   const offsets = [...new Set(transitions.map(([, offset]) => offset))]
   const n = transitions.length
   const block = Buffer.alloc(9 * n + 6 * offsets.length + 1)
@@ -73,7 +73,7 @@ function encode (transitions) {
 const files = new Map() // by canonical name, of which there are about 450
 
 // Returns undefined for an unknown zone.
-function readZone (name) {
+function readZone(name) {
   const format = formatFor(name)
   if (!format) return undefined
   const { timeZone } = format.resolvedOptions()

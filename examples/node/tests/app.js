@@ -1,7 +1,7 @@
 // A handler of orders: one at a time, or a batch of a queue.
 'use strict'
 
-function charge (order) {
+function charge(order) {
   if (order.declined || order.bad) throw new Error(`no such card: ${JSON.stringify(order)}`)
 }
 

@@ -20,17 +20,23 @@ const flaky = async event => {
   if (++tries < 3) throw new Error('the payment service is away')
   return { charged: event.order }
 }
-const report = async event => { runs.push(event.time) }
+const report = async event => {
+  runs.push(event.time)
+}
 const slow = async event => {
   await sleep(5000)
   after.push(event)
 }
 
-test('three attempts', async () => { // flaky fails twice
+test('three attempts', async () => {
+  // flaky fails twice
   const charged = engine.queue('charged')
   const event = engine.function('orders', flaky, { onSuccess: charged }).send({ order: 1 })
   await engine.advance({ hours: 1 })
-  assert.deepEqual(event.attempts.map(a => a.at), [0, 60, 180])
+  assert.deepEqual(
+    event.attempts.map(a => a.at),
+    [0, 60, 180]
+  )
   assert.deepEqual(charged.messages[0].responsePayload, { charged: 1 })
 })
 
@@ -41,7 +47,8 @@ test('a dead letter', async () => {
   assert.deepEqual(dead.messages, [{ declined: true }])
 })
 
-test('a batch with one bad message', async () => { // the handler answers with batchItemFailures
+test('a batch with one bad message', async () => {
+  // the handler answers with batchItemFailures
   const dead = engine.queue('dead')
   const inbox = engine.queue('inbox', { maxReceives: 2, deadLetter: dead })
   engine.function('orders', app.handler).onQueue(inbox)
@@ -57,10 +64,14 @@ test('a week', async () => {
   assert.equal(runs.length, 5)
 })
 
-test('a time-out', async () => { // slow awaits 5 s of virtual time; then after.push(event)
+test('a time-out', async () => {
+  // slow awaits 5 s of virtual time; then after.push(event)
   const event = engine.function('slow', slow, { timeout: 3 }).send()
   await engine.advance({ hours: 1 })
-  assert.deepEqual(event.attempts.map(a => a.took), [3, 3, 3])
+  assert.deepEqual(
+    event.attempts.map(a => a.took),
+    [3, 3, 3]
+  )
   assert.deepEqual(after, [])
 })
 
@@ -68,5 +79,8 @@ test('one at a time', async () => {
   const one = engine.function('one', slow, { timeout: 9, concurrency: 1 })
   const events = [0, 1, 2].map(n => one.send({ n }))
   await engine.advance({ minutes: 5 })
-  assert.deepEqual(events.map(e => e.state), ['succeeded', 'succeeded', 'succeeded'])
+  assert.deepEqual(
+    events.map(e => e.state),
+    ['succeeded', 'succeeded', 'succeeded']
+  )
 })

@@ -5,10 +5,14 @@ const { afterEach, beforeEach, test } = require('node:test')
 const { Engine } = require('lambdainvoke')
 
 let engine
-beforeEach(() => { engine = new Engine() })
+beforeEach(() => {
+  engine = new Engine()
+})
 afterEach(() => engine.close())
 
-const firstFails = event => ({ batchItemFailures: event.Records.filter(r => r.body === 'a').map(r => ({ itemIdentifier: r.messageId })) })
+const firstFails = event => ({
+  batchItemFailures: event.Records.filter(r => r.body === 'a').map(r => ({ itemIdentifier: r.messageId }))
+})
 
 for (const [respond, partial, left] of [
   [() => 'ok', undefined, []],
@@ -31,13 +35,20 @@ for (const [respond, partial, left] of [
 }
 
 test('partial is a boolean', () => {
-  assert.throws(() => engine.function('orders', () => {}).onQueue(engine.queue('inbox'), { partial: 'no' }), /partial is true or false/)
+  assert.throws(
+    () => engine.function('orders', () => {}).onQueue(engine.queue('inbox'), { partial: 'no' }),
+    /partial is true or false/
+  )
 })
 
 test('a message has the MD5 of its body', async () => {
   const sums = []
   const inbox = engine.queue('inbox')
-  engine.function('orders', event => { sums.push(event.Records[0].md5OfBody) }).onQueue(inbox)
+  engine
+    .function('orders', event => {
+      sums.push(event.Records[0].md5OfBody)
+    })
+    .onQueue(inbox)
   inbox.send('Köln')
   await engine.advance({ minutes: 1 })
   assert.deepEqual(sums, [createHash('md5').update('Köln').digest('hex')])

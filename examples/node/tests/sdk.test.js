@@ -23,14 +23,19 @@ const template = join(__dirname, 'shop/template.yaml')
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 let engine
 
-beforeEach(() => { engine = new Engine() })
+beforeEach(() => {
+  engine = new Engine()
+})
 afterEach(() => {
   mock.restoreAll()
   engine.close()
 })
 
 // Even if the package failed, these tests would open no socket.
-const forbidSockets = () => mock.method(Socket.prototype, 'connect', () => { throw new Error('a socket was opened') }).mock
+const forbidSockets = () =>
+  mock.method(Socket.prototype, 'connect', () => {
+    throw new Error('a socket was opened')
+  }).mock
 
 test('SQS, Kinesis and EventBridge, from the test', async () => {
   forbidSockets()
@@ -43,7 +48,10 @@ test('SQS, Kinesis and EventBridge, from the test', async () => {
   await new Kinesis().putRecord({ StreamName: 's', PartitionKey: 'k', Data: Buffer.from('click') })
   await new EventBridge().putEvents({ Entries: [{ Source: 'shop', DetailType: 'Placed', Detail: '{"n":1}' }] })
   await engine.settle()
-  assert.deepEqual([queue.messages, f.runs[0].bodies, bus.published], [['Köln'], ['click'], [{ source: 'shop', detailType: 'Placed', detail: { n: 1 } }]])
+  assert.deepEqual(
+    [queue.messages, f.runs[0].bodies, bus.published],
+    [['Köln'], ['click'], [{ source: 'shop', detailType: 'Placed', detail: { n: 1 } }]]
+  )
 })
 
 test('a handler invokes another, and waits in a long poll', async () => {
@@ -51,30 +59,46 @@ test('a handler invokes another, and waits in a long poll', async () => {
   const queue = engine.queue('q')
   engine.function('slow', async () => sleep(9000), { timeout: 2 })
   queue.send('late', { delay: 7 })
-  const call = await engine.function('f', async () => {
-    const { FunctionError } = await new Lambda().invoke({ FunctionName: 'slow' })
-    const { Messages } = await new SQS().receiveMessage({ QueueUrl: queue.url, WaitTimeSeconds: 20 })
-    return [FunctionError, Messages[0].Body]
-  }, { timeout: 30 }).call()
+  const call = await engine
+    .function(
+      'f',
+      async () => {
+        const { FunctionError } = await new Lambda().invoke({ FunctionName: 'slow' })
+        const { Messages } = await new SQS().receiveMessage({ QueueUrl: queue.url, WaitTimeSeconds: 20 })
+        return [FunctionError, Messages[0].Body]
+      },
+      { timeout: 30 }
+    )
+    .call()
   assert.deepEqual([call.payload, call.durationMs], [['Unhandled', 'late'], 7000])
 })
 
 test('a request that nobody answers opens no socket', async () => {
   const connect = forbidSockets()
   await assert.rejects(new DynamoDB().listTables(), /dynamodb ListTables was not sent to AWS.*useEmulator/)
-  await assert.rejects(engine.function('f', () => new S3().putObject({ Bucket: 'b', Key: 'k', Body: 'a' })).invoke(), /s3 PutObject was not sent to AWS/)
+  await assert.rejects(
+    engine.function('f', () => new S3().putObject({ Bucket: 'b', Key: 'k', Body: 'a' })).invoke(),
+    /s3 PutObject was not sent to AWS/
+  )
   await assert.rejects(new Kinesis().deleteStream({ StreamName: 's' }), /kinesis DeleteStream is not implemented/)
-  await assert.rejects(fetch('https://s3.us-east-1.amazonaws.com/b/k'), error => /was not sent to AWS/.test(error.cause.message))
+  await assert.rejects(fetch('https://s3.us-east-1.amazonaws.com/b/k'), error =>
+    /was not sent to AWS/.test(error.cause.message)
+  )
   assert.equal(connect.callCount(), 0)
 })
 
 test('a handler that outlives its engine opens no socket', async () => {
   const connect = forbidSockets()
   let goOn, outcome
-  const started = new Promise(resolve => engine.function('f', async () => {
-    await new Promise(next => resolve(goOn = next))
-    outcome = fetch('https://sqs.us-east-1.amazonaws.com/').catch(() => {})
-  }).invoke().catch(() => {}))
+  const started = new Promise(resolve =>
+    engine
+      .function('f', async () => {
+        await new Promise(next => resolve((goOn = next)))
+        outcome = fetch('https://sqs.us-east-1.amazonaws.com/').catch(() => {})
+      })
+      .invoke()
+      .catch(() => {})
+  )
   await started
   engine.close()
   goOn()
@@ -109,19 +133,29 @@ test('with two engines, a request goes to the one that has the resource, or to r
 test('an SDK that is bundled into the handler reaches the engine, too', async t => {
   const code = mkdtempSync(join(tmpdir(), 'bundled-'))
   t.after(() => rmSync(code, { recursive: true }))
-  require('esbuild').buildSync({ entryPoints: [join(__dirname, 'shop/src/orders/app.js')], bundle: true, platform: 'node', outdir: code })
+  require('esbuild').buildSync({
+    entryPoints: [join(__dirname, 'shop/src/orders/app.js')],
+    bundle: true,
+    platform: 'node',
+    outdir: code
+  })
   const connect = forbidSockets()
   const queue = engine.queue('next')
   const event = { Records: [{ body: '{"id":"7"}' }] }
   await engine.function('intake', 'app.intake', { code, env: { NEXT: queue.url } }).invoke(event)
   assert.deepEqual(queue.messages, [{ id: '7' }])
-  await assert.rejects(engine.function('work', 'app.work', { code, env: { TABLE: 't', STAGE: 's' } }).invoke(event), /dynamodb PutItem was not sent to AWS/)
+  await assert.rejects(
+    engine.function('work', 'app.work', { code, env: { TABLE: 't', STAGE: 's' } }).invoke(event),
+    /dynamodb PutItem was not sent to AWS/
+  )
   assert.equal(connect.callCount(), 0)
 })
 
 test('a client with an endpoint keeps it, except for resources of the engine, and its upload is an event', async t => {
   const seen = []
-  const server = http.createServer((request, response) => request.resume().on('end', () => response.end(void seen.push(request.url))))
+  const server = http.createServer((request, response) =>
+    request.resume().on('end', () => response.end(void seen.push(request.url)))
+  )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => server.close().closeAllConnections())
   const endpoint = `http://127.0.0.1:${server.address().port}`
@@ -129,7 +163,10 @@ test('a client with an endpoint keeps it, except for resources of the engine, an
   await new S3({ endpoint }).putObject({ Bucket: app.buckets.Uploads.name, Key: 'a b.txt', Body: 'hi' })
   await new SQS({ endpoint }).sendMessage({ QueueUrl: app.queues.IncomingDead.url, MessageBody: 'a' })
   await app.settle()
-  assert.deepEqual([seen.length, app.queues.IncomingDead.messages, app.topics.Transformed.published], [1, ['a'], ['a+b.txt']])
+  assert.deepEqual(
+    [seen.length, app.queues.IncomingDead.messages, app.topics.Transformed.published],
+    [1, ['a'], ['a+b.txt']]
+  )
 })
 
 test('settle names the functions of a loop', async () => {
@@ -142,15 +179,25 @@ test('settle names the functions of a loop', async () => {
   await assert.rejects(engine.settle({ maxRuns: 20 }), /maxRuns.*\n {2}p.ng: 10 of the last 20 runs\n {2}p.ng: 10 /)
 })
 
-test('writes to an emulator are events', { skip: !process.env.EMULATOR && 'EMULATOR is not the URL of a moto server' }, async () => {
-  const app = await engine.useEmulator(process.env.EMULATOR).load(template)
-  app.queues.Incoming.send({ id: '7' })
-  await app.settle()
-  const { Item } = await new DynamoDB().getItem({ TableName: app.tables.Orders.name, Key: { id: { S: '7' } } })
-  assert.deepEqual([Item.stage.S, app.functions.Audit.runs[0].bodies[0].NewImage], ['prod', Item])
-  await new S3().putObject({ Bucket: app.buckets.Uploads.name, Key: 'a.txt', Body: 'hi' })
-  await app.settle()
-  assert.deepEqual(app.runs.map(run => run.function), ['Intake', 'Worker', 'Audit', 'Transform', 'Index'])
-  assert.equal(app.functions.Transform.runs[0].event.Records[0].s3.object.size, 2)
-  assert.equal(await (await new S3().getObject({ Bucket: app.buckets.Uploads.name, Key: 'a.txt' })).Body.transformToString(), 'hi')
-})
+test(
+  'writes to an emulator are events',
+  { skip: !process.env.EMULATOR && 'EMULATOR is not the URL of a moto server' },
+  async () => {
+    const app = await engine.useEmulator(process.env.EMULATOR).load(template)
+    app.queues.Incoming.send({ id: '7' })
+    await app.settle()
+    const { Item } = await new DynamoDB().getItem({ TableName: app.tables.Orders.name, Key: { id: { S: '7' } } })
+    assert.deepEqual([Item.stage.S, app.functions.Audit.runs[0].bodies[0].NewImage], ['prod', Item])
+    await new S3().putObject({ Bucket: app.buckets.Uploads.name, Key: 'a.txt', Body: 'hi' })
+    await app.settle()
+    assert.deepEqual(
+      app.runs.map(run => run.function),
+      ['Intake', 'Worker', 'Audit', 'Transform', 'Index']
+    )
+    assert.equal(app.functions.Transform.runs[0].event.Records[0].s3.object.size, 2)
+    assert.equal(
+      await (await new S3().getObject({ Bucket: app.buckets.Uploads.name, Key: 'a.txt' })).Body.transformToString(),
+      'hi'
+    )
+  }
+)

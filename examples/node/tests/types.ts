@@ -3,10 +3,14 @@ import { Engine, FunctionError } from 'lambdainvoke'
 import type { Context, LambdaEvent } from 'lambdainvoke'
 
 const engine = new Engine({ start: new Date('2026-01-01T00:00:00Z') })
-const orders = engine.function('orders', async (event: { order: number }, context: Context) => ({ charged: event.order, by: context.awsRequestId }))
+const orders = engine
+  .function('orders', async (event: { order: number }, context: Context) => ({
+    charged: event.order,
+    by: context.awsRequestId
+  }))
   .onSchedule('rate(5 minutes)')
 
-async function main (): Promise<void> {
+async function main(): Promise<void> {
   const event: LambdaEvent = orders.send({ order: 1 })
   const answer = await orders.invoke({ order: 1 })
   const charged: number = answer.charged
@@ -23,4 +27,6 @@ async function main (): Promise<void> {
   await engine.advance({ years: 1 })
 }
 
-main().catch(error => { if (error instanceof FunctionError) console.log(error.document) })
+main().catch(error => {
+  if (error instanceof FunctionError) console.log(error.document)
+})

@@ -6,10 +6,15 @@ jest.mock('../shop/src/counter/tariff.js', () => ({ price: jest.fn() }))
 jest.setTimeout(300000)
 
 let engine
-beforeEach(() => { engine = new Engine() })
+beforeEach(() => {
+  engine = new Engine()
+})
 afterEach(() => engine.close())
 
-require('./cases.js')((name, body) => test(name, () => body(engine)), (actual, expected) => expect(actual).toStrictEqual(expected))
+require('./cases.js')(
+  (name, body) => test(name, () => body(engine)),
+  (actual, expected) => expect(actual).toStrictEqual(expected)
+)
 
 test('jest.mock applies to a handler that the engine loads', async () => {
   require('../shop/src/counter/tariff.js').price.mockReturnValue(5)

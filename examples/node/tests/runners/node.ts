@@ -3,7 +3,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Engine } from 'lambdainvoke'
 
-require('./cases.js')((name: string, body: (engine: Engine) => Promise<void>) => test(name, async () => {
-  using engine = new Engine()
-  await body(engine)
-}), assert.deepEqual)
+require('./cases.js')(
+  (name: string, body: (engine: Engine) => Promise<void>) =>
+    test(name, async () => {
+      using engine = new Engine()
+      await body(engine)
+    }),
+  assert.deepEqual
+)

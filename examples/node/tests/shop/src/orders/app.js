@@ -21,9 +21,14 @@ exports.intake = async event => {
 }
 
 exports.work = async event => {
-  for (const { body } of event.Records) await dynamodb.send(new PutItemCommand({ TableName: TABLE, Item: { id: { S: JSON.parse(body).id }, stage: { S: STAGE } } }))
+  for (const { body } of event.Records)
+    await dynamodb.send(
+      new PutItemCommand({ TableName: TABLE, Item: { id: { S: JSON.parse(body).id }, stage: { S: STAGE } } })
+    )
 }
 
-exports.transform = async event => { await sns.send(new PublishCommand({ TopicArn: TOPIC, Message: event.Records[0].s3.object.key })) }
+exports.transform = async event => {
+  await sns.send(new PublishCommand({ TopicArn: TOPIC, Message: event.Records[0].s3.object.key }))
+}
 
 exports.ignore = async event => {}
