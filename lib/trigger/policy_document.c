@@ -92,9 +92,9 @@ static int meets_conditions(lii_json_value conditions, const char *account, li_s
             else if (strcmp(key, "lambda:eventsourcetoken") == 0)
                 actual = token;
             if (has_match(values, actual,
-                                  operator[0] == 'A'         ? is_arn_match
-                                  : strstr(operator, "Like") ? lii_text_is_like
-                                                             : is_same_text) == (strstr(operator, "Not") != NULL))
+                          operator[0] == 'A'         ? is_arn_match
+                          : strstr(operator, "Like") ? lii_text_is_like
+                                                     : is_same_text) == (strstr(operator, "Not") != NULL))
                 return 0;
         }
     }

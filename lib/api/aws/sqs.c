@@ -195,8 +195,8 @@ static li_status purge(const lii_aws_call *call, li_local_queue *queue, const cJ
     return li_local_queue_clear(queue);
 }
 
-static li_status delete (const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
-                         lii_aws_error *error)
+static li_status delete(const lii_aws_call *call, li_local_queue *queue, const cJSON *body, lii_json_writer *w,
+                        lii_aws_error *error)
 {
     li_status status;
 

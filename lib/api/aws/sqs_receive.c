@@ -237,8 +237,8 @@ static li_status read_receipt(const cJSON *entry, li_id *receipt, lii_aws_error 
 }
 
 /* As in SQS, an old receipt handle succeeds and may delete nothing. */
-static li_status delete (const lii_aws_call *call, li_local_queue *queue, const cJSON *entry, lii_json_writer *w,
-                         lii_aws_error *error)
+static li_status delete(const lii_aws_call *call, li_local_queue *queue, const cJSON *entry, lii_json_writer *w,
+                        lii_aws_error *error)
 {
     li_id receipt;
     li_status status = read_receipt(entry, &receipt, error);

@@ -94,7 +94,7 @@ const char *lii_project_option_name(const li_project *p, const char *flag, const
 
 const li_template_call *lii_project_next_call(const li_project *p, lii_call_cursor *at)
 {
-    for (; at->template <p->templates.n; at->template ++, at->next = 0) {
+    for (; at->template < p->templates.n; at->template++, at->next = 0) {
         const li_template_call *call = li_template_get_call(p->templates.items[at->template], at->next++);
 
         if (call)
